@@ -17,11 +17,9 @@ const args = yargs(process.argv.slice(2))
   .option("first-seed", { type: "number", describe: "the first of them", default: 1 })
   .option("seed", { type: "number", describe: "replays this one seed" })
   .option("trace", { type: "boolean", describe: "with --seed: prints a line for each event", default: false })
-  .option("sync", {
-    type: "boolean",
-    describe: "two clusters a seed, of which one sends its rows to the other",
-    default: false,
-  })
+  .option("sync", { type: "boolean", describe: "two clusters a seed, of which one sends its rows to the other" })
+  .option("compare", { type: "boolean", describe: "replicas are compared all the time, in every seed" })
+  .conflicts("sync", "compare")
   .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "plants this bug first; exit code 1 says that it was caught" })
   .option("list-mutations", { type: "boolean", describe: "prints the names of all planted bugs", default: false })
@@ -42,13 +40,15 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
+const flagged = (["sync", "compare"] as const).find((name) => args[name] === true);
+
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 function sayFailure({ seed, invariant, message }: SeedFailure): void {
   say(`seed ${seed} failed: ${invariant}: ${message}`);
-  if (!args.trace) say(`  replay: npm run sim -- ${args.sync ? "--sync " : ""}--seed ${seed} --trace`);
+  if (!args.trace) say(`  replay: npm run sim -- ${flagged ? `--${flagged} ` : ""}--seed ${seed} --trace`);
 }
 
 /** Runs one seed or many. A replay uses the same worker processes, so its verdict is the same. */
@@ -63,7 +63,7 @@ async function run(): Promise<readonly SeedResult[]> {
     mutation,
     stopAtFailure: mutation !== undefined,
     trace: args.trace,
-    sync: args.sync,
+    scenario: flagged ?? "cluster",
     onResult: (result) => {
       results.push(result);
       if (result.failure !== undefined) sayFailure(result.failure);

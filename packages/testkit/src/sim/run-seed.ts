@@ -67,6 +67,8 @@ export interface SeedResult {
 
 export interface SeedOptions {
   readonly trace?: (line: string) => void;
+  /** Replicas are compared all the time, whatever the seed draws. */
+  readonly alwaysCompares?: boolean;
   readonly onHistory?: (operations: readonly Operation[]) => void;
 }
 
@@ -82,7 +84,7 @@ export async function runSeed(seed: number, options: SeedOptions = {}): Promise<
   const recorder = new HistoryRecorder(() => Math.floor(scheduler.nowMs * 1e6));
   let failure: SeedFailure | undefined;
   try {
-    await story(simulation, random, recorder);
+    await story(simulation, random, recorder, options);
     checkHistory(recorder);
   } catch (error) {
     failure = failureOf(seed, error);
@@ -107,7 +109,12 @@ export function failureOf(seed: number, error: unknown): SeedFailure {
   return { seed, invariant: "no error of the program", message };
 }
 
-async function story(simulation: Simulation, random: SeededRandom, recorder: HistoryRecorder): Promise<void> {
+async function story(
+  simulation: Simulation,
+  random: SeededRandom,
+  recorder: HistoryRecorder,
+  { alwaysCompares }: SeedOptions,
+): Promise<void> {
   const { cluster } = simulation;
   const { scheduler } = cluster.world;
   await cluster.form();
@@ -140,7 +147,7 @@ async function story(simulation: Simulation, random: SeededRandom, recorder: His
     counted?.run(),
     churnStorageGroups({ ...besides, random: random.fork() }),
     ...(simulation.hasSmallLimits ? [writeBursts({ ...besides, random: random.fork() })] : []),
-    ...(random.chance(COMPARISONS_CHANCE)
+    ...(random.chance(COMPARISONS_CHANCE) || alwaysCompares === true
       ? [compareConstantly({ ...besides, random: random.fork(), scene: simulation.scene })]
       : []),
   ]);

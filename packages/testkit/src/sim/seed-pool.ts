@@ -1,6 +1,9 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import type { SeedResult } from "./run-seed.ts";
 
+/** What a seed runs. But for `cluster`, each has a flag of that name. */
+export type Scenario = "cluster" | "compare" | "sync";
+
 export interface SeedPoolOptions {
   readonly firstSeed: number;
   readonly seeds: number;
@@ -11,8 +14,7 @@ export interface SeedPoolOptions {
   readonly stopAtFailure: boolean;
   /** Print a line for each event. */
   readonly trace?: boolean;
-  /** Two clusters a seed, of which one sends its rows to the other. */
-  readonly sync?: boolean;
+  readonly scenario?: Scenario;
   readonly onResult: (result: SeedResult) => void;
 }
 
@@ -64,9 +66,9 @@ function planted(mutation: string | undefined): Pick<ForkOptions, "execArgv" | "
   return { execArgv: ["--import", HOOK.href], env: { ...process.env, MUTATION: mutation } };
 }
 
-function startWorker({ mutation, trace = false, sync = false }: SeedPoolOptions): ChildProcess {
+function startWorker({ mutation, trace = false, scenario = "cluster" }: SeedPoolOptions): ChildProcess {
   const stdout = trace ? "inherit" : "ignore";
-  const flags = [...(trace ? ["--trace"] : []), ...(sync ? ["--sync"] : [])];
+  const flags = [scenario, ...(trace ? ["--trace"] : [])];
   return fork(WORKER, flags, { ...planted(mutation), stdio: ["ignore", stdout, "inherit", "ipc"] });
 }
 

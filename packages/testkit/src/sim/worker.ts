@@ -1,11 +1,18 @@
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
-import { runSeed } from "./run-seed.ts";
+import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
+import type { Scenario } from "./seed-pool.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
 
+const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) => Promise<SeedResult>>> = {
+  cluster: runSeed,
+  compare: (seed, options) => runSeed(seed, { ...options, alwaysCompares: true }),
+  sync: runSyncSeed,
+};
+
 const isTraced = process.argv.includes("--trace");
-const run = process.argv.includes("--sync") ? runSyncSeed : runSeed;
+const run = SCENARIOS[process.argv[2] as Scenario];
 // The reader of the trace has closed the pipe.
 process.stdout.on("error", () => process.exit());
 
