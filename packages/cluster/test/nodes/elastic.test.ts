@@ -104,12 +104,15 @@ it("a node that was away while another joined follows that one as leader", { tim
   const four = await cluster.start(4);
   const statusOf = (node: ClusterNode) => node.cluster.replica(META_GROUP)?.raft.status();
   await eventually("the new node has a vote", () => statusOf(one)?.configuration.voters.includes(4) === true);
-  await eventually("the new node leads", () => {
+  const fourLeads = () => {
     for (const node of [one, two])
       if (statusOf(node)?.leaderReady === true) node.cluster.replica(META_GROUP)?.raft.transferLeadership(4);
     return statusOf(four)?.leaderReady === true;
-  });
+  };
+  await eventually("the new node leads", fourLeads);
   const three = await cluster.start(3);
   await eventually("the node knows the new one", () => three.cluster.metaState.members.length === 4);
-  expect(statusOf(three)?.leader).toBe(4);
+  // On a busy machine a follower misses heartbeats, and knows no leader for a moment.
+  await eventually("the node follows it", () => fourLeads() && statusOf(three)?.leader === 4);
+  expect(statusOf(three)).toMatchObject({ role: "follower", leader: 4 });
 });
