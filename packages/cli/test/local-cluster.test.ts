@@ -11,7 +11,7 @@ import {
   stopCluster,
 } from "../src/index.ts";
 import { choosePorts } from "../src/local-cluster/ports.ts";
-import { isNodeRunning } from "../src/local-cluster/processes.ts";
+import { isNodeProcess, isNodeRunning } from "../src/local-cluster/processes.ts";
 import { nodeOf, readState, requireState, withNode, writeState } from "../src/local-cluster/state.ts";
 import { refuseForeign } from "../src/quickstart/ownership.ts";
 import { temporaryDirectory } from "./support.ts";
@@ -68,6 +68,12 @@ describe("the state of a local cluster", () => {
     const node = nodeOf(stateIn(directory()), 1);
     expect(isNodeRunning(node)).toBe(false);
     expect(isNodeRunning({ ...node, pid: process.pid })).toBe(false);
+  });
+
+  it("does not take a node for ended that has just been started, and has no command line yet", () => {
+    expect(isNodeProcess("77 (node) R 1 77 77 0 -1 4194304 0", "", "/data")).toBe(true);
+    expect(isNodeProcess("77 (node) Z 1 77 77 0 -1 4194304 0", "", "/data")).toBe(false);
+    expect(isNodeProcess("77 (kworker/0:1) I 2 0 0 0 -1 69238880 0", "", "/data")).toBe(false);
   });
 });
 

@@ -6,6 +6,9 @@ import { HOME, NODE_PROGRAM } from "../installation.ts";
 import type { LocalNode } from "./state.ts";
 
 const POLL_MS = 50;
+/** In /proc/PID/stat, counted from the field after the program's name. */
+const FLAGS_FIELD = 6;
+const KERNEL_THREAD = 0x0020_0000;
 
 /**
  * Environment variables of every node, as the scripts in sbin set them. The caller's own environment takes precedence.
@@ -56,13 +59,19 @@ export function isNodeRunning({ pid, dataDirectory }: LocalNode): boolean {
     return false;
   }
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    if (stat.slice(stat.lastIndexOf(")") + 2).startsWith("Z")) return false;
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").includes(dataDirectory);
+    const commandLine = readFileSync(`/proc/${pid}/cmdline`, "utf8");
+    return isNodeProcess(readFileSync(`/proc/${pid}/stat`, "utf8"), commandLine, dataDirectory);
   } catch {
     // Without /proc, a running process with this pid has to be enough.
     return process.platform !== "linux";
   }
+}
+
+/** Judges by what /proc says of a process. Just after its start and before its end, a process has no command line. */
+export function isNodeProcess(stat: string, commandLine: string, dataDirectory: string): boolean {
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  if (fields[0] === "Z" || (Number(fields[FLAGS_FIELD]) & KERNEL_THREAD) !== 0) return false;
+  return commandLine === "" || commandLine.split("\0").includes(dataDirectory);
 }
 
 /** Sends the signal to a node and waits until its process has ended. */
