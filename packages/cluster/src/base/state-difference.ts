@@ -85,10 +85,6 @@ export function firstContradiction(node: NodeId, states: States, group: GroupNum
   return own.find(({ index }) => partiesAt(index, states, group, states.keys()).length > 1)?.index;
 }
 
-export function isContradicted(node: NodeId, states: States, group: GroupNumber): boolean {
-  return firstContradiction(node, states, group) !== undefined;
-}
-
 /** For log messages and people: "node 3 differs from nodes 1, 2". */
 export function differenceText({ parties }: StateDifference): string {
   return parties.map((nodes) => `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`).join(" against ");

@@ -134,7 +134,7 @@ export class RunningCluster implements ClusterFront {
     this.comparison = new Comparison(parts);
     this.stateReports = new StateReports(parts);
     this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports });
-    this.#states = new StateWatch({ ...parts, reports: this.stateReports, comparison: this.comparison });
+    this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
     links.snapshots.confirmState = async (group, timeoutMs) =>
       (await this.jobs.isCalledGood()) || (await this.#states.confirm(group, timeoutMs));
     const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));

@@ -1,6 +1,7 @@
 import {
   asRingtideError,
   type Clock,
+  type Disk,
   type GroupNumber,
   groupName,
   type Logger,
@@ -11,7 +12,6 @@ import {
 import { Flaw } from "../base/flaw.ts";
 import {
   differenceText,
-  isContradicted,
   type ReportedStates,
   type Standing,
   type States,
@@ -35,6 +35,8 @@ interface StateWatchParts {
   readonly peers: Pick<Peers, "isAlive">;
   readonly fitness: Fitness;
   readonly snapshots: Pick<Snapshots, "replaceState" | "aside">;
+  readonly dataDirectory: string;
+  readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -59,7 +61,7 @@ const CONFIRM_STEPS_MS = { first: 10, last: 200 };
 export class StateWatch {
   readonly #parts: StateWatchParts;
   #differing: ReadonlySet<GroupNumber> = new Set();
-  readonly #doubts = new Doubts();
+  readonly #doubts: Doubts;
   /** Changes with each change of a leader, and when something new can be compared. */
   #news = 0;
   #nextMs: number;
@@ -69,6 +71,7 @@ export class StateWatch {
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
+    this.#doubts = new Doubts({ ...parts, path: `${parts.dataDirectory}/doubts.json` });
     this.#nextMs = parts.clock.monotonicMs() + SOON_MS;
     for (const group of parts.snapshots.aside.unusable) parts.fitness.note(group, Flaw.DIFFERS, true);
   }
@@ -103,6 +106,7 @@ export class StateWatch {
 
   async #compare(): Promise<void> {
     const { replicas, snapshots, logger } = this.#parts;
+    await this.#doubts.loaded;
     const differing = new Set<GroupNumber>();
     const groups = new Set(Array.from(replicas, ({ raft }) => raft.group));
     const comparable = Array.from(replicas).flatMap((replica) => {
@@ -121,6 +125,8 @@ export class StateWatch {
         logger.warn("a replica that differs is mended later", { group: groupName(group), code, reason: message });
       });
     }
+    this.#doubts.forgetOthers(groups);
+    await this.#doubts.save();
     await snapshots.aside.forgetOthers(groups);
     this.#differing = differing;
   }
@@ -170,6 +176,7 @@ export class StateWatch {
   ): Promise<void> {
     const { self, fitness, snapshots, clock } = this.#parts;
     const telling = this.#doubts.telling(self, states, group, fitness.differs(group));
+    await this.#doubts.save();
     const standing = await this.#standing(telling, group, voters);
     const { aside } = snapshots;
     if (standing.is === "agrees") {
@@ -216,6 +223,7 @@ export class StateWatch {
     const first = replicas.require(group).storage?.stateDigests.at(-1)?.index;
     // The meta group, and a state of an older cluster.
     if (first === undefined) return true;
+    await this.#doubts.loaded;
     const beganMs = clock.monotonicMs();
     for (let stepMs = CONFIRM_STEPS_MS.first; ; stepMs = Math.min(stepMs * 2, CONFIRM_STEPS_MS.last)) {
       fitness.requireTrue(group);
@@ -227,8 +235,11 @@ export class StateWatch {
       const stateDigests = storage?.stateDigests.filter(({ index }) => index >= first) ?? [];
       const states = new Map([...others, [self, { replicas: [{ group, stateDigests }] }]]);
       if (standingOf(self, states, group, voters).is === "agrees") return true;
-      if (this.#doubts.has(group) || isContradicted(self, states, group))
+      this.#doubts.telling(self, states, group, false);
+      if (this.#doubts.has(group)) {
+        await this.#doubts.save();
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
+      }
       const running = voters.filter((node) => (states.get(node)?.replicas.length ?? 0) > 0).length;
       const waitedMs = clock.monotonicMs() - beganMs;
       if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return true;

@@ -111,12 +111,21 @@ it("gives its state to nobody when it differs, also before it was compared", asy
   expect(await open(1)).toMatchObject({ group: GROUP });
 });
 
-it("gives its state to nobody while it is not known who is right, also when the others are away", async () => {
-  const { nodes, node, spoil } = await startThree();
-  nodes.kill(1);
-  await spoil();
-  await nodes.pass(70_000);
-  nodes.kill(2);
-  const opened = nodes.during(node(3).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
-  await expect(opened).rejects.toMatchObject({ code: "DISK_CORRUPT" });
-});
+it.each(["the regular comparison", "a snapshot that was asked for"])(
+  "gives its state to nobody while it is not known who is right, also alone and after a restart: found by %s",
+  async (finder) => {
+    const { nodes, node, spoil, restart } = await startThree();
+    const refusesSnapshot = async () => {
+      const opened = nodes.during(node(3).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
+      await expect(opened).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+    };
+    await nodes.pass(5000);
+    nodes.kill(1);
+    await spoil();
+    await (finder === "the regular comparison" ? nodes.pass(70_000) : refusesSnapshot());
+    nodes.kill(2);
+    await refusesSnapshot();
+    await restart();
+    await refusesSnapshot();
+  },
+);
