@@ -94,7 +94,8 @@ async function* pairsOf(path: string, { here, there, isSent }: VerificationParts
         const [own, others] = end === 0 ? waiting : [waiting[1], waiting[0]];
         const other = others.get(value.device);
         if (other === undefined) {
-          own.set(value.device, value);
+          // In path order, the devices below a device stand between its series. So it may come up again.
+          own.set(value.device, { ...value, days: own.get(value.device)?.days.concat(value.days) ?? value.days });
           waitingDays += value.days.length;
           if (waitingDays > MAX_WAITING_DAYS) throw tooMany(path);
           continue;
