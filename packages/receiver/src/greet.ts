@@ -1,5 +1,5 @@
 import type { ClusterFront, SourcePlan } from "@ringtide/cluster";
-import { hasCode, isPrefixPath, RingtideError, splitPath, VERSION } from "@ringtide/common";
+import { addressText, hasCode, isPrefixPath, RingtideError, splitPath, VERSION } from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
 import { type DoorHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
 import { limitsOf } from "./limits.ts";
@@ -34,7 +34,7 @@ export async function greet(
     serverVersion: VERSION,
     maxChunkBytes: limitsOf(config).chunkBytes,
     windowBytes,
-    nodes: Array.from(others, ([nodeId, { host, port }]) => ({ nodeId, address: `${host}:${port}` })),
+    nodes: Array.from(others, ([nodeId, address]) => ({ nodeId, address: addressText(address) })),
   };
 }
 
