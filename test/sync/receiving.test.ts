@@ -97,6 +97,7 @@ it("refuses what is not as it was sent, and takes nothing that follows it", asyn
     [chunkOf(flipped(block)), "BLOCK_MALFORMED", ""],
     [chunkOf(bytes.subarray(0, 40)), "FRAME_MALFORMED", ""],
     [{ ...chunkOf(bytes), decompressedBytes: 100 }, "FRAME_MALFORMED", ""],
+    [{ ...(await compressedChunk(good(2))), decompressedBytes: 2 ** 31 }, "FRAME_MALFORMED", "at most"],
     [chunkOf(encodeItems([])), "FRAME_MALFORMED", "without items"],
     [chunkOf(encodeItems(good(1))), "FRAME_MALFORMED", "place"],
     [chunkOf(encodeItems([rowsOf(at(2), "root.elsewhere", [1n], { s: ["DOUBLE", [1]] })])), "PATH_INVALID", "below"],

@@ -41,7 +41,7 @@ export function syncDoor(net: Net, compression: Compression): Door {
 }
 
 function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
-  const { joinedBytes, sharedBytes, sharedWindowBytes } = limitsOf(host.config);
+  const { chunkBytes, joinedBytes, sharedBytes, sharedWindowBytes } = limitsOf(host.config);
   const patienceMs = Math.min(LONGEST_PATIENCE_MS, host.config.writeOperationTimeoutMs);
   const memory = new SharedMemory(sharedBytes);
   const windows = new Windows(sharedWindowBytes);
@@ -61,7 +61,7 @@ function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
     duplex: {
       Send: (stream, caller) => {
         const { clock, calls, serving } = host;
-        const options = { clock, calls, serving, compression, memory, windows, joinedBytes, patienceMs };
+        const options = { clock, calls, serving, compression, memory, windows, chunkBytes, joinedBytes, patienceMs };
         logIn(host, caller).then(
           (principal) => new SendStream(stream, { ...options, principal }),
           (error: unknown) => stream.close(asRingtideError(error)),

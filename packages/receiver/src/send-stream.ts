@@ -25,6 +25,8 @@ export interface SendStreamOptions {
   readonly memory: SharedMemory;
   readonly windows: Windows;
   readonly patienceMs: number;
+  /** Largest chunk, when decompressed. */
+  readonly chunkBytes: number;
   /** What waits is joined up to this size. */
   readonly joinedBytes: number;
 }
@@ -90,9 +92,9 @@ export class SendStream {
   }
 
   async #readChunk(sequence: number, chunk: SyncChunk, range: IncomingRange): Promise<void> {
-    const { memory, compression, calls, joinedBytes } = this.#options;
+    const { memory, compression, calls, chunkBytes, joinedBytes } = this.#options;
     this.#heard(range, chunk.items.length);
-    const heldBytes = memoryOf(chunk);
+    const heldBytes = memoryOf(chunk, chunkBytes);
     await memory.take(heldBytes, this.#cut.signal);
     const sinceMs = calls.nowMs;
     const outcomes: Outcome[] = [];
@@ -106,7 +108,7 @@ export class SendStream {
       // After a failure, chunks are answered and not looked at.
       const pieces =
         range.failure === undefined
-          ? range.piecesOf(await readChunk(chunk, compression), joinedBytes)
+          ? range.piecesOf(await readChunk(chunk, compression, chunkBytes), joinedBytes)
           : [range.nothing];
       for (const piece of pieces)
         this.#queue.add({
