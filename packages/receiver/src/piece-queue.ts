@@ -17,6 +17,9 @@ export interface WaitingPiece extends Piece {
   readonly done: (outcome: Outcome) => void;
 }
 
+/** A part that names a range has no size, and takes memory all the same. */
+const MAX_WAITING_PIECES = 256;
+
 type Take = (range: IncomingRange, pieces: readonly Piece[]) => Promise<Outcome>;
 
 /**
@@ -44,9 +47,9 @@ export class PieceQueue {
     if (!this.#isWriting) void this.#writeAll();
   }
 
-  /** Resolves when fewer bytes wait than an entry takes. */
+  /** Resolves when fewer bytes wait than an entry takes, and not too many pieces. */
   async room(): Promise<void> {
-    while (this.#sizeBytes >= this.#maxBytes) await this.#changed();
+    while (this.#sizeBytes >= this.#maxBytes || this.#pieces.length >= MAX_WAITING_PIECES) await this.#changed();
   }
 
   /** Resolves when nothing waits and nothing is under way. */

@@ -86,3 +86,16 @@ it("says when there is room again", async () => {
   await tried.end();
   expect(hasRoom).toBe(true);
 });
+
+it("has no room for any number of parts without items, such as those that name a range", async () => {
+  const tried = new Tried();
+  for (let i = 0; i < 1000; i++) tried.add("a", 0);
+  let hasRoom = false;
+  void tried.queue.room().then(() => {
+    hasRoom = true;
+  });
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(hasRoom).toBe(false);
+  await tried.end();
+  expect(hasRoom).toBe(true);
+});
