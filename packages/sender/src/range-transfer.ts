@@ -105,11 +105,14 @@ export class RangeTransfer {
     const { attempts, delivery, log, tally } = this.#parts;
     const ending = new AbortController();
     const kept = this.#keep(ending.signal);
+    let isWhole = false;
     try {
       while (await attempts.run(() => this.#trySending()));
+      isWhole = !this.#isCutShort;
     } finally {
       ending.abort();
       await kept;
+      if (!isWhole) await this.#keepRefusals();
     }
     if (this.#hasMovedOn) {
       delivery.close();
@@ -250,6 +253,18 @@ export class RangeTransfer {
     this.#note.refuse(refusal);
     this.#hasNewRefusals = true;
     if (tally.refuse(refusal)) ports.logger.warn("the centre does not take all of a series", { ...refusal });
+  }
+
+  /** The range goes on later, behind what was refused. Nothing would name that again. */
+  async #keepRefusals(): Promise<void> {
+    if (!this.#hasNewRefusals) return;
+    try {
+      // The note of a later range must stay as it is.
+      await this.#tellNode(false);
+      if (!this.#hasMovedOn) await this.#tellNode();
+    } catch (error) {
+      this.#parts.ports.logger.warn("the node was not told what the centre has refused", { reason: String(error) });
+    }
   }
 
   /** Frees the room of files that the group has replaced. */

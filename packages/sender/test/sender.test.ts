@@ -117,6 +117,16 @@ it("leaves out series whose paths are too long at the centre, and notes them", a
   expect(await centre.group.rows(`root.${"f".repeat(30)}.sg.d`)).toHaveLength(3);
 });
 
+it("notes what was left out also when the round ends early", async () => {
+  const { edge, centre, settings } = await start();
+  const long = "x".repeat(1000);
+  edge.group.write(DEVICE, 0, 3, undefined, ["s", long]);
+  centre.fault = ({ chunk }) => (chunk !== null && centre.chunks.length > 0 ? "breaks before" : undefined);
+  const round = sendOnce({ ...settings, targetPath: `root.${"f".repeat(30)}`, maxFailures: 1 });
+  await expect(round).rejects.toMatchObject({ code: "NET_CLOSED" });
+  expect(JSON.parse(edge.notes.at(-1) ?? "{}").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
+});
+
 it("tells the centre of storage groups that were created since", async () => {
   const { edge, centre, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
