@@ -1,8 +1,11 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { afterEach, expect, it } from "vitest";
+import { getPriority } from "node:os";
+import { afterEach, expect, it, onTestFinished } from "vitest";
 import { eventually } from "../support/cluster.ts";
 import { freePort } from "../support/doors.ts";
-import { isAlive, runScript, Script, temporaryDirectory } from "../support/scripts.ts";
+import { isAlive, PROJECT, runScript, Script, temporaryDirectory } from "../support/scripts.ts";
 
 /* The program by itself: no node runs, and nothing answers for the other cluster. */
 
@@ -44,6 +47,24 @@ it("runs once for each data directory and centre, also after a kill -9, and is s
   expect(await third.finished()).toMatchObject({ code: 0 });
   expect(isAlive(third.child.pid ?? 0)).toBe(false);
   expect((await runScript("stop-sync-client.sh", [], { cwd })).out).toMatch(/^no sync client of /);
+});
+
+it("keeps a lower priority with which it was started", async () => {
+  const command = [`${PROJECT}/sbin/start-sync-client.sh`, "--server_port", `${await freePort()}`];
+  const child = spawn("nice", ["-n", "11", ...command], { cwd: home(), stdio: ["ignore", "ignore", "pipe"] });
+  const closed = once(child, "close");
+  onTestFinished(async () => {
+    child.kill("SIGKILL");
+    await closed;
+  });
+  let said = "";
+  for await (const text of child.stderr.iterator({ destroyOnReturn: false })) {
+    said += String(text);
+    if (said.includes("sending the rows")) break;
+  }
+  child.stderr.resume();
+  expect(said).toContain("sending the rows");
+  expect(getPriority(child.pid)).toBeGreaterThanOrEqual(Math.min(getPriority() + 11, 19));
 });
 
 it("says with its exit code whether a person has to change something", async () => {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { constants, setPriority } from "node:os";
+import { constants, getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import { asRingtideError, hasCode, nullLogger, printable, RingtideError } from "@ringtide/common";
 import {
@@ -93,8 +93,8 @@ async function run(argv: readonly string[]): Promise<number> {
   const { dataDirectory, centre } = settings;
   const sends = lock(`${dataDirectory}/sync-client/${centre}/lock`, args.verified !== undefined);
   writeRunFile(args.home, "sync-client", { centre });
-  // The node and its clients go first.
-  setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+  // The node and its clients go first. Only root could raise a priority that is lower already.
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   const screen = new Console(
     (text) => process.stderr.write(text),
     process.stderr.isTTY === true,
