@@ -30,6 +30,12 @@ export function isForPeople({ code }: RingtideError): boolean {
   return FOR_PEOPLE.has(code);
 }
 
+/** True when a later round may succeed although nobody changes anything. A repeat does no harm, whatever the outcome was. */
+export function mayPassByItself(error: RingtideError): boolean {
+  const { code, spec } = error;
+  return !isForPeople(error) && (spec.retryable || !spec.outcomeKnown || code === "HOST_UNRESOLVED");
+}
+
 /** Refusals of parts that are about the source or the state of the centre. */
 const ABOUT_ALL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "DISK_FULL",

@@ -1,4 +1,4 @@
-export { isForPeople } from "./attempts.ts";
+export { mayPassByItself } from "./attempts.ts";
 export type { Difference } from "./comparison.ts";
 export type { SenderPorts } from "./ports.ts";
 export type { Progress, RoundReport } from "./report.ts";

@@ -15,7 +15,7 @@ import {
   zstdCompression,
 } from "@ringtide/common/node";
 import { type ClientTls, createNet } from "@ringtide/rpc";
-import { isForPeople, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sender";
+import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sender";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
 import { takeLock } from "./lock.ts";
@@ -152,7 +152,7 @@ else
     (thrown: unknown) => {
       const error = asRingtideError(asDiskError(thrown));
       process.stderr.write(`${error.code}: ${printable(error.message)}\n`);
-      const isLater = argv.includes("--verify") || (error.spec.retryable && !isForPeople(error));
+      const isLater = argv.includes("--verify") || mayPassByItself(error);
       process.exit(isLater ? ExitCode.later : ExitCode.forPeople);
     },
   );
