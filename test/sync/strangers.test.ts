@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../support/cluster.ts";
+import { LINK_ADDRESS } from "../support/sites.ts";
 import { greet, syncConnection } from "../support/sync-client.ts";
 
 let state: LocalClusterState;
@@ -27,6 +28,15 @@ it.each([
   socket.write(Uint8Array.from(bytes));
   await once(socket, "close");
   await expect.poll(() => log().slice(before)).toContain("as the sync client and the pipes of Apache IoTDB do");
+});
+
+it("closes a caller whose address is not in the white list, and the log names it", async () => {
+  const before = log().length;
+  const socket = connect({ ...door(), localAddress: LINK_ADDRESS });
+  socket.on("error", () => undefined).resume(); // it may be reset
+  await new Promise((resolve) => socket.on("close", resolve));
+  await expect.poll(() => log().slice(before)).toContain("its address is not in the port's white list");
+  expect(log().slice(before)).toContain(LINK_ADDRESS);
 });
 
 it("goes on serving its own senders", async () => {

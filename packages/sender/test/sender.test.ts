@@ -127,6 +127,22 @@ it("notes what was left out also when the round ends early", async () => {
   expect(JSON.parse(edge.notes.at(-1) ?? "{}").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
 });
 
+it("sends a storage group from when it is added to the list, and the rest when it is told to", async () => {
+  const { edge, centre, settings } = await start();
+  edge.storageGroups = ["root.a", "root.b"];
+  for (const device of ["root.a.d", "root.b.d"]) edge.group.write(device, 0, 10);
+  await sendOnce({ ...settings, storageGroups: ["root.a"] });
+  edge.group.write("root.b.d", 10, 5);
+  const both = { ...settings, storageGroups: ["root.a", "root.b"] };
+  await sendOnce(both);
+  const rows = await edge.group.rows("root.b.d");
+  expect(await centre.group.rows("root.b.d")).toEqual(rows.slice(10));
+  const sender = await Sender.open(portsOf(), both);
+  await sender.resend(new PathPattern("root.b"), () => ({ from: 0n, to: 99n }), signal);
+  sender.close();
+  expect(await centre.group.rows("root.b.d")).toEqual(rows);
+});
+
 it("tells the centre of storage groups that were created since", async () => {
   const { edge, centre, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
