@@ -68,6 +68,8 @@ export class StateWatch {
   #isComparing = false;
   /** How often a state was asked for. The nodes that have it take turns. */
   #attempts = 0;
+  /** When all of a replica that is out may be compared again. */
+  readonly #nextContentMs = new Map<GroupNumber, number>();
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
@@ -181,6 +183,7 @@ export class StateWatch {
     const { aside } = snapshots;
     if (standing.is === "agrees") {
       this.#doubts.forget(group);
+      this.#nextContentMs.delete(group);
       fitness.note(group, Flaw.DIFFERS, false);
       await aside.finish(group);
       return;
@@ -198,18 +201,31 @@ export class StateWatch {
    * replica that was out of service before is compared again.
    */
   async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
-    const { self, comparison, snapshots, logger } = this.#parts;
+    const { self, snapshots, logger } = this.#parts;
     const standing = standingOf(self, states, group, voters);
     if (standing.is === "differs") return standing;
     const wasOut = snapshots.aside.unusable.includes(group);
-    const content =
-      (await comparison.last(group, voters)) ?? (wasOut ? await comparison.now(group, voters, AGAIN_MS) : undefined);
+    const content = await this.#content(group, voters, wasOut);
     if (content === undefined) return standing;
     const { is, in: kinds, from } = content;
-    if (wasOut && is === "unknown") return { is };
+    // The state digests may agree, and say nothing of why it is out.
+    if (wasOut && (is === "unknown" || from.length === 0)) return { is: "unknown" };
     if (is !== "differs" || from.length === 0) return standing;
     logger.error("a replica has not what the majority has", { group: groupName(group), differs: kinds.join() });
     return { is, from };
+  }
+
+  /**
+   * Nodes forget what they had at a log position when they start. So a replica that is out is compared at a new one, while
+   * no majority knows the last. That closes a file: once a minute is enough.
+   */
+  async #content(group: GroupNumber, voters: readonly NodeId[], wasOut: boolean) {
+    const { comparison, clock } = this.#parts;
+    const last = await comparison.last(group, voters);
+    const isEarly = clock.monotonicMs() < (this.#nextContentMs.get(group) ?? 0);
+    if (!wasOut || (last !== undefined && (last.from.length > 0 || isEarly))) return last;
+    this.#nextContentMs.set(group, clock.monotonicMs() + INTERVAL_MS);
+    return comparison.now(group, voters, AGAIN_MS);
   }
 
   /**

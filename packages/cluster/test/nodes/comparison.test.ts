@@ -108,6 +108,30 @@ it.each([0, 5, 20, 60])("goes on to mend it after kill -9, %i ms after it went o
   expect(await compare()).toEqual(agrees);
 });
 
+it("keeps it out of service while no majority can tell, and compares it anew when one can", async () => {
+  const { nodes, node, compare, seriesAt } = await startThree();
+  const differs = () =>
+    node(2)
+      .cluster.localStatus()
+      .replicas.find(({ group }) => group === GROUP)?.differs;
+  nodes.kill(2);
+  await nodes.during(renameSeries(nodes, 2));
+  await nodes.during(nodes.start(2));
+  expect(await compare()).toMatchObject({ is: "differs" });
+  const marks = `${nodes.directory(2)}/aside/marks.json`;
+  const { disk } = nodes.machine(2);
+  await nodes.until("it is being replaced", () => disk.files(nodes.directory(2)).some(({ path }) => path === marks));
+  nodes.kill(2);
+  nodes.kill(3);
+  await nodes.during(nodes.start(2));
+  await nodes.pass(30_000);
+  expect([seriesAt(2), differs()]).toEqual(["steed", "mending"]);
+  // It forgets what it had at the last comparison.
+  nodes.kill(1);
+  await nodes.during(Promise.all([nodes.start(1), nodes.start(3)]));
+  await nodes.until("it is in service again", () => seriesAt(2) === "speed" && differs() === undefined, 300_000);
+});
+
 /** Changes a letter in the key-value store of a node that is down. */
 async function renameSeries(nodes: VirtualNodes, id: number): Promise<void> {
   const kv = await nodes
