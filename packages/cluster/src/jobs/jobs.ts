@@ -1,4 +1,11 @@
-import { asRingtideError, type NodeId, type Random, RingtideError, randomUuid } from "@ringtide/common";
+import {
+  asRingtideError,
+  type GroupNumber,
+  type NodeId,
+  type Random,
+  RingtideError,
+  randomUuid,
+} from "@ringtide/common";
 import { askJson } from "../links/json-call.ts";
 import type { Transport } from "../links/transport.ts";
 import { JOB_KINDS, type Job, type JobPart } from "./job.ts";
@@ -52,10 +59,11 @@ export class Jobs {
     return [this.#parts.self, ...this.#parts.membership.others];
   }
 
-  /** True while others get replicas from this node because a person has called them good. */
-  async isCalledGood(): Promise<boolean> {
+  /** True while others get this replica from this node because a person has called it good. */
+  async isCalledGood(group: GroupNumber): Promise<boolean> {
     const own = this.#own.now;
     if (own?.job.from !== this.#parts.self || own.state === "stopped") return false;
+    if (own.job.groups?.includes(group) === false) return false;
     return Array.from((await this.parts()).values()).some(
       (part) => part?.job.id === own.job.id && part.state === "runs",
     );

@@ -136,7 +136,7 @@ export class RunningCluster implements ClusterFront {
     this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports });
     this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
     links.snapshots.confirmState = async (group, timeoutMs) =>
-      (await this.jobs.isCalledGood()) || (await this.#states.confirm(group, timeoutMs));
+      (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
     const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));
     for (const task of leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }))
       this.whileLeading(task);

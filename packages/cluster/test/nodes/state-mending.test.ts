@@ -111,6 +111,16 @@ it("gives its state to nobody when it differs, also before it was compared", asy
   expect(await open(1)).toMatchObject({ group: GROUP });
 });
 
+it("gives its state to nobody when a person has called the node good for other groups", async () => {
+  const { nodes, node, spoil } = await startThree();
+  nodes.kill(1);
+  await spoil();
+  const other = dataGroup(2, 0);
+  await nodes.during(node(2).cluster.jobs.begin({ kind: "full", nodes: [2], groups: [other], from: 3 }));
+  const opened = nodes.during(node(3).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
+  await expect(opened).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+});
+
 it.each(["the regular comparison", "a snapshot that was asked for"])(
   "gives its state to nobody while it is not known who is right, also alone and after a restart: found by %s",
   async (finder) => {

@@ -1,4 +1,4 @@
-import { type DataGroupPlan, type RunningCluster, stateDifference } from "@ringtide/cluster";
+import { type DataGroupPlan, type RunningCluster, standingOf, stateDifference } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import type { JobKind } from "@ringtide/proto";
 import { type Fields, numberOf, optionalText, textOf } from "../fields.ts";
@@ -80,10 +80,13 @@ export function contestedIn(
 function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefined, from: NodeId): void {
   if (facts.statuses.get(from) === undefined)
     throw new RingtideError("REPLICA_UNFIT", `node ${from} does not answer: name a node that runs`);
-  const needed = new Set([...(meant ?? []), ...contestedIn(facts, meant).map(({ group }) => group)]);
+  const contested = contestedIn(facts, meant).map(({ group }) => group);
   for (const { group, members } of facts.groups) {
-    if (members.includes(from)) requireWhole(facts, group, from);
-    else if (needed.has(group))
+    if (meant?.includes(group) === false) continue;
+    if (members.includes(from)) {
+      requireWhole(facts, group, from);
+      if (!contested.includes(group)) requireAgreeing(facts, { group, members }, from);
+    } else if (meant !== undefined || contested.includes(group))
       throw new RingtideError(
         "REPLICA_UNFIT",
         `node ${from} has no replica of ${groupName(group)}: name one of ${members.join(", ")}`,
@@ -96,6 +99,20 @@ function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId): vo
   if (damagedFiles === 0 && serves) return;
   const state = damagedFiles > 0 ? "is damaged itself" : "does not serve";
   throw new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
+}
+
+/** With one more replica of its kind, a minority would be the majority, and the rest would get its state too. */
+function requireAgreeing(
+  facts: ClusterFacts,
+  { group, members }: Pick<DataGroupPlan, "group" | "members">,
+  node: NodeId,
+): void {
+  const isOut = replicaOf(facts, group, node)?.differs !== undefined;
+  if (isOut || standingOf(node, facts.statuses, group, members).is === "differs")
+    throw new RingtideError(
+      "REPLICA_UNFIT",
+      `the replica of ${groupName(group)} on node ${node} differs from the majority: name another node`,
+    );
 }
 
 /** REPLICA_UNFIT unless each replica of `node` can come from others. */
