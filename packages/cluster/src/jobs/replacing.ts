@@ -136,7 +136,11 @@ async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplic
   const isGood = (id: NodeId) => difference.parties.find((party) => party.includes(id))?.includes(from ?? 0) !== false;
   if (from === undefined || isGood(self)) return true;
   // One after the other: with the first one, there may be a majority.
-  if (voters.some((id) => id < self && !isGood(id))) return false;
+  const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && !isGood(id));
+  if (earlier !== undefined) {
+    work.waitsFor(`node ${earlier} gets ${groupName(group)} from node ${from} first`);
+    return false;
+  }
   await snapshots.aside.keep(group, replica.snapshot.exporter);
   await replace(work, parts, replica, (missingBytes) => work.left(missingBytes));
   return true;

@@ -1,5 +1,5 @@
 import type { ClusterNode } from "@ringtide/cluster";
-import { encodeCommand } from "@ringtide/engine";
+import { encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { expect, it } from "vitest";
 import { amount } from "../../../../test/support/amount.ts";
 import { replicaOf } from "../support/nodes.ts";
@@ -185,14 +185,19 @@ it("brings a replica back that stays out because it differed twice within a day"
   await nodes.until("it is back", () => states() === 1 && !isOut(), 120_000);
 });
 
-it("takes the state of the node that a person calls good, when all replicas differ", async () => {
-  const { nodes, node, storage, write, ended } = await withFiles();
-  for (const id of [2, 3]) {
+/** Has each of these nodes apply the next entries in a way of its own. */
+function divert(storage: (id: number) => ReplicaStorage, ids: readonly number[]): void {
+  for (const id of ids) {
     const apply = storage(id).apply.bind(storage(id));
     const values = [{ kind: "integer", value: BigInt(id) } as const];
     const rows = [{ device: "root.a.d", time: BigInt(id), measurements: ["n"], values }];
     storage(id).apply = (index) => apply(index, encodeCommand(undefined, { kind: "insertRows", rows }));
   }
+}
+
+it("takes the state of the node that a person calls good, when all replicas differ", async () => {
+  const { nodes, node, storage, write, ended } = await withFiles();
+  divert(storage, [2, 3]);
   await write();
   const states = () => new Set(ALL.map((id) => storage(id).stateDigests.at(-1)?.digest)).size;
   expect(states()).toBe(3);
@@ -204,4 +209,13 @@ it("takes the state of the node that a person calls good, when all replicas diff
   await ended(2, ALL);
   await write();
   expect(states()).toBe(1);
+});
+
+it("does not wait for a node that the job is not about, when all replicas differ", async () => {
+  const { nodes, node, storage, write, ended } = await withFiles();
+  divert(storage, [2, 3]);
+  await write();
+  await nodes.during(node(2).cluster.jobs.begin({ kind: "partial", nodes: [3], groups: [GROUP], from: 1 }));
+  await ended(2, [3]);
+  expect(storage(3).stateDigests.at(-1)).toEqual(storage(1).stateDigests.at(-1));
 });
