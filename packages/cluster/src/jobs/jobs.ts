@@ -107,6 +107,12 @@ export class Jobs {
     await Promise.all(this.#members.map((member) => this.#tell(member, { ask: "stop", id })));
   }
 
+  /** Ends the last job of each member. One that was cut off may still be at an earlier job than the others. */
+  async stopAll(): Promise<void> {
+    const known = Array.from((await this.parts()).values()).flatMap((part) => part?.job ?? []);
+    await Promise.all(Array.from(new Map(known.map((job) => [job.id, job])).values(), (job) => this.stop(job)));
+  }
+
   /** Like `#ask`, but undefined when there is no answer. */
   async #tell(member: NodeId, question: JobQuestion): Promise<JobPart | null | undefined> {
     try {

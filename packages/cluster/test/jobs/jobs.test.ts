@@ -165,3 +165,17 @@ it("finds damage in key-value store and log, which the next start of the node me
   await nodes.during(node(1).cluster.jobs.begin({ kind: "verify", nodes: ALL }));
   expect((await ended(1)).get(2)?.damages).toEqual([]);
 });
+
+it("stops an earlier job too, which a node goes on with because it was cut off", async () => {
+  const { nodes, node, bytes, parts } = await withFiles();
+  const { jobs } = node(1).cluster;
+  await nodes.during(jobs.begin({ ...order, bytesPerSecond: bytes / 1000 }));
+  nodes.world.network.partition(["n1", "n2"], ["n3"]);
+  await nodes.during(jobs.stopAll());
+  await nodes.during(jobs.begin(order));
+  nodes.world.network.healAll();
+  await nodes.pass(20_000);
+  await expect(nodes.during(jobs.begin(order))).rejects.toMatchObject({ code: "JOB_RUNNING" });
+  await nodes.during(jobs.stopAll());
+  expect((await parts(1)).get(3)).toMatchObject({ state: "stopped" });
+});

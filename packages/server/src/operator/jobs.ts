@@ -24,8 +24,7 @@ export async function beginJob(cluster: RunningCluster, fields: Fields): Promise
 
 /** Ends the job that runs. */
 export async function stopJob(cluster: RunningCluster): Promise<JobReport> {
-  const last = newestIn(await cluster.jobs.parts());
-  if (last !== undefined) await cluster.jobs.stop(last.job);
+  await cluster.jobs.stopAll();
   return jobReport(cluster);
 }
 
