@@ -59,7 +59,12 @@ export function verifyText(report: VerifyReport, question: Question = {}): strin
 }
 
 function adviceFor({ groups }: VerifyReport): string {
-  const mends = "Nodes mend this by themselves: ask again";
+  // State digests leave out the files of merges, so nodes do not notice that.
+  const isUnnoticed = ({ replicas, difference }: Group) =>
+    difference === undefined && replicas.some(({ problems }) => problems.some(({ kind }) => kind === "differing"));
+  const mends = groups.some(isUnnoticed)
+    ? "Nodes mend a differing file once nodetool verify --advanced has found it"
+    : "Nodes mend this by themselves: ask again";
   const lost = groups.flatMap(({ replicas }) => damagedEverywhere(replicas))[0];
   if (lost === undefined) return mends;
   const file = printable(lost);

@@ -211,6 +211,8 @@ it("verify names files with a problem, and says when it could not tell", () => {
     expect.stringMatching(/^not all replicas/),
     expect.stringMatching(/^could not tell/),
   ]);
+  const differing = { kind: "differing", file: "16-3.tsfile" } as const;
+  expect(text({ node: 1, ...replica, state: "differs", problems: [differing] }).at(-1)).toMatch(/verify --advanced/);
   const everywhere = [1, 2].map((node) => ({ node, ...replica, problems: [damaged] }));
   expect(text(...everywhere).at(-1)).toMatch(/16-2.tsfile stays damaged.* nodetool repair --accept-loss 16-2.tsfile/);
 });

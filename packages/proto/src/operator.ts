@@ -369,8 +369,8 @@ export interface VerifiedReplica {
   readonly bytes: number;
   readonly problems: readonly {
     /**
-     * `damaged`: missing, cut or with a wrong checksum; it is fetched again. `differing`: most replicas have another file of
-     * this name. `orphaned`: it belongs to no replica.
+     * `damaged`: missing, cut or with a wrong checksum; it is fetched again. `differing`: half of the replicas or more have
+     * another file of this name. `orphaned`: it belongs to no replica.
      */
     readonly kind: "damaged" | "differing" | "orphaned";
     readonly file: string;

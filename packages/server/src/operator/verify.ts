@@ -50,7 +50,7 @@ function mayHave(examined: Examined, { group, members }: Group): boolean {
   return replicasIn(examined, group).length > 0 || members.some((node) => examined.get(node) === undefined);
 }
 
-function verifiedGroup({ group, members }: Group, findings: Findings): VerifyReport["groups"][number] {
+export function verifiedGroup({ group, members }: Group, findings: Findings): VerifyReport["groups"][number] {
   const { statuses, compared } = findings;
   const replicas = members.map((node) => verifiedReplica(node, { group, members }, findings));
   const { index = 0, replicas: standings } = compared?.get(group) ?? {};
@@ -113,9 +113,9 @@ function replicasIn(examined: Examined, group: number): readonly ExaminedReplica
   return Array.from(examined.values()).flatMap((replicas = []) => replicas.filter((one) => one.group === group));
 }
 
-/** More replicas have another file of this name than have this one. */
+/** At least as many replicas have another file of this name as have this one. */
 function isOutvoted(examined: Examined, group: number, name: string, digest: string | undefined): boolean {
   const digests = replicasIn(examined, group).flatMap(({ files }) => files[name] ?? []);
   const same = digests.filter((one) => one === digest).length;
-  return digests.length - same > same;
+  return digests.length - same >= same;
 }
