@@ -226,6 +226,7 @@ it("finds a node that is down, and a number of replicas that differs from the co
   expect(code).toBe(1);
   expect((await ask(1, "verify")).code).toBe(2);
   expect((await ask(1, "verify", "--advanced")).code).toBe(2);
+  expect(await ask(3, "verify")).toMatchObject({ code: 2, err: expect.stringMatching(/^NET_UNREACHABLE/) as string });
   expect(out).toMatch(/^node-down: node 3 \(127.0.0.1, meta port \d+\) does not answer\n {2}→ start it/);
 });
 

@@ -6,6 +6,11 @@ import type { Call } from "./command.ts";
 const AGAIN_MS = 500;
 const SILENCE_MS = 60_000;
 
+/** The node is down, starts or stops. */
+export function isSilence(error: unknown): boolean {
+  return hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN");
+}
+
 /** Asks about work that goes on whichever node is down: first the node that the call names, then the others. */
 export class AnyNode {
   readonly #access: Call["access"];
@@ -32,8 +37,7 @@ export class AnyNode {
           this.#addresses = [at, ...this.#addresses.filter((one) => one !== at)];
           return answer;
         } catch (error) {
-          if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
-            throw error;
+          if (!isSilence(error)) throw error;
         }
     throw new RingtideError("NET_UNREACHABLE", "no node answers any more");
   }

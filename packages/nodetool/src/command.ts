@@ -41,5 +41,7 @@ export interface Command {
   readonly options?: Readonly<Record<string, Options>>;
   /** It is about the asked node, so no other one may answer. */
   readonly isForOneNode?: boolean;
+  /** Exit code 1 tells of damage. So it is 2 when no node answers. */
+  readonly tellsOfDamage?: boolean;
   readonly run: (call: Call) => Promise<Answer | LongAnswer>;
 }

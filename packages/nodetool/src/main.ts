@@ -12,6 +12,7 @@ import {
   withPasswordFlag,
 } from "@ringtide/common/node";
 import yargs from "yargs";
+import { isSilence } from "./any-node.ts";
 import type { Arguments, Call, Command } from "./command.ts";
 import { config } from "./config.ts";
 import { doctor } from "./doctor.ts";
@@ -123,6 +124,7 @@ async function run(argv: readonly string[]): Promise<void> {
   const nodes = nodesToAsk(args).slice(0, command.isForOneNode === true ? 1 : undefined);
   const answer = await askInTurn(nodes, call.note, (address) => command.run({ ...call, address })).catch(
     (error: unknown) => {
+      if (command.tellsOfDamage === true && isSilence(error)) process.exitCode = 2;
       throw explainRefusal(error, credentials);
     },
   );
@@ -139,5 +141,5 @@ async function run(argv: readonly string[]): Promise<void> {
 run(process.argv.slice(2)).catch((error: unknown) => {
   const { code, message } = asRingtideError(error);
   process.stderr.write(`${code}: ${printableMessage(message)}\n`);
-  process.exitCode = 1;
+  process.exitCode ??= 1;
 });

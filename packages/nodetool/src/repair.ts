@@ -10,6 +10,7 @@ export const repair: Command = {
   usage: "repair",
   describe:
     "read all replicas, and mend what is damaged. Exit code 0: all is whole; 1: something differs or is damaged; 2: could not tell",
+  tellsOfDamage: true,
   options: {
     partial: { type: "boolean", conflicts: "full", describe: "copy only what is damaged (the default)" },
     full: { type: "boolean", describe: "get all replicas of --node anew from the others" },

@@ -7,6 +7,7 @@ import { limitIn, textIn } from "./values.ts";
 export const verify: Command = {
   usage: "verify",
   describe: "whether the replicas of each group agree. Exit code 1: something differs or is damaged; 2: could not tell",
+  tellsOfDamage: true,
   options: {
     "storage-group": {
       type: "string",
