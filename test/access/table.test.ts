@@ -104,6 +104,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "lead", group: "data(1,0)", node: 99 },
   { do: "forceQuorum", isTrial: true },
   { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false },
+  { do: "verify" },
   { do: "job" },
   { do: "planJob", kind: "verify" },
   { do: "beginJob", kind: "full", node: 99 },
