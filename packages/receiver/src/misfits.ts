@@ -21,7 +21,7 @@ import { encodeWidened, widen } from "./widen.ts";
 
 type RowsItem = Extract<ImportItem, { readonly kind: "rows" }>;
 
-/** Series that are remembered. With more, they are asked for again. */
+/** Series that are remembered from one entry to the next. With more, they are asked for again. */
 const MAX_KNOWN = 50_000;
 
 type KnownCluster = Pick<ClusterFront["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
@@ -38,7 +38,6 @@ export class Misfits {
 
   /** True when the refusal says something new about the items: then they may fit another time. */
   learn(refusal: RingtideError, items: readonly ImportItem[], cluster: KnownCluster): boolean {
-    if (this.#types.size + this.#impossible.size > MAX_KNOWN) this.#forget();
     switch (refusal.code) {
       case "TYPE_MISMATCH":
         return refusedSeries(refusal).reduce((isNew, { path, want }) => this.#learnType(path, want) || isNew, false);
@@ -59,7 +58,9 @@ export class Misfits {
     }
   }
 
-  #forget(): void {
+  /** Call it between entries. All groups have to take an entry at once, so what one has refused must be known until then. */
+  forgetIfMany(): void {
+    if (this.#types.size + this.#impossible.size <= MAX_KNOWN) return;
     this.#types.clear();
     this.#impossible.clear();
     this.#named.clear();

@@ -30,6 +30,7 @@ interface TakeOptions {
  * What does not fit the series of this cluster is widened or left out.
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
+  range.misfits.forgetIfMany();
   const refused: SyncRefused[] = [];
   const all = pieces.flatMap(({ items }) => items);
   return { affected: await takeItems(range, all, refused, options), refused };
