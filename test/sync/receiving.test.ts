@@ -138,6 +138,20 @@ it("widens columns where nothing is lost, leaves out the others, and names them 
   ]);
 });
 
+it("names a column again that it has left out of a chunk which comes again", async () => {
+  feeds++;
+  await session.execute("CREATE TIMESERIES root.again.d.flag WITH DATATYPE=BOOLEAN");
+  const item = rowsOf(at(1), "root.again.d", [1n], { flag: ["INT32", [1]], fine: ["TEXT", ["x"]] });
+  for (const affected of [1, 0]) {
+    const from = await sender();
+    await from.range(range(50));
+    const refused = [{ path: "root.again.d.flag" }];
+    expect(await from.items([item])).toMatchObject({ error: null, affected, refused });
+    if (affected > 0) await session.execute("INSERT INTO root.again.d(time, fine) VALUES (1, 'y')");
+  }
+  expect(await rows("SELECT flag, fine FROM root.again.d")).toEqual([[1, null, "y"]]);
+});
+
 it("leaves out series and rows that cannot be here, and takes the rest", async () => {
   feeds++;
   await session.execute("CREATE STORAGE GROUP root.deep.below");

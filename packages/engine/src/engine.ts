@@ -247,8 +247,15 @@ export class Engine implements ReplicaStorage {
     const { maxEntryBytes, timeLimit } = this.#options;
     const isNew = (request: RequestId) => this.isNew(request);
     // A replica that lacks entries may lack the range that came last.
-    const missing = (command: ImportCommand) => (isCurrent ? missingOf(command, this.#state.origins) : command.items);
-    return checkPayload(payload, this.#state.schema, { maxEntryBytes, timeLimit, isCurrent, rules, isNew, missing });
+    const checkOrigin = (command: ImportCommand) => isCurrent && missingOf(command, this.#state.origins);
+    return checkPayload(payload, this.#state.schema, {
+      maxEntryBytes,
+      timeLimit,
+      isCurrent,
+      rules,
+      isNew,
+      checkOrigin,
+    });
   }
 
   isNew(request: RequestId): boolean {

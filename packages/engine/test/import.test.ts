@@ -152,7 +152,18 @@ describe("rows that another cluster sends", () => {
     send(host, [TEN]);
     host.apply({ kind: "deleteSeries", patterns: [DEVICE] });
     host.apply({ kind: "insertBlocks", blocks: [block(DEVICE, [0n], ["s", DataType.INT32, [1]])] });
-    expect(send(host, [TEN])).toEqual({ ok: true, affected: 0 });
+    const origin = { feed: 9, group: 3 };
+    const repeat = encodeCommand(undefined, {
+      kind: "import",
+      origin,
+      border: FIRST,
+      cut: 1,
+      splits: [],
+      items: [TEN],
+    });
+    // The check cannot tell this from a column that was left out the first time.
+    expect(() => Array.from(host.engine.check(repeat))).toThrow(`${DEVICE}.s`);
+    expect(host.append(repeat)).toEqual({ ok: true, affected: 0 });
   });
 
   it("are encoded again for nodes that do not know their encoder yet", async () => {

@@ -27,7 +27,6 @@ import type {
   DeviceBlock,
   DeviceSpan,
   ImportCommand,
-  ImportItem,
   LooseValue,
   SchemaView,
   Series,
@@ -87,8 +86,8 @@ export interface CheckOptions {
    * every retry counts as such a repeat.
    */
   readonly isNew?: (request: RequestId) => boolean;
-  /** What the replica does not have yet of an import. All of it if left out. */
-  readonly missing?: (command: ImportCommand) => readonly ImportItem[];
+  /** Throws for an import that does not go on from what the replica has of its source. */
+  readonly checkOrigin?: (command: ImportCommand) => unknown;
 }
 
 /** Throws for a value that does not fit the type of its series. False means that types are not checked. */
@@ -116,14 +115,7 @@ interface Found {
 export function* checkPayload(
   payload: Uint8Array,
   schema: KnownSeries,
-  {
-    maxEntryBytes,
-    timeLimit,
-    isCurrent,
-    rules = "newest",
-    isNew = () => false,
-    missing = ({ items }) => items,
-  }: CheckOptions,
+  { maxEntryBytes, timeLimit, isCurrent, rules = "newest", isNew = () => false, checkOrigin }: CheckOptions,
 ): Generator<void, CheckedWrite> {
   if (payload.length > maxEntryBytes)
     throw new RingtideError(
@@ -138,8 +130,10 @@ export function* checkPayload(
   // For other rows `fitRows` tells all values that do not fit.
   const checksTypes = isCurrent && isFirst && isLimited;
   const checkType = checksTypes && (settles ? fitLoose : castLoose);
-  if (write.kind === "import") yield* checkImport(write, missing(write), schema, checkType, found);
-  else yield* checkWrite(write, schema, checkType, found);
+  if (write.kind === "import") {
+    checkOrigin?.(write);
+    yield* checkImport(write, schema, checkType, found);
+  } else yield* checkWrite(write, schema, checkType, found);
   if (settles && isLimited && timeLimit !== undefined && (isFirst || isNew(request)))
     refuseLate(found.spans, timeLimit);
   const { spans, creates, deletes } = found;
@@ -159,15 +153,16 @@ function takesTooMuch(): RingtideError {
   );
 }
 
-/** Types are not checked for what the replica has already: the series may have another type by now. */
+/**
+ * Types are checked also for what the replica has already. It may have taken that without a column, and the answer that
+ * named the column may be lost.
+ */
 function* checkImport(
   { items }: ImportCommand,
-  missing: readonly ImportItem[],
   schema: KnownSeries,
   checkType: TypeCheck,
   found: Found,
 ): Generator<void> {
-  const isMissing = new Set(missing);
   const kind = items[0]?.kind;
   for (const item of items) {
     const { device, measurements } = item;
@@ -178,7 +173,7 @@ function* checkImport(
     yield;
   }
   const blocks = items.flatMap((item) => (item.kind === "rows" ? [item] : []));
-  yield* checkBlocks(blocks, schema, (block) => isMissing.has(block) && checkType, found);
+  yield* checkBlocks(blocks, schema, checkType, found);
 }
 
 function* checkWrite(
@@ -189,7 +184,7 @@ function* checkWrite(
 ): Generator<void> {
   switch (command.kind) {
     case "insertBlocks":
-      yield* checkBlocks(command.blocks, schema, () => checkType, found);
+      yield* checkBlocks(command.blocks, schema, checkType, found);
       break;
     case "insertRows":
       for (const row of command.rows) checkRow(row, schema, checkType, found);
@@ -219,15 +214,15 @@ function* checkWrite(
   }
 }
 
-function* checkBlocks<T extends DeviceBlock>(
-  blocks: readonly T[],
+function* checkBlocks(
+  blocks: readonly DeviceBlock[],
   schema: KnownSeries,
-  checkTypeOf: (block: T) => TypeCheck,
+  checkType: TypeCheck,
   found: Found,
 ): Generator<void> {
   let decodedBytes = 0;
   for (const block of blocks) {
-    decodedBytes += checkDeviceBlock(block, schema, checkTypeOf(block), found).decodedBytes;
+    decodedBytes += checkDeviceBlock(block, schema, checkType, found).decodedBytes;
     if (decodedBytes > MAX_DECODED_BYTES) throw takesTooMuch();
     yield;
   }
