@@ -6,6 +6,7 @@ export {
   decodeWrite,
   encodeCommand,
   encodeWrittenRows,
+  isImport,
   markPathsNest,
 } from "./commands/commands.ts";
 export { divideItem } from "./commands/divide.ts";

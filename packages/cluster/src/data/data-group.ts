@@ -2,6 +2,7 @@ import { type GroupNumber, groupName, inTurns, type NodeId, RingtideError, withi
 import {
   addsRows,
   type CheckedWrite,
+  isImport,
   type ReplicaStorage,
   recoded,
   type SplitPart,
@@ -193,6 +194,9 @@ export class DataGroup implements GroupReplica {
     }
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
+    // Only the check names the columns of a repeat that do not fit, and it cannot do that yet.
+    if (!leaderReady && isImport(request.payload))
+      throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
     this.#requireRoom(request.payload);
     const { encoderVersion } = agreed;
     // During a rolling upgrade a client may use a newer encoder than some nodes know.

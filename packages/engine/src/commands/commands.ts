@@ -274,14 +274,23 @@ function writeTexts(writer: ByteWriter, texts: readonly string[]): void {
 
 /** True when the payload adds rows. Looks only at the command kind, and does not check the payload. */
 export function addsRows(payload: Uint8Array): boolean {
-  const flags = payload[1] ?? 0;
-  const kind = payload[2 + (flags & HAS_REQUEST ? REQUEST_BYTES : 0) + (flags & HAS_EPOCH ? EPOCH_BYTES : 0)];
+  const kind = kindCodeOf(payload);
   return (
     kind === KIND_CODES.insertBlocks ||
     kind === KIND_CODES.insertRows ||
     kind === KIND_CODES.import ||
     numbersOf(kind) !== undefined
   );
+}
+
+/** True when the payload comes from another cluster. Does not check it either. */
+export function isImport(payload: Uint8Array): boolean {
+  return kindCodeOf(payload) === KIND_CODES.import;
+}
+
+function kindCodeOf(payload: Uint8Array): number | undefined {
+  const flags = payload[1] ?? 0;
+  return payload[2 + (flags & HAS_REQUEST ? REQUEST_BYTES : 0) + (flags & HAS_EPOCH ? EPOCH_BYTES : 0)];
 }
 
 function numbersOf(kind: number | undefined): NumberRules | undefined {
