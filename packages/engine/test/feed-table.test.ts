@@ -121,11 +121,13 @@ describe("what a group knows of its feeds", () => {
     const lost = () => table.list.map((feed) => feed.lost);
     table.lose([1, 3], { from: 5n, to: 9n });
     table.lose([1], { from: 6n, to: 8n });
-    expect(lost()).toEqual([{ from: 5n, to: 9n }, undefined]);
+    // The third one has not asked for a range yet.
+    expect(lost()).toEqual([{ from: 5n, to: 9n }, undefined, { from: 5n, to: 9n }]);
     table.lose([1, 2], { from: 3n, to: 12n });
     expect(lost()).toEqual([
       { from: 3n, to: 12n },
       { from: 3n, to: 12n },
+      { from: 5n, to: 9n },
     ]);
     for (const feed of table.list) expect(decodeFeed(feed.id, encodeFeed(feed))).toEqual(feed);
   });

@@ -1,12 +1,5 @@
 import { type Clock, type GroupNumber, groupName, knows, type Logger } from "@ringtide/common";
-import {
-  type Command,
-  type Expired,
-  type ExpiredDevices,
-  encodeCommand,
-  type Feed,
-  type ReplicaStorage,
-} from "@ringtide/engine";
+import { type Command, type Expired, type ExpiredDevices, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 
@@ -93,13 +86,8 @@ export class ExpiryTask {
   /** Chooses what to delete. */
   async #find(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]> {
     const { storage, agreed, hasRoom } = this.#parts;
-    const known = new Map(
-      storage()
-        .feeds()
-        .map((feed) => [feed.id, feed]),
-    );
     const waiting = agreed.feeds.filter(isSync);
-    const oldest = earliest(waiting.map(({ id }) => lackedFrom(storage(), known.get(id))));
+    const oldest = earliest(waiting.map(({ id }) => lackedFrom(storage(), id)));
     if (oldest === undefined) return storage().findExpired(expired);
     /** What expired before the oldest point that has to wait, and `share` of the time since then. */
     const upTo = (share: (time: bigint) => bigint) =>
@@ -117,13 +105,12 @@ export class ExpiryTask {
 
   /** The feeds whose copies lack points up to a time, and the time of the oldest of these. */
   #lackedBefore(to: bigint): { readonly lackedBy: readonly number[]; readonly from: bigint } {
-    const { storage, group, logger } = this.#parts;
-    const lacking = storage()
-      .feeds()
-      .flatMap((feed) => {
-        const from = lackedFrom(storage(), feed);
-        return from !== undefined && from <= to ? [{ id: feed.id, from }] : [];
-      });
+    const { storage, agreed, group, logger } = this.#parts;
+    const lacking = agreed.feeds.flatMap(({ id, settings }) => {
+      // What goes ahead is a part of another copy, which is told of the loss.
+      const from = settings.kind === "ahead" ? undefined : lackedFrom(storage(), id);
+      return from !== undefined && from <= to ? [{ id, from }] : [];
+    });
     const lackedBy = lacking.map(({ id }) => id);
     const from = earliest(lacking.map((one) => one.from)) ?? to;
     if (lackedBy.length > 0)
@@ -139,7 +126,8 @@ function isSync({ settings }: Pick<CopyFeed, "settings">): boolean {
 }
 
 /** The time of the oldest point that the copy of a feed may lack. Undefined: it has everything. */
-function lackedFrom(storage: ReplicaStorage, feed: Feed | undefined): bigint | undefined {
+function lackedFrom(storage: ReplicaStorage, id: number): bigint | undefined {
+  const feed = storage.feeds().find((one) => one.id === id);
   return storage.oldestTimeAfter(feed?.done?.index ?? 0);
 }
 

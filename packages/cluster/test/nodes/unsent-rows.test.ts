@@ -17,6 +17,8 @@ class World {
   readonly space = { freeBytes: 1e9, totalBytes: 1e9 };
   readonly nodes: VirtualNodes;
   firstTime = 0n;
+  /** False: no program has asked the group for a range. */
+  isAsked = true;
 
   constructor(expiryIntervalMs = 1000) {
     this.nodes = new VirtualNodes({ diskLowWaterBytes: 1e6, diskReserveBytes: 1e5, expiryIntervalMs });
@@ -42,7 +44,7 @@ class World {
     return this.nodes.during(work);
   }
 
-  async start(kind: "sync" | "export", hours = HOURS, devices = hours): Promise<void> {
+  async start(kind: "sync" | "export" | "ahead", hours = HOURS, devices = hours): Promise<void> {
     const { nodes, space } = this;
     let clock: Clock | undefined;
     const start = (id: number) =>
@@ -70,7 +72,7 @@ class World {
       await this.during(writeCommand(this.leader, GROUP, { kind: "insertRows", rows: [row] }));
       await this.during(coordinator.flush(GROUP));
     }
-    expect(await this.next()).toBe("range");
+    if (this.isAsked) expect(await this.next()).toBe("range");
     await this.during(coordinator.writeMeta(undefined, { kind: "setTtl", path: "root.a", ttlMs: HOUR_MS / 2 }));
   }
 
@@ -138,4 +140,26 @@ it("does not wait for files that are exported, and notes what they lack", async 
   await world.start("export");
   await world.nodes.until("all are gone", () => world.points === 0, 300_000);
   expect(world.feed.lost).toMatchObject({ from: world.firstTime });
+});
+
+it.each(["sync", "export"] as const)("notes losses also where no program has asked yet: %s", async (kind) => {
+  const world = new World();
+  world.isAsked = false;
+  await world.start(kind);
+  world.space.freeBytes = 3.9e6;
+  await world.nodes.until("some are gone", () => world.points < HOURS, 300_000);
+  const feedsAt = (node: ClusterNode) => replicaOf(node, GROUP).storage.feeds();
+  const nodes = Array.from(world.nodes.running.values());
+  const lacking = { id: FEED, done: undefined, lost: { from: world.firstTime } };
+  for (const node of nodes) expect(feedsAt(node)).toMatchObject([lacking]);
+  expect(await world.next()).toBe("range");
+  expect(world.feed).toMatchObject(lacking);
+});
+
+it("notes no losses of a feed that only sends ahead: it has to begin at a border of the other one", async () => {
+  const world = new World();
+  world.isAsked = false;
+  await world.start("ahead");
+  await world.nodes.until("all are gone", () => world.points === 0, 300_000);
+  expect(world.feed).toBeUndefined();
 });

@@ -111,10 +111,10 @@ export class FeedTable {
     });
   }
 
-  /** Notes that points were deleted which the copies of these feeds lack. */
+  /** Notes that points were deleted which the copies of these feeds lack, also of those that have not asked for a range yet. */
   lose(ids: readonly number[], { from, to }: LostTimes): void {
-    for (const feed of this.list) {
-      if (!ids.includes(feed.id)) continue;
+    for (const id of ids) {
+      const feed = this.#feeds.get(id) ?? newFeed(id, undefined);
       const { lost } = feed;
       const isWithin = lost !== undefined && lost.from <= from && lost.to >= to;
       if (isWithin) continue;
