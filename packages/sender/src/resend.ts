@@ -3,7 +3,9 @@ import { PASSING_GROUPS } from "@ringtide/engine";
 import type { CopyBorder, CopyFeed } from "@ringtide/proto";
 import { cleaningUp } from "./clean-up.ts";
 import { GroupNote } from "./notes.ts";
-import { RangeTransfer, type TransferParts } from "./range-transfer.ts";
+import { RangeTransfer, type Selection, type TransferParts } from "./range-transfer.ts";
+
+type ResendParts = TransferParts & { readonly selection: Selection };
 
 /** Rows that are written meanwhile are sent after the others. So often at most. */
 const MAX_PASSES = 20;
@@ -12,10 +14,10 @@ const MAX_PASSES = 20;
  * Sends a selection of everything again, over a feed of its own: so each row counts once at the centre, and what it takes
  * does not depend on how far the usual copy is.
  *
- * A row that is sent again could replace a newer version that the usual copy has brought meanwhile. That version is in the next
- * range of this feed. So ranges are sent until one has nothing of the selection.
+ * A row that is sent again could undo a newer version or a deletion that the usual copy has brought meanwhile. That is in the
+ * next range of this feed. So ranges are sent until one has nothing of the selection.
  */
-export async function sendAgain(parts: TransferParts, path: PathPattern): Promise<void> {
+export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<void> {
   const { ports, node, source, settings, attempts, log } = parts;
   const name = `resend-${settings.centre}-${source.node}`;
   // One that was killed may have left it.
@@ -31,7 +33,7 @@ export async function sendAgain(parts: TransferParts, path: PathPattern): Promis
   await cleaningUp(ports.logger, sendAll, () => node.end(name));
 }
 
-async function sendGroup(parts: TransferParts, feed: CopyFeed, group: GroupNumber): Promise<void> {
+async function sendGroup(parts: ResendParts, feed: CopyFeed, group: GroupNumber): Promise<void> {
   const { ports, node, settings, tally, attempts, feed: usual } = parts;
   let finished: CopyBorder | undefined;
   // The centre takes ranges only of feeds that it was greeted with. To it, these are of one more group of the usual copy.
@@ -42,10 +44,16 @@ async function sendGroup(parts: TransferParts, feed: CopyFeed, group: GroupNumbe
     const request = { feed: feed.id, group, everyMs: settings.periodMs, ...(finished && { finished }) };
     const next = await attempts.run(() => node.next(request));
     if (next.state !== "range" || next.end === undefined) return;
-    await new RangeTransfer({ ...parts, feed, sentAs }, group, next.end, next).run();
+    const selection = pass === 0 ? withoutDeletions(parts.selection) : parts.selection;
+    await new RangeTransfer({ ...parts, feed, sentAs, selection }, group, next.end, next).run();
     if (tally.chunks === chunks) return;
     finished = next.end;
   }
+}
+
+/** The first range has the rows as they are at its end. Its deletions are kept for other feeds, and undo nothing of this one. */
+function withoutDeletions({ takes, partOf }: Selection): Selection {
+  return { takes, partOf: (item) => (item.kind === "deletion" ? undefined : partOf(item)) };
 }
 
 /** The usual copy no longer lists what has arrived now. */

@@ -11,23 +11,32 @@ import {
 } from "@ringtide/tsfile";
 import type { Selection } from "./range-transfer.ts";
 
-/** Chooses the rows of some series and times, with the series. Deletions are left out. */
+/** Chooses the rows of some series and times, with the series, and what was deleted of them. */
 export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersion: number): Selection {
   const prefix = pattern.exactPrefix.join(".");
   const matches = (device: string, name: string) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`));
   return {
     takes: (device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix),
     partOf(item) {
-      if (item.kind !== "series" && item.kind !== "rows") return undefined;
+      if (item.kind === "begin") return undefined;
       const { device } = item;
       const kept = item.measurements.flatMap((name, i) => (matches(device, name) ? [i] : []));
       if (kept.length === 0 || item.kind === "series") return kept.length === 0 ? undefined : item;
+      const measurements = kept.map((i) => item.measurements[i] ?? "");
+      if (item.kind === "deletion") return deletionWithin({ ...item, measurements }, range);
       const block = rowsWithin(item.block, range, encoderVersion);
       if (block === undefined || kept.length === item.measurements.length) return block && { ...item, block };
-      const measurements = kept.map((i) => item.measurements[i] ?? "");
       return { ...item, measurements, block: selectColumns(block, kept) } satisfies ImportItem;
     },
   };
+}
+
+/** A series is dropped only if the range has all times: what was written at others since then is not chosen, and must stay. */
+function deletionWithin(item: Extract<ImportItem, { kind: "deletion" }>, range: TimeRange): ImportItem | undefined {
+  const [beginsBefore, endsAfter] = [item.from < range.from, item.to > range.to];
+  if (!beginsBefore && !endsAfter) return item;
+  const [from, to] = [beginsBefore ? range.from : item.from, endsAfter ? range.to : item.to];
+  return from > to ? undefined : { ...item, from, to, dropsSeries: false };
 }
 
 /** Undefined when the block has no rows in the range. A block that lies in it is not encoded again. */

@@ -1,0 +1,78 @@
+import { PathPattern } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { expect, it, onTestFinished } from "vitest";
+import { Sender, type SenderSettings } from "../src/index.ts";
+import { portsOf, useClusters } from "./support/clusters.ts";
+
+const start = useClusters();
+const { signal } = new AbortController();
+const DEVICE = "root.sg.d";
+const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
+
+async function open(settings: SenderSettings): Promise<Sender> {
+  const sender = await Sender.open(portsOf(), settings);
+  onTestFinished(() => sender.close());
+  return sender;
+}
+
+/** Sends ten rows of `s` and `t`, and then `s` again. `meanwhile` is called when those rows are linked. */
+async function resendWhile(
+  { edge, settings }: Awaited<ReturnType<typeof start>>,
+  range: TimeRange,
+  meanwhile: () => void,
+): Promise<void> {
+  edge.group.write(DEVICE, 0, 10, undefined, ["s", "t"]);
+  const sender = await open(settings);
+  await sender.round(signal);
+  edge.onLink = () => {
+    edge.onLink = () => undefined;
+    meanwhile();
+  };
+  await sender.resend(new PathPattern(`${DEVICE}.s`), () => range, signal);
+}
+
+const timesOf = (rows: readonly (readonly [bigint, unknown])[]) => rows.map(([time]) => Number(time));
+
+it.each([
+  [true, [5, 6, 7, 8, 9]],
+  [false, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
+])("deletes what was deleted while it was sent again, if deletions travel: %s", async (sendsDeletions, left) => {
+  const { edge, centre, settings } = await start();
+  await resendWhile({ edge, centre, settings: { ...settings, sendsDeletions } }, ALWAYS, () => {
+    // A sender beside another node brings it at once.
+    for (const { group } of sendsDeletions ? [edge, centre] : [edge])
+      group.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 4n });
+  });
+  expect(timesOf(await centre.group.rows(DEVICE))).toEqual(left);
+});
+
+it("drops a series that was dropped meanwhile, and no other", async () => {
+  const clusters = await start();
+  const { edge, centre } = clusters;
+  await resendWhile(clusters, ALWAYS, () => edge.group.apply({ kind: "deleteSeries", patterns: [DEVICE] }));
+  expect(centre.group.engine.schema.ofDevice(DEVICE).map(({ measurement }) => measurement)).toEqual(["t"]);
+});
+
+it("deletes only within its times: it would not bring back what was written at others since", async () => {
+  const clusters = await start();
+  const { edge, centre } = clusters;
+  await resendWhile(clusters, { from: 0n, to: 19n }, () => {
+    for (const { group } of [edge, centre]) {
+      group.apply({ kind: "deleteSeries", patterns: [DEVICE] });
+      group.write(DEVICE, 19, 2);
+    }
+  });
+  expect(timesOf(await centre.group.rows(DEVICE))).toEqual([19, 20]);
+});
+
+it("does not repeat deletions from before it began", async () => {
+  const { edge, centre, settings } = await start();
+  edge.group.write(DEVICE, 0, 10);
+  const sender = await open(settings);
+  await sender.round(signal);
+  edge.group.apply({ kind: "deleteData", patterns: [DEVICE], from: 20n, to: 29n });
+  centre.group.write(DEVICE, 20, 1);
+  await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
+  expect(timesOf(await centre.group.rows(DEVICE))).toContain(20);
+});
