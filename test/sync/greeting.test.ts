@@ -39,6 +39,21 @@ it("welcomes another cluster, names the other nodes, and creates what it needs",
   expect(await storageGroups()).toEqual(expect.arrayContaining(["root.line1", "root.line2.cell"]));
 });
 
+it("only says who it is to a sender whose feed is for another cluster", async () => {
+  const connection = as("root", "root");
+  const astray = { feed: 77, targetPath: "root.astray", storageGroups: ["root.astray.line1"] };
+  const { clusterUuid } = await greet(connection, { ...astray, centreUuid: "another" });
+  expect(await storageGroups()).not.toContain("root.astray.line1");
+  // A source of that number would be refused for another path.
+  await greet(connection, {
+    feed: 77,
+    targetPath: "root.meant",
+    storageGroups: ["root.meant.a"],
+    centreUuid: clusterUuid,
+  });
+  expect(await storageGroups()).toContain("root.meant.a");
+});
+
 it("asks for a password, and for rights on the target path alone", async () => {
   await expect(greet(as("factory", "wrong"))).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   const connection = as("factory", "factory7");

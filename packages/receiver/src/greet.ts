@@ -20,8 +20,8 @@ export async function greet(
   refuseOtherPrecision(greeting, cluster);
   refuseCircle(greeting, cluster);
   await node.sessions.require(principal, needsOfImport(targetPath), IMPORT);
-  // Without a feed, the sender only asks who answers.
-  if (greeting.feed > 0) {
+  // Without a feed for this cluster, the sender only learns who answers.
+  if (greeting.feed > 0 && ["", record.clusterUuid].includes(greeting.centreUuid)) {
     await noteSource(greeting, cluster);
     await createStorageGroups(greeting, principal, node);
     node.sessions.noteLogIn(principal);

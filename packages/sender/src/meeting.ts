@@ -53,7 +53,7 @@ export class Meeting {
   async connect({ id, settings }: CopyFeed, elsewhere: boolean, signal: AbortSignal): Promise<Connected> {
     if (elsewhere) this.#centre.avoid();
     const source = await this.#node.greet();
-    const welcome = await this.#greet(source, id, signal);
+    const welcome = await this.#greet(source, id, signal, settings.clusterUuid);
     if (welcome.clusterUuid !== settings.clusterUuid) {
       this.#feed = NO_FEED;
       throw new RingtideError("NET_CLOSED", "another cluster answers at the centre's address now");
@@ -71,7 +71,8 @@ export class Meeting {
       yield { ...{ day, count, first, last, sum, largest }, series: pathHere(series, targetPath) };
   }
 
-  #greet(source: CopySource, feed: number, signal: AbortSignal): Promise<SyncWelcome> {
+  /** `centreUuid`: the cluster that the feed is for. Another one notes and creates nothing. */
+  #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
     const { clusterUuid, clusterName, precision, version } = source;
     const { targetPath } = this.#settings;
     const storageGroups = storageGroupsThere(source.storageGroups, this.#settings);
@@ -83,7 +84,7 @@ export class Meeting {
     });
     this.#storageGroups = storageGroups.join();
     const greeting: Init<SyncGreeting> = {
-      ...{ clusterUuid, clusterName, precision, version, feed, storageGroups },
+      ...{ clusterUuid, clusterName, precision, version, feed, centreUuid, storageGroups },
       protocolMin: SYNC_PROTOCOL.min,
       protocolMax: SYNC_PROTOCOL.max,
       targetPath,

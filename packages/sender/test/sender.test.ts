@@ -333,3 +333,16 @@ it("sends some series and times again, as they are now, and only once", async ()
   });
   sender.close();
 });
+
+it("says in each greeting with a feed which cluster that is for", async () => {
+  const { edge, centre, settings } = await start();
+  const sender = await Sender.open(portsOf(), settings);
+  edge.group.write(DEVICE, 0, 10);
+  await sender.round(signal);
+  centre.clusterUuid = "another";
+  edge.group.write(DEVICE, 10, 10);
+  await expect(sender.round(signal)).rejects.toThrow("another cluster answers");
+  sender.close();
+  const meant = centre.greetings.filter(({ feed }) => feed > 0).map(({ centreUuid }) => centreUuid);
+  expect(new Set(meant)).toEqual(new Set(["centre-uuid"]));
+});

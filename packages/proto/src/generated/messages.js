@@ -5677,6 +5677,7 @@ export const ringtide = $root.ringtide = (() => {
             SyncGreeting.prototype.passesOn = $util.emptyArray;
             SyncGreeting.prototype.storageGroups = $util.emptyArray;
             SyncGreeting.prototype.version = "";
+            SyncGreeting.prototype.centreUuid = "";
 
             SyncGreeting.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5707,6 +5708,8 @@ export const ringtide = $root.ringtide = (() => {
                         writer.uint32(74).string(message.storageGroups[i]);
                 if (message.version != null && $Object.hasOwnProperty.call(message, "version") && message.version !== "")
                     writer.uint32(82).string(message.version);
+                if (message.centreUuid != null && $Object.hasOwnProperty.call(message, "centreUuid") && message.centreUuid !== "")
+                    writer.uint32(90).string(message.centreUuid);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5826,6 +5829,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.version = value;
                             else
                                 delete message.version;
+                            continue;
+                        }
+                    case 11: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.centreUuid = value;
+                            else
+                                delete message.centreUuid;
                             continue;
                         }
                     }

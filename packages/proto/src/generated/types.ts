@@ -492,6 +492,8 @@ export interface SyncGreeting {
   /** Of the sender, with the paths that they get here. Missing ones are created. */
   readonly storageGroups: readonly string[];
   readonly version: string;
+  /** The cluster that the feed is for. Another one answers as if there were no feed. "": any. */
+  readonly centreUuid: string;
 }
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
 
