@@ -46,7 +46,8 @@ async function sendGroup(parts: ResendParts, feed: CopyFeed, group: GroupNumber)
     if (next.state !== "range" || next.end === undefined) return;
     const selection = pass === 0 ? withoutDeletions(parts.selection) : parts.selection;
     await new RangeTransfer({ ...parts, feed, sentAs, selection }, group, next.end, next).run();
-    if (tally.chunks === chunks) return;
+    // The first range may have ended earlier, if the group knew the feed from a loss.
+    if (pass > 0 && tally.chunks === chunks) return;
     finished = next.end;
   }
 }

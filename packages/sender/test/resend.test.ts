@@ -1,5 +1,6 @@
 import { PathPattern } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
+import type { CopyNote } from "@ringtide/proto";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { Sender, type SenderSettings } from "../src/index.ts";
@@ -75,4 +76,21 @@ it("does not repeat deletions from before it began", async () => {
   centre.group.write(DEVICE, 20, 1);
   await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
   expect(timesOf(await centre.group.rows(DEVICE))).toContain(20);
+});
+
+it("goes on behind a first range that has ended before it asked", async () => {
+  const { edge, centre, settings } = await start();
+  edge.group.write("root.sg.other", 0, 1);
+  const sender = await open(settings);
+  await sender.round(signal);
+  edge.intercept = async (command) => {
+    if (command.do !== "next") return;
+    edge.intercept = () => undefined;
+    // The group knows the feed from a loss, and another copy ends a range.
+    edge.group.apply({ kind: "expireData", devices: ["root.sg.other"], from: 0n, to: 0n, lackedBy: [command.feed] });
+    await edge.group.close({ border: 777, news: [], gone: [], closedMs: 0 });
+    edge.group.write(DEVICE, 0, 10);
+  };
+  await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
+  expect(await centre.group.rows(DEVICE)).toHaveLength(10);
 });
