@@ -20,7 +20,10 @@ export type CopyCommand =
       readonly finished?: CopyBorder;
       /** What the program wants to find again, also at another node. At most 64 KiB. Missing: it stays. */
       readonly note?: string;
-      /** Programs beside other nodes leave the group to this one for twice this time. 0: it only looks, and nothing changes. */
+      /**
+       * Programs beside other nodes leave the group to this one for twice this time. 0: it only looks, and nothing changes but
+       * the note, whoever copies the group.
+       */
       readonly everyMs: number;
     }
   /**

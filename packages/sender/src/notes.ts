@@ -14,6 +14,8 @@ export class GroupNote {
   readonly #before: CopyNote;
   /** By path, the newest last. */
   readonly #refused: Map<string, CopyRefusal>;
+  /** The paths of those that were noted before, and not refused since. */
+  readonly #earlier: Set<string>;
   #moreRefused: number;
   readonly #ahead: AheadNote | undefined;
 
@@ -25,6 +27,7 @@ export class GroupNote {
     this.#before = read(text);
     this.#ahead = ahead ?? this.#before.ahead;
     this.#refused = new Map(this.#before.refused?.map((refusal) => [refusal.path, refusal]));
+    this.#earlier = new Set(this.#refused.keys());
     this.#moreRefused = this.#before.moreRefused ?? 0;
   }
 
@@ -38,11 +41,26 @@ export class GroupNote {
   /** Forgets refusals, because the rows have arrived since. Returns false when there was none of them. */
   forgive(isOver: (path: string) => boolean): boolean {
     const over = Array.from(this.#refused.keys()).filter(isOver);
-    for (const path of over) this.#refused.delete(path);
+    for (const path of over) {
+      this.#refused.delete(path);
+      this.#earlier.delete(path);
+    }
     return over.length > 0;
   }
 
+  /** True while it lists refusals that were noted before. */
+  get hasEarlierRefusals(): boolean {
+    return this.#earlier.size > 0;
+  }
+
+  /** Forgets the earlier refusals that a newer note does not have: `--resend` has brought their rows. */
+  forgiveAsIn(text: string): void {
+    const left = new Set(read(text).refused?.map(({ path }) => path));
+    this.forgive((path) => this.#earlier.has(path) && !left.has(path));
+  }
+
   refuse({ path, reason }: CopyRefusal): void {
+    this.#earlier.delete(path);
     this.#refused.delete(path);
     this.#refused.set(path, { path, reason: reason.slice(0, MAX_REASON_UNITS) });
     let units = this.#refused.values().reduce((sum, refusal) => sum + sizeOf(refusal), 0);

@@ -292,6 +292,10 @@ export class RangeTransfer {
 
   async #tellNode(howFar = true): Promise<void> {
     const { node, feed, settings } = this.#parts;
+    if (howFar && this.#note.hasEarlierRefusals) {
+      const now = await node.next({ feed: feed.id, group: this.#group, everyMs: 0 });
+      if (now.state !== "elsewhere") this.#note.forgiveAsIn(now.note);
+    }
     const note = howFar ? { note: this.#note.textAt(this.#place()) } : {};
     const request = { feed: feed.id, group: this.#group, everyMs: settings.periodMs, ...note };
     const { state, end, epoch, splits } = await node.next(request);

@@ -58,13 +58,9 @@ function withoutDeletions({ takes, partOf }: Selection): Selection {
 }
 
 /** The usual copy no longer lists what has arrived now. */
-async function forgive(
-  { node, settings, tally }: TransferParts,
-  feed: number,
-  group: number,
-  path: PathPattern,
-): Promise<void> {
-  const request = { feed, group, everyMs: settings.periodMs };
+async function forgive({ node, tally }: TransferParts, feed: number, group: number, path: PathPattern): Promise<void> {
+  // It only looks, because a sender beside another node may have the group.
+  const request = { feed, group, everyMs: 0 };
   const note = new GroupNote((await node.next(request)).note);
   const isOver = (series: string) => path.matchesPrefixOf(splitPath(series)) && !tally.hasRefused(series);
   if (note.forgive(isOver)) await node.next({ ...request, note: note.textAt() });

@@ -5,6 +5,7 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { Sender, type SenderSettings } from "../src/index.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
+import { GROUP } from "./support/group.ts";
 
 const start = useClusters();
 const { signal } = new AbortController();
@@ -93,4 +94,41 @@ it("goes on behind a first range that has ended before it asked", async () => {
   };
   await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
   expect(await centre.group.rows(DEVICE)).toHaveLength(10);
+});
+
+const REFUSED = [DEVICE, "root.sg.other"].map((device) => ({ path: `${device}.s`, reason: "another type" }));
+
+function refusedIn(notes: readonly string[]): readonly string[] {
+  return ((JSON.parse(notes.at(-1) ?? "{}") as CopyNote).refused ?? []).map(({ path }) => path);
+}
+
+/** A copy that has everything, and has noted two refusals. */
+async function startWithRefusals() {
+  const { edge, settings } = await start();
+  edge.group.write(DEVICE, 0, 10);
+  const sender = await open({ ...settings, targetPath: `root.${"f".repeat(30)}` });
+  await sender.round(signal);
+  const feed = edge.feeds[0]?.id ?? 0;
+  edge.note(feed, GROUP, JSON.stringify({ refused: REFUSED }));
+  return { edge, sender, feed };
+}
+
+it("takes what has arrived off the list of refusals, also while a sender beside another node has the group", async () => {
+  const { edge, sender, feed } = await startWithRefusals();
+  edge.intercept = (command) =>
+    command.do === "next" && command.feed === feed && command.everyMs > 0
+      ? { state: "elsewhere", note: edge.notes.at(-1), epoch: 0, splits: [] }
+      : undefined;
+  await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
+  expect(refusedIn(edge.notes)).toEqual(["root.sg.other.s"]);
+});
+
+it("is not undone by a sender that is in the middle of a range", async () => {
+  const { edge, sender, feed } = await startWithRefusals();
+  // Its path is too long at the centre, so the sender writes its note.
+  const long = "x".repeat(1000);
+  edge.group.write("root.sg.d2", 0, 1, undefined, ["s", long]);
+  edge.onLink = () => edge.note(feed, GROUP, JSON.stringify({ refused: REFUSED.slice(1) }));
+  await sender.round(signal);
+  expect(refusedIn(edge.notes)).toEqual(["root.sg.other.s", `root.sg.d2.${long}`]);
 });

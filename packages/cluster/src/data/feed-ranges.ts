@@ -82,7 +82,7 @@ export class FeedRanges {
     // A new leader first has to apply what earlier ones have logged of the feed.
     if (!this.#parts.requireLeader().leaderReady)
       throw new RingtideError("NO_LEADER", `${groupName(storage.group)} has a new leader, which is not ready yet`);
-    if (everyMs === 0) return this.#look(news.id, storage);
+    if (everyMs === 0) return this.#look(news, storage, timeoutMs);
     const isHere = this.#turns.take(news.id, node, everyMs);
     const feeds = storage.feeds();
     const known = feeds.find(({ id }) => id === news.id);
@@ -108,10 +108,14 @@ export class FeedRanges {
     return answerOf(state, index);
   }
 
-  #look(id: number, storage: ReplicaStorage): Applied {
-    const { done, end } = storage.feeds().find((feed) => feed.id === id) ?? {};
-    const isWaiting = end !== undefined || storage.hasNewsAfter(done);
-    return answerOf(isWaiting ? "range" : "idle", storage.appliedIndex);
+  /** Takes no turn, and moves no border. A note is taken, whoever copies the group. */
+  async #look({ id, note }: FeedNews, storage: ReplicaStorage, timeoutMs: number): Promise<Applied> {
+    const known = storage.feeds().find((feed) => feed.id === id);
+    const state = known?.end !== undefined || storage.hasNewsAfter(known?.done) ? "range" : "idle";
+    if (known === undefined || note === undefined || equalBytes(note, known.note))
+      return answerOf(state, storage.appliedIndex);
+    const update = { border: 0, closedMs: 0, news: [{ id, has: undefined, note }], gone: [] };
+    return answerOf(state, (await this.#parts.files.closeFor(update, timeoutMs)).index);
   }
 
   async #acknowledgeLosses(news: FeedNews, timeoutMs: number): Promise<Applied> {

@@ -7,7 +7,8 @@ import { VirtualNodes } from "../support/virtual-nodes.ts";
 const GROUP = 16;
 const FEED = 5;
 
-it("logs a note of a copy only when it has changed", async () => {
+/** A group with a row and a feed. `next` asks beside its leader. */
+async function start() {
   const nodes = new VirtualNodes({ clusterVersion: NEWEST_CLUSTER_VERSION });
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
   const clusterOf = (id: number) => (nodes.running.get(id) ?? expect.fail()).cluster;
@@ -27,6 +28,11 @@ it("logs a note of a copy only when it has changed", async () => {
     nodes.during(
       coordinator.nextRange({ group: GROUP, id: FEED, has: undefined, note: utf8Bytes(note), everyMs: 60_000 }),
     );
+  return { nodes, node, next };
+}
+
+it("logs a note of a copy only when it has changed", async () => {
+  const { node, next } = await start();
   await next("a");
   const { storage } = replicaOf(node, GROUP);
   const before = storage.appliedIndex;
@@ -35,4 +41,17 @@ it("logs a note of a copy only when it has changed", async () => {
   expect(storage.appliedIndex).toBe(before);
   await next("b");
   expect(storage.appliedIndex).toBe(before + 1);
+});
+
+it("takes a note of a program that only looks, and leaves the group to the one that copies it", async () => {
+  const { nodes, node, next } = await start();
+  await next("a");
+  const { coordinator } = (Array.from(nodes.running.values()).find((one) => one !== node) ?? expect.fail()).cluster;
+  const ask = (note: string, everyMs: number) =>
+    nodes.during(coordinator.nextRange({ group: GROUP, id: FEED, has: undefined, note: utf8Bytes(note), everyMs }));
+  const { storage } = replicaOf(node, GROUP);
+  const [before] = storage.feeds();
+  await ask("b", 0);
+  expect(await ask("c", 60_000)).toMatchObject({ state: "elsewhere" });
+  expect(storage.feeds()).toEqual([{ ...before, note: utf8Bytes("b") }]);
 });

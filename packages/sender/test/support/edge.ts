@@ -147,13 +147,10 @@ export class Edge {
   /** As the leader of a group does it. */
   async #next({ feed: id, group, finished, note, everyMs }: Extract<CopyCommand, { do: "next" }>): Promise<CopyNext> {
     const { engine } = this.#groupOf(group);
+    if (note !== undefined) this.note(id, group, note);
     if (everyMs === 0) return this.#range(id, group);
     const feeds = engine.feeds();
     const { done, end } = feeds.find((feed) => feed.id === id) ?? { done: knownBorder(feeds, finished) };
-    if (note !== undefined) {
-      this.notes.push(note);
-      this.#notes.set(`${id} ${group}`, note);
-    }
     const isDone = finished !== undefined && finished.name === end?.name;
     if (finished !== undefined && !isDone && finished.name !== done?.name)
       throw new RingtideError("BORDER_UNKNOWN", `the feed knows no entry ${finished.index}`);
@@ -163,6 +160,12 @@ export class Edge {
       await this.#groupOf(group).close({ border: isNew ? ++this.#names : 0, news, gone: [], closedMs: Date.now() });
     }
     return this.#range(id, group);
+  }
+
+  /** As a sender beside any node does it. */
+  note(feed: number, group: number, text: string): void {
+    this.notes.push(text);
+    this.#notes.set(`${feed} ${group}`, text);
   }
 
   #groupOf(number: number): Group {
