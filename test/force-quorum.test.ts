@@ -32,7 +32,10 @@ it("nodetool force-quorum lets one node of three go on alone, and says first wha
   for (const { number } of others) await killNode(state.directory, number);
   const alone = /^4 groups without a majority:\n {2}meta goes on .* of node 1, without nodes 2, 3\n/;
   await eventually("the node notices that it is alone", 30_000, async () => alone.test((await force()).out));
-  expect(await force()).toMatchObject({ code: 1, out: expect.stringContaining("came from factory7 may be gone") });
+  expect(await force()).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/came from factory7 may be gone.*--verify.*--resend/),
+  });
   expect((await statusOf([first.rpc])).groups.every(({ leader }) => leader === 0)).toBe(true);
 
   expect(await force("--yes")).toMatchObject({ code: 0, out: expect.stringContaining("Never start nodes 2, 3 again") });

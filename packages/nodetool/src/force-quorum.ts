@@ -28,7 +28,9 @@ function forceText({ silent, groups, senders = [] }: ForceReport, isTrial: boole
   const sent =
     senders.length === 0
       ? []
-      : [`Rows that came from ${senders.join(", ")} may be gone: have each compare with start-sync-client.sh --verify`];
+      : [
+          `Rows that came from ${senders.join(", ")} may be gone: have each compare with start-sync-client.sh --verify, and send what is missing with --resend PATH`,
+        ];
   if (!isTrial)
     return [
       what,
