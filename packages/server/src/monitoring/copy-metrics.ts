@@ -1,5 +1,5 @@
 import type { RunningCluster } from "@ringtide/cluster";
-import type { Metrics } from "@ringtide/common";
+import { type Metrics, TICKS_PER_MS } from "@ringtide/common";
 
 /** Metrics of the copies of the cluster's rows elsewhere. Each node tells of the groups that it leads. */
 export class CopyMetrics {
@@ -13,6 +13,7 @@ export class CopyMetrics {
     const gauges = this.#gauges;
     for (const gauge of Object.values(gauges)) gauge.clear();
     const statuses = cluster.localStatus().replicas.flatMap(({ feeds = [] }) => feeds);
+    const ticksPerSecond = Number(TICKS_PER_MS[cluster.record.precision]) * 1000;
     for (const { id, name, settings } of cluster.metaState.feeds) {
       if (settings.kind === "ahead") continue;
       const known = statuses.filter(({ feed }) => feed === id);
@@ -28,7 +29,11 @@ export class CopyMetrics {
         known.reduce((count, { refused }) => count + (refused?.count ?? 0), 0),
         copy,
       );
-      gauges.hasLost.set(known.some(({ lost }) => lost !== undefined) ? 1 : 0, copy);
+      const lost = known.flatMap((one) => one.lost ?? []);
+      const seconds = lost.flatMap(({ from, to }) => [from, to]).map((ticks) => Number(ticks) / ticksPerSecond);
+      gauges.hasLost.set(lost.length > 0 ? 1 : 0, copy);
+      gauges.firstLost.set(lost.length > 0 ? Math.min(...seconds) : 0, copy);
+      gauges.lastLost.set(lost.length > 0 ? Math.max(...seconds) : 0, copy);
     }
   }
 }
@@ -49,5 +54,13 @@ function gaugesIn(metrics: Metrics) {
     ),
     refused: gauge("refused_series", "Series of which another cluster has refused rows"),
     hasLost: gauge("has_lost_rows", "1 when points expired before another cluster had them"),
+    firstLost: gauge(
+      "first_lost_time_seconds",
+      "Unix time from which points expired before another cluster had them, or 0",
+    ),
+    lastLost: gauge(
+      "last_lost_time_seconds",
+      "Unix time up to which points expired before another cluster had them, or 0",
+    ),
   };
 }
