@@ -42,6 +42,20 @@ describe("rows that another cluster sends", () => {
     }
   });
 
+  it("stay expired here when they come again, also after their file is gone", async () => {
+    const host = await start();
+    send(host, [TEN]);
+    await host.closeFile();
+    const expiry = { kind: "expireData", devices: [DEVICE], from: 0n, to: 4n, lackedBy: [] } as const;
+    expect(host.append(encodeCommand(undefined, expiry))).toMatchObject({ ok: true });
+    const compact = () => host.compact(host.engine.files().map(({ index }) => index));
+    for (const prepare of [() => undefined, compact, () => host.restart()]) {
+      await prepare();
+      expect(send(host, [TEN])).toEqual({ ok: true, affected: 0 });
+      expect(await rows(host)).toEqual(expectedRows(5, 5));
+    }
+  });
+
   it("go on behind what was taken, also when they come in other pieces", async () => {
     const host = await start();
     send(host, [TEN]);
