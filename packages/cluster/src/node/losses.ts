@@ -80,6 +80,7 @@ export type LossQuestion =
       readonly file: string;
       readonly peers: readonly NodeId[];
       readonly lossId?: string | undefined;
+      readonly losesOthers: boolean;
     };
 
 /** The file may have a gigabyte, and goes to all replicas. */
@@ -159,7 +160,7 @@ export class Losses {
         });
       const leader = await this.#leaderOf(group);
       const peers = members.filter((node) => node !== leader && hasFile(lookOf(node, looks, group)));
-      const question = { do: "salvage", group, file, peers, lossId: ids?.[i] } as const;
+      const question = { do: "salvage", group, file, peers, lossId: ids?.[i], losesOthers } as const;
       answers.push((await this.#ask(leader, question)) as GroupLoss);
     }
     return { lossId: answers.map((one) => one.lossId).join(BETWEEN_IDS), groups: answers };
@@ -202,8 +203,8 @@ export class Losses {
         await lost.take(question.spare);
         return {};
       case "salvage": {
-        const { group, file, peers, lossId } = question;
-        const report = await lost.salvage(group, file, peers, lossId);
+        const { group, file } = question;
+        const report = await lost.salvage(group, file, question);
         return { ...report, group, losses: report.losses.map(sentLoss) } satisfies GroupLoss;
       }
     }

@@ -43,6 +43,16 @@ export interface LostFilesParts extends BlockMendingOptions {
   readonly give: (to: NodeId, spare: SpareFile) => Promise<void>;
 }
 
+/** What a person has ordered for a damaged file. */
+interface Salvage {
+  /** They may have other parts of the file. */
+  readonly peers: readonly NodeId[];
+  /** Accepts just that loss. Undefined: only says what is lost. */
+  readonly lossId?: string | undefined;
+  /** Goes on without the copies of peers that cannot be fetched. */
+  readonly losesOthers: boolean;
+}
+
 /** The entry has to be applied, and a memtable be written to a file. */
 const REPLACE_TIMEOUT_MS = 120_000;
 
@@ -74,18 +84,13 @@ export class LostFiles {
 
   /**
    * Says what is lost of a file. With `lossId`, accepts just that loss: LOSS_REFUSED when it is another one by now. Call it at
-   * the leader of the group. `peers` may have other parts of the file.
+   * the leader of the group.
    */
-  async salvage(
-    group: GroupNumber,
-    name: string,
-    peers: readonly NodeId[],
-    lossId: string | undefined,
-  ): Promise<SalvageReport> {
+  async salvage(group: GroupNumber, name: string, order: Salvage): Promise<SalvageReport> {
     const key = `${group}/${name}`;
     if (this.#running.has(key))
       throw new RingtideError("OVERLOADED", `somebody looks at ${name} or accepts its loss already: try again`);
-    const work = this.#salvage(this.#find(group, name), peers, lossId);
+    const work = this.#salvage(this.#find(group, name), order);
     this.#running.set(key, work);
     try {
       return await work;
@@ -103,7 +108,7 @@ export class LostFiles {
     return { replica, storage, identity };
   }
 
-  async #salvage(found: Found, peers: readonly NodeId[], lossId: string | undefined): Promise<SalvageReport> {
+  async #salvage(found: Found, { peers, lossId, losesOthers }: Salvage): Promise<SalvageReport> {
     const { disk, directory } = this.#parts;
     const { storage, identity } = found;
     const { name } = identity;
@@ -111,7 +116,7 @@ export class LostFiles {
     const made = { directory, name: `${name}.salvaged` };
     try {
       if (peers.length > 0) await this.#mend(found, peers);
-      for (const peer of peers) copies.push(...(await this.#copyFrom(found, peer)));
+      for (const peer of peers) copies.push(...(await this.#copyFrom(found, peer, losesOthers)));
       const target = lossId === undefined ? undefined : made;
       const report = await storage.salvager.salvage(name, copies, target, this.#abort.signal);
       if (lossId === undefined) return report;
@@ -145,8 +150,12 @@ export class LostFiles {
     if (mended !== undefined) throw wholeAgain(name);
   }
 
-  /** Where the peer's copy differs, it may be whole. */
-  async #copyFrom({ replica, storage, identity }: Found, peer: NodeId): Promise<readonly string[]> {
+  /** Where the peer's copy differs, it may be whole. So LOSS_REFUSED when it cannot be fetched, unless `losesOthers`. */
+  async #copyFrom(
+    { replica, storage, identity }: Found,
+    peer: NodeId,
+    losesOthers: boolean,
+  ): Promise<readonly string[]> {
     const { directory, disk, logger } = this.#parts;
     const { signal } = this.#abort;
     const { name } = identity;
@@ -164,6 +173,13 @@ export class LostFiles {
         from: peer,
         reason: message,
       });
+      if (!losesOthers) {
+        await disk.unlink(newPath);
+        throw new RingtideError(
+          "LOSS_REFUSED",
+          `nothing has to be lost yet: the copy of ${name} on node ${peer} could not be fetched, and may have what is missing (${message}). Try again`,
+        );
+      }
     }
     await disk.unlink(newPath);
     return [];

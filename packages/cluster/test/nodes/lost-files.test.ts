@@ -1,17 +1,18 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { type Net, RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { eventually, writeCommand } from "../support/nodes.ts";
-import { GROUP, leaveBehind, rotFile, SHORT, SmallLogs } from "../support/small-logs.ts";
+import { GROUP, leaveBehind, rotFile, SHORT, SmallLogs, type Start } from "../support/small-logs.ts";
 
 const DEVICES = Array.from({ length: 8 }, (_, i) => `root.a.d${i}`);
 const ROWS = 50;
 const { signal } = new AbortController();
 
 /** Nodes with the same data file, in which each device has one block. */
-async function withFile(count: number) {
+async function withFile(count: number, how: Start = {}) {
   const closesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
-  const nodes = await SmallLogs.start(count, { ...SHORT, ...closesLate });
+  const nodes = await SmallLogs.start(count, { ...SHORT, ...closesLate }, how);
   for (let time = 0; time < ROWS; time++) {
     const values = [{ kind: "decimal", value: Math.sin(time) }] as const;
     const rows = DEVICES.map((device) => ({ device, time: BigInt(time), measurements: ["s"], values }));
@@ -124,6 +125,38 @@ it("refuses while another node may have what is missing, unless that is lost on 
     () => filesAt(nodes, 3)[0]?.name === filesAt(nodes, 1)[0]?.name && isWhole(nodes, 3),
   );
   expect(await counts(nodes, 3)).toEqual(await counts(nodes, 1));
+});
+
+/** Nodes answer each other, but no part of a file comes through. */
+function withoutFileParts(net: Net): Net {
+  return {
+    ...{ listen: (address, options) => net.listen(address, options), resolves: (host) => net.resolves(host) },
+    connect: (address, options) => {
+      const connection = net.connect(address, options);
+      return {
+        unary: (...call) => connection.unary(...call),
+        duplex: (...call) => connection.duplex(...call),
+        close: () => connection.close(),
+        async *serverStream(method, ...call) {
+          if (method === "FilePart") throw new RingtideError("NET_CLOSED", "the connection broke");
+          yield* connection.serverStream(method, ...call);
+        },
+      };
+    },
+  };
+}
+
+it("refuses while the copy of another node cannot be fetched, unless that is lost on purpose", async () => {
+  const { nodes, ids, file, losses } = await withFile(3, { wrapNet: withoutFileParts });
+  for (const id of ids) await damage(nodes, id, file, 2 * id);
+  const order = { file, lossId: undefined, losesOthers: true };
+  const { lossId, groups } = await losses.accept(order);
+  expect(groups).toMatchObject([{ wholePoints: (DEVICES.length - 1) * ROWS }]);
+  for (const refused of [order, { ...order, lossId }])
+    await expect(losses.accept({ ...refused, losesOthers: false })).rejects.toMatchObject({
+      code: "LOSS_REFUSED",
+      message: expect.stringMatching(/the copy of .* on node \d could not be fetched/),
+    });
 });
 
 it("does not wait for a replica that could only get the damaged file itself", async () => {

@@ -44,7 +44,7 @@ export class SmallLogs {
   }
 
   /** Resolves when node 1 leads the group that it heads. */
-  static async start(count: number, changes: Partial<ClusterOptions> = {}): Promise<SmallLogs> {
+  static async start(count: number, changes: Partial<ClusterOptions> = {}, first: Start = {}): Promise<SmallLogs> {
     const directory = temporaryDirectory();
     const seeds = await chooseAddresses(count);
     const nodes = new SmallLogs(directory.path, (id, how) => {
@@ -57,7 +57,7 @@ export class SmallLogs {
       await nodes.stop(...nodes.running.keys());
       directory.remove();
     });
-    await Promise.all(seeds.map((_, i) => nodes.start(i + 1)));
+    await Promise.all(seeds.map((_, i) => nodes.start(i + 1, first)));
     await eventually("node 1 leads its group", () => nodes.replica(1).raft.status().leaderReady);
     return nodes;
   }
