@@ -43,7 +43,7 @@ export function verifyText(report: VerifyReport, question: Question = {}): strin
       for (const { kind, file } of problems)
         lines.push(`${kind}: ${printable(file)} of ${group.group} on node ${node}`);
     }
-    lines.push(...differenceLines(group));
+    lines.push(...differenceLines(group), ...outLines(group));
   }
   const { isBad, isCompared, isUnknown } = outcomeOf(report, question);
   const hasMajority = report.groups.every(({ difference }) => difference?.hasMajority !== false);
@@ -62,9 +62,10 @@ function adviceFor({ groups }: VerifyReport): string {
   // State digests leave out the files of merges, so nodes do not notice that.
   const isUnnoticed = ({ replicas, difference }: Group) =>
     difference === undefined && replicas.some(({ problems }) => problems.some(({ kind }) => kind === "differing"));
-  const mends = groups.some(isUnnoticed)
-    ? "Nodes mend a differing file once nodetool verify --advanced has found it"
-    : "Nodes mend this by themselves: ask again";
+  let mends = "Nodes mend this by themselves: ask again";
+  if (groups.some(({ replicas }) => replicas.some(({ staysOut }) => staysOut)))
+    mends = "What stays out of service needs your help";
+  else if (groups.some(isUnnoticed)) mends = "Nodes mend a differing file once nodetool verify --advanced has found it";
   const lost = groups.flatMap(({ replicas }) => damagedEverywhere(replicas))[0];
   if (lost === undefined) return mends;
   const file = printable(lost);
@@ -90,5 +91,16 @@ function differenceLines({ group, replicas, difference }: Group): readonly strin
   const next = hasMajority
     ? "what differs gets the state of the majority within minutes"
     : "no majority agrees, so nothing is changed: keep the data directories of all these nodes, and report it";
-  return [`${group} differs at entry ${since} of its log, and maybe since before:`, ...states, `  ${next}`];
+  const needsHelp = hasMajority && replicas.some(({ staysOut }) => staysOut);
+  const first = `${group} differs at entry ${since} of its log, and maybe since before:`;
+  return [first, ...states, ...(needsHelp ? [] : [`  ${next}`])];
+}
+
+function outLines({ group, replicas }: Group): readonly string[] {
+  return replicas
+    .filter(({ staysOut }) => staysOut)
+    .map(
+      ({ node }) =>
+        `${group} on node ${node} has differed twice within a day, and stays out of service. Test the memory of that machine, then: nodetool repair --full --node ${node}`,
+    );
 }

@@ -235,6 +235,16 @@ it("verify says in what replicas differ, since when, and what happens next", () 
   expect(text(false, { node: 1, ...other }, { node: 2, ...other }).at(-1)).toMatch(/^ {2}no majority agrees/);
 });
 
+it.each([{}, { difference: { since: 61, hasMajority: true } }])(
+  "verify says what a person has to do for a replica that stays out: %j",
+  (known) => {
+    const replicas = [{ node: 3, state: "differs", staysOut: true, files: 2, bytes: 2048, problems: [] } as const];
+    const text = verifyText({ groups: [{ group: "data(1,0)", replicas, ...known }] });
+    expect(text).toMatch(/data\(1,0\) on node 3 .* stays out of service.* nodetool repair --full --node 3/);
+    expect(text).not.toMatch(/within minutes|by themselves/);
+  },
+);
+
 it("verify --advanced could not tell when a group was not compared", () => {
   const replicas = [{ node: 1, state: "agrees", files: 2, bytes: 2048, problems: [] } as const];
   const question = { isAdvanced: true } as const;

@@ -363,6 +363,8 @@ export interface VerifiedReplica {
    * have no checkpoint in common.
    */
   readonly state: "agrees" | "differs" | "unknown";
+  /** It has differed twice within a day, and is not mended until a person orders that. */
+  readonly staysOut?: true;
   /** Missing when it does not differ, or was not compared at one log index. */
   readonly differsIn?: readonly ("files" | "schema" | "deletions" | "records")[];
   readonly files: number;

@@ -23,3 +23,21 @@ it.each([
   const { replicas } = verifiedGroup({ group, members }, { examined, statuses, compared: undefined });
   expect(replicas.map(({ state }) => state).join(" ")).toBe(states);
 });
+
+it.each([
+  ["mending", undefined, { state: "differs" }],
+  ["out", undefined, { state: "differs", staysOut: true }],
+  ["out", "unknown", { state: "differs", staysOut: true }],
+  ["out", "agrees", { state: "agrees" }],
+] as const)("believes a replica that says it is %s, when all that it has compares as %s", (differs, is, expected) => {
+  const members = [1, 2, 3];
+  const { statuses } = soundCluster({ 1: same, 2: same, 3: { replicas: { ...same.replicas, differs } } });
+  const examined = new Map(members.map((node) => [node, [{ group, bytes: 0, files: {}, damaged: [], orphaned: [] }]]));
+  const compared = is && new Map([[group, { index: 4000, replicas: new Map([[3, { is, in: [], from: [1, 2] }]]) }]]);
+  const { replicas } = verifiedGroup({ group, members }, { examined, statuses, compared });
+  expect(replicas.map(({ state, staysOut }) => ({ state, staysOut }))).toEqual([
+    { state: "agrees" },
+    { state: "agrees" },
+    expected,
+  ]);
+});

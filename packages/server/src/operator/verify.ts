@@ -78,9 +78,11 @@ function verifiedReplica(node: NodeId, { group, members }: Group, findings: Find
   const { bytes, files, damaged, orphaned } = found;
   const differing = Object.keys(files).filter((name) => isOutvoted(examined, group, name, files[name]));
   const content = compared?.get(group)?.replicas.get(node);
+  const state = differing.length > 0 ? "differs" : stateOf(node, { group, members }, statuses, content);
   return {
     ...common,
-    state: differing.length > 0 ? "differs" : stateOf(node, { group, members }, statuses, content),
+    state,
+    ...(state === "differs" && replicaIn(statuses.get(node), group)?.differs === "out" && { staysOut: true }),
     ...(content?.is === "differs" && { differsIn: content.in }),
     files: Object.keys(files).length,
     bytes,
@@ -103,6 +105,8 @@ function stateOf(
   if (is === "differs") return is;
   // Nobody can say which of them is wrong.
   if (stateDifference(statuses, group, members)?.hasMajority === false) return "differs";
+  // State digests do not show what an advanced verification has found before. The replica remembers it.
+  if (content?.is !== "agrees" && replicaIn(statuses.get(node), group)?.differs !== undefined) return "differs";
   if (content !== undefined) return content.is;
   // Before its first file, a group has nothing that could differ.
   const isNew = members.every((id) => replicaIn(statuses.get(id), group)?.checkpointIndex === 0);
