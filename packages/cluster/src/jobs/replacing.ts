@@ -1,4 +1,4 @@
-import { type Clock, type GroupNumber, groupName, META_GROUP, type NodeId, sleep } from "@ringtide/common";
+import { type Clock, Deadline, type GroupNumber, groupName, META_GROUP, type NodeId, sleep } from "@ringtide/common";
 import { Flaw } from "../base/flaw.ts";
 import { type ReportedStates, type States, standingOf, stateDifference } from "../base/state-difference.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
@@ -15,6 +15,8 @@ export interface ReplacingParts {
   readonly fitness: Fitness;
   readonly peers: Pick<Peers, "isAlive">;
   readonly clock: Clock;
+  /** Has this node compare its replicas with the others within seconds. */
+  readonly compareSoon: () => void;
   /** The state digests of replicas. */
   readonly reports: {
     readonly own: (groups: Iterable<GroupNumber>) => ReportedStates;
@@ -26,6 +28,8 @@ const LOOK_MS = 200;
 const COMPARE_MS = 1000;
 /** When a source gives nothing, another one is asked after this time. */
 const SOURCE_MS = 10_000;
+/** Enough for some comparisons. Without a majority that runs, none of them can tell. */
+const BACK_WITHIN_MS = 30_000;
 
 /**
  * Gets the replicas of this node anew from others, one after the other. Nothing is compared. The replica keeps its log and
@@ -43,6 +47,7 @@ export async function replaceAll(work: Work, parts: ReplacingParts): Promise<voi
     await replace(work, parts, replica, (missingBytes) => work.left(laterBytes + missingBytes, bytes - missingBytes));
     through = { group: replica.raft.group, name: "" };
     await work.passed(through, bytes);
+    await untilBack(work, parts, replica);
   }
   work.left(0);
 }
@@ -115,8 +120,27 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
     const { group } = replica.raft;
     if (group === META_GROUP || work.job.groups?.includes(group) === false) continue;
     while (!(await isSettled(work, parts, replica))) await sleep(parts.clock, COMPARE_MS, work.signal);
+    if (!parts.snapshots.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
+}
+
+/**
+ * A replica that differed stays out of service until it has another state, and a comparison finds that it agrees. Waits for
+ * that, so that a verification right after the job tells what has come of it. State digests alone may not show the difference.
+ */
+async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }: GroupReplica): Promise<void> {
+  const { fitness, snapshots, clock } = parts;
+  let patience = new Deadline(clock, BACK_WITHIN_MS);
+  while (fitness.differs(group) && !patience.isOver) {
+    const trouble = snapshots.pullTrouble(group);
+    const isComing = snapshots.incoming(group) !== undefined && trouble === undefined;
+    if (isComing) patience = new Deadline(clock, BACK_WITHIN_MS);
+    work.waitsFor(trouble?.message ?? `${groupName(group)} has differed, and is not in service again yet`);
+    parts.compareSoon();
+    await sleep(clock, LOOK_MS, work.signal);
+  }
+  work.waitsFor(undefined);
 }
 
 async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplica): Promise<boolean> {
@@ -143,5 +167,6 @@ async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplic
   }
   await snapshots.aside.keep(group, replica.snapshot.exporter);
   await replace(work, parts, replica, (missingBytes) => work.left(missingBytes));
+  await untilBack(work, parts, replica);
   return true;
 }

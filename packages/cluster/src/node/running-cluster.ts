@@ -133,7 +133,8 @@ export class RunningCluster implements ClusterFront {
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
     this.stateReports = new StateReports(parts);
-    this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports });
+    const compareSoon = () => this.#states.compareSoon();
+    this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports, compareSoon });
     this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
     links.snapshots.confirmState = async (group, timeoutMs) =>
       (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));

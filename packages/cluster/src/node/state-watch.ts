@@ -83,6 +83,11 @@ export class StateWatch {
     return this.#differing;
   }
 
+  /** Brings the next comparison forward. */
+  compareSoon(): void {
+    this.#nextMs = Math.min(this.#nextMs, this.#parts.clock.monotonicMs() + SOON_MS);
+  }
+
   /** Called often. */
   tick(): void {
     const { clock, logger, replicas } = this.#parts;
@@ -91,7 +96,7 @@ export class StateWatch {
     for (const { raft, storage } of replicas)
       news +=
         raft.leaderChanges + (storage?.contentDigests.findLast(({ content }) => content !== undefined)?.index ?? 0);
-    if (news !== this.#news) this.#nextMs = Math.min(this.#nextMs, nowMs + SOON_MS);
+    if (news !== this.#news) this.compareSoon();
     this.#news = news;
     if (this.#isComparing || nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + INTERVAL_MS;

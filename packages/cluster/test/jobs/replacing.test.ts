@@ -163,7 +163,7 @@ it("keeps a replica as it is when the job is stopped, also one that was away the
 });
 
 it("brings a replica back that stays out because it differed twice within a day", async () => {
-  const { nodes, node, storage, write, ended } = await withFiles();
+  const { nodes, node, storage, write, part } = await withFiles();
   const states = () => new Set(ALL.map((id) => storage(id).stateDigests.at(-1)?.digest)).size;
   const isOut = () => node(1).cluster.peers.proofOf(2)?.flaws?.has(GROUP) === true;
   const spoil = async () => {
@@ -180,8 +180,13 @@ it("brings a replica back that stays out because it differed twice within a day"
   await spoil();
   await nodes.pass(120_000);
   expect([states(), isOut()]).toEqual([2, true]);
+  const old = storage(2);
   await nodes.during(node(1).cluster.jobs.begin(full));
-  await ended(1, [2]);
+  await nodes.until("it has another state", () => storage(2) !== old);
+  await write(); // the replica serves at once when its group is not quiet
+  for (let look = 0; look < 600 && (await part(2, 2))?.state !== "done"; look++) await nodes.pass(100);
+  const { replicas } = node(2).cluster.localStatus();
+  expect(replicas.find(({ group }) => group === GROUP)?.differs, "a verification may follow at once").toBeUndefined();
   await nodes.until("it is back", () => states() === 1 && !isOut(), 120_000);
 });
 

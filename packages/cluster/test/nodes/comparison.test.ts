@@ -132,6 +132,24 @@ it("keeps it out of service while no majority can tell, and compares it anew whe
   await nodes.until("it is in service again", () => seriesAt(2) === "speed" && differs() === undefined, 300_000);
 });
 
+it("ends a repair only when the replica that differs is in service again", async () => {
+  const { nodes, node, compare, seriesAt } = await startThree();
+  const differs = () =>
+    node(2)
+      .cluster.localStatus()
+      .replicas.find(({ group }) => group === GROUP)?.differs;
+  nodes.kill(2);
+  await nodes.during(renameSeries(nodes, 2));
+  await nodes.during(nodes.start(2));
+  await compare();
+  await nodes.until("it is out of service", () => differs() === "mending");
+  const { jobs } = node(2).cluster;
+  await nodes.during(jobs.begin({ kind: "partial", nodes: [2], groups: [GROUP] }));
+  const state = async () => (await nodes.during(jobs.answer({ ask: "part" })))?.state;
+  for (let look = 0; look < 600 && (await state()) === "runs"; look++) await nodes.pass(100);
+  expect([await state(), seriesAt(2), differs()]).toEqual(["done", "speed", undefined]);
+});
+
 /** Changes a letter in the key-value store of a node that is down. */
 async function renameSeries(nodes: VirtualNodes, id: number): Promise<void> {
   const kv = await nodes
