@@ -96,3 +96,10 @@ it("refuses what is unknown, by its name", async () => {
   expect(storageGroup.err).toContain("there is no storage group root.none");
   expect(trial.out).toMatch(/repair takes about .*:\n {2}node 1 reads .*all replicas agree/s);
 });
+
+it("a repair ends with a comparison of all that the replicas have", async () => {
+  const { code, out, err } = await nodetool(1, "--json", "repair");
+  expect(code, out + err).toBe(0);
+  const { groups } = JSON.parse(out) as VerifyReport;
+  expect(groups.map(({ comparedAt }) => typeof comparedAt)).toEqual(["number", "number", "number"]);
+});

@@ -27,9 +27,11 @@ export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
     notedMs = performance.now();
     note(progressText(report));
   }
+  // The job goes by checksums and state digests. They do not show what has changed in a replica after it was applied.
+  const isAdvanced = order.kind === "partial" && report.state === "done";
   return joined(
     jobAnswer(report),
-    await compareReplicas((question) => nodes.ask(question), { storageGroup: order.storageGroup }),
+    await compareReplicas((question) => nodes.ask(question), { storageGroup: order.storageGroup, isAdvanced }),
   );
 }
 
