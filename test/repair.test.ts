@@ -84,6 +84,14 @@ it("a repair goes on after kill -9 of the program, of the node that it asked, an
   expect(groups.flatMap(({ replicas }) => replicas.flatMap(({ problems }) => problems))).toEqual([]);
 });
 
+it("says that a storage group without devices has nothing to repair", async () => {
+  const session = await connect({ addresses: rpcAddresses(state).slice(0, 1) });
+  await session.execute("SET STORAGE GROUP TO root.empty");
+  await session.close();
+  const { err } = await nodetool(1, "repair", "-sg", "root.empty");
+  expect(err).toContain("storage group root.empty has no devices");
+});
+
 it("refuses what is unknown, by its name", async () => {
   const [node, group, storageGroup, trial] = await Promise.all([
     nodetool(1, "repair", "--node", "9"),
