@@ -29,6 +29,8 @@ export type JobParts = ReadonlyMap<NodeId, JobPart | null | undefined>;
 
 const TIMEOUT_MS = 5000;
 const MEET_EVERY_MS = 1000;
+/** A node that was cut off has not started anew, and may have missed that a job began or was stopped. */
+const MEET_AGAIN_MS = 60_000;
 /** After a start, a node goes on without the others when none of them answers for so long. */
 const MEET_WITHIN_MS = 30_000;
 
@@ -152,8 +154,8 @@ export class Jobs {
   /** Called often. */
   tick(): void {
     const { clock, logger } = this.#parts;
-    if (this.#hasMet || this.#isMeeting || clock.monotonicMs() < this.#nextMeetMs) return;
-    this.#nextMeetMs = clock.monotonicMs() + MEET_EVERY_MS;
+    if (this.#isMeeting || clock.monotonicMs() < this.#nextMeetMs) return;
+    this.#nextMeetMs = clock.monotonicMs() + (this.#hasMet ? MEET_AGAIN_MS : MEET_EVERY_MS);
     this.#isMeeting = true;
     this.#meet()
       .catch((error: unknown) => logger.warn("a job goes on later", { reason: String(error) }))
@@ -164,7 +166,7 @@ export class Jobs {
 
   /**
    * After a start: goes on with the job that the disk has, unless it was stopped meanwhile. Takes part in a newer one that
-   * began while this node was away.
+   * began while this node was away. Later it catches up in the same way.
    */
   async #meet(): Promise<void> {
     const { self, clock } = this.#parts;
@@ -175,14 +177,18 @@ export class Jobs {
     const own = this.#own.now?.job;
     const known = others.filter((part) => part !== null);
     const [newest] = known.toSorted((a, b) => b.job.number - a.job.number);
-    if (newest !== undefined && newest.job.number >= (own?.number ?? 0)) {
+    // Nodes that were apart may have given two jobs one number. They would swap them for ever.
+    const isRival = this.#hasMet && newest?.job.number === own?.number && newest?.job.id !== own?.id;
+    if (newest !== undefined && newest.job.number >= (own?.number ?? 0) && !isRival) {
       const { job } = newest;
       const isStopped = known.some((part) => part.job.id === job.id && part.isEnded);
       if (own !== undefined && (isStopped || job.id !== own.id)) await this.#own.stop(own.id);
       const isMeant = job.nodes.includes(self) && JOB_KINDS.includes(job.kind);
       if (!isStopped && isMeant) await this.#own.begin(job);
     }
+    if (this.#hasMet) return;
     this.#hasMet = true;
+    this.#nextMeetMs = clock.monotonicMs() + MEET_AGAIN_MS;
     this.#own.goOn();
   }
 

@@ -25,7 +25,7 @@ async function withFiles(diskOf?: (disk: Disk) => Disk) {
   const bytes = files(1).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const rot = (id: number, file: number) => {
     const { name = "", sizeBytes = 0 } = files(1)[file] ?? {};
-    nodes.machine(id).disk.flipBit(`${nodes.directory(id)}/groups/${GROUP}/${name}`, Math.floor(sizeBytes / 2));
+    nodes.machine(id).disk.flipBit(`${nodes.directory(id)}/groups/${GROUP}/${name}`, Math.floor(sizeBytes / 2), 0);
     return name;
   };
   const parts = (id: number) => nodes.during(node(id).cluster.jobs.parts());
@@ -112,6 +112,32 @@ it("has a node take part that was away when the job began", async () => {
   await nodes.pass(20_000);
   await nodes.during(nodes.start(3));
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
+});
+
+it("has a node take part that was cut off when the job began, and hear that it was stopped", async () => {
+  const { nodes, node, bytes, parts } = await withFiles();
+  const { jobs } = node(1).cluster;
+  const cutOff = async (order: () => Promise<unknown>) => {
+    nodes.world.network.partition(["n1", "n2"], ["n3"]);
+    await nodes.during(order());
+    nodes.world.network.healAll();
+    await nodes.pass(70_000);
+    return (await parts(1)).get(3)?.state;
+  };
+  await nodes.pass(5000);
+  expect(await cutOff(() => jobs.begin({ ...order, bytesPerSecond: bytes / 1000 }))).toBe("runs");
+  expect(await cutOff(() => jobs.stopAll())).toBe("stopped");
+});
+
+it("leaves each side its job when both began one while they were apart", async () => {
+  const { nodes, node, parts } = await withFiles();
+  await nodes.pass(5000);
+  nodes.world.network.partition(["n1"], ["n2", "n3"]);
+  const one = await nodes.during(node(1).cluster.jobs.begin(order));
+  const other = await nodes.during(node(2).cluster.jobs.begin(order));
+  nodes.world.network.healAll();
+  await nodes.pass(70_000);
+  expect(Array.from((await parts(1)).values(), (part) => part?.job.id)).toEqual([one.id, other.id, other.id]);
 });
 
 it("does not call a file damaged whose replica has moved to another node", async () => {
