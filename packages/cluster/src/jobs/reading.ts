@@ -18,7 +18,7 @@ import { type Finding, isAfter, type Job, type Place, type Work } from "./job.ts
 
 export interface ReadingParts {
   readonly replicas: Replicas;
-  readonly snapshots: Pick<Snapshots, "troubleWith">;
+  readonly snapshots: Pick<Snapshots, "troubleWith" | "retryRepair">;
   readonly kv: Pick<Kv, "findDamage">;
   readonly log: Pick<RaftLog, "findDamage" | "sizeBytes">;
   readonly disk: Disk;
@@ -98,10 +98,11 @@ function digester({ disk, compute }: ReadingParts, rate: ByteRate | undefined, s
 /** Waits until all damaged files are mended, or cannot be. A full disk is waited for, and other nodes for a minute. */
 export async function untilMended(work: Work, { replicas, snapshots, clock }: ReadingParts): Promise<void> {
   const patience = new Deadline(clock, PATIENCE_MS);
+  const damagedNow = () =>
+    filesOf(replicas, work.job).filter(({ group, name }) => isKnownDamage(replicas.require(group), name));
+  for (const { group, name } of damagedNow()) snapshots.retryRepair(group, name);
   for (;;) {
-    const damaged = filesOf(replicas, work.job).filter(({ group, name }) =>
-      isKnownDamage(replicas.require(group), name),
-    );
+    const damaged = damagedNow();
     const troubles = damaged.map(({ name }) => snapshots.troubleWith(name));
     const isFinal = (trouble: RingtideError | undefined) =>
       trouble !== undefined && trouble.code !== "DISK_FULL" && (trouble.code === "DISK_CORRUPT" || patience.isOver);

@@ -37,6 +37,8 @@ export interface FileRepairOptions {
   readonly roomBytes: () => number;
   /** The other replicas have compacted the damaged file away. A snapshot from the node `by` would replace it. */
   readonly onMerged: (group: GroupNumber, by: NodeId) => void;
+  /** Why the last snapshot for the group did not come through. Undefined while the next one comes. */
+  readonly snapshotTrouble: (group: GroupNumber) => RingtideError | undefined;
 }
 
 const RETRY_MS = 5000;
@@ -79,6 +81,13 @@ export class FileRepair {
   request(group: GroupNumber): void {
     this.#groups.add(group);
     this.#nextMs = 0;
+  }
+
+  /** Tries again without a pause, and as if for the first time: a person may have put a good copy on another node. */
+  retry(group: GroupNumber, name: string): void {
+    this.#hopeless.delete(name);
+    this.#troubles.delete(name);
+    this.request(group);
   }
 
   /** Why a damaged file is not repaired yet. Undefined while that is tried for the first time. */
@@ -124,7 +133,7 @@ export class FileRepair {
       this.#troubles.delete(name);
       this.#receivedBytes.add(mended.receivedBytes);
       logger.info("data file repaired", { ...what, ...mended });
-    } else if (mergedBy !== undefined) this.#options.onMerged(group, mergedBy);
+    } else if (mergedBy !== undefined) this.#takeSnapshot(group, name, mergedBy);
     else if (trouble !== undefined) this.#troubles.set(name, trouble);
     else {
       const pauseMs = Math.min(LONGEST_PAUSE_MS, before === undefined ? FIRST_PAUSE_MS : 2 * before.pauseMs);
@@ -132,6 +141,18 @@ export class FileRepair {
       this.#troubles.set(name, new RingtideError("DISK_CORRUPT", `no replica has some part of it${WAY_OUT}`));
       logger.error(`a data file cannot be repaired: no replica has some part of it${WAY_OUT}`, what);
     }
+  }
+
+  #takeSnapshot(group: GroupNumber, name: string, from: NodeId): void {
+    const failure = this.#options.snapshotTrouble(group);
+    if (failure === undefined) this.#troubles.delete(name);
+    else {
+      // Not DISK_CORRUPT, which would say that the rows are lost.
+      const code = failure.code === "DISK_FULL" ? failure.code : "DISK_NOT_FOUND";
+      const text = `node ${from} has merged ${name} with others, and its snapshot does not come through: ${failure.message}`;
+      this.#troubles.set(name, new RingtideError(code, text));
+    }
+    this.#options.onMerged(group, from);
   }
 
   /** Without any result, all peers were asked, and none has what is missing. */

@@ -128,6 +128,7 @@ export class Snapshots {
       ...mending,
       // The damaged data is in no log any more.
       onMerged: (group, by) => this.#replace(group, by, (storage) => storage.damagedFiles().length > 0),
+      snapshotTrouble: (group) => (this.incoming(group) === undefined ? this.pullTrouble(group) : undefined),
     });
     this.lost = new LostFiles({ ...mending, give: options.giveSpare });
   }
@@ -297,6 +298,11 @@ export class Snapshots {
       .catch((error: unknown) => {
         logger.warn("a data file could not be verified", { group: groupName(group), name, reason: String(error) });
       });
+  }
+
+  /** Asks the others for a damaged data file again now, whatever they have said before. */
+  retryRepair(group: GroupNumber, name: string): void {
+    this.#repair.retry(group, name);
   }
 
   /** Why a damaged data file is not repaired yet. Undefined while that is tried for the first time. */

@@ -170,6 +170,38 @@ it("waits for room for the repaired file, says so, and goes on by itself", async
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
 });
 
+it("asks the others again at once for a file that nobody had whole", async () => {
+  const { nodes, node, rot, ended } = await withFiles();
+  for (const id of ALL) rot(id, 2);
+  await nodes.during(node(1).cluster.jobs.begin(order));
+  expect((await ended(1)).get(2)?.damages).toMatchObject([{ isMended: false }]);
+  await nodes.pass(100_000);
+  rot(1, 2); // flips the bit back
+  await nodes.during(node(1).cluster.jobs.begin(order));
+  expect((await ended(1)).get(2)?.damages).toMatchObject([{ isMended: true }]);
+});
+
+it("says why the snapshot does not come that replaces a file which the others have merged", async () => {
+  let freeBytes = 1e9;
+  const diskOf = (disk: Disk) =>
+    wrapDisk(disk, { space: async (path) => ({ ...(await disk.space(path)), freeBytes }) });
+  const { nodes, node, bytes, rot, parts, ended } = await withFiles(diskOf);
+  nodes.kill(3);
+  rot(3, 2);
+  await nodes.during(node(1).cluster.coordinator.compactFiles(GROUP, true));
+  await nodes.until("they are merged", () =>
+    [1, 2].every((id) => replicaOf(node(id), GROUP).storage.files().length === 1),
+  );
+  freeBytes = Math.round(bytes / 4);
+  await nodes.during(nodes.start(3, diskOf));
+  await nodes.during(node(1).cluster.jobs.begin(order));
+  await nodes.pass(20_000);
+  const waitsFor = expect.stringMatching(/^node \d has merged .* and its snapshot does not come through: .*bytes/);
+  expect((await parts(1)).get(3)).toMatchObject({ state: "runs", waitsFor });
+  freeBytes = 1e9;
+  expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
+});
+
 it("finds damage in key-value store and log, which the next start of the node mends", async () => {
   const { nodes, node, ended } = await withFiles();
   const { disk } = nodes.machine(2);
