@@ -7,7 +7,7 @@ import { readIdentity } from "../formation/identity.ts";
 const IDENTITY = "identity.json";
 /** What is of use to the next node, or to a person when no other node has a group. */
 const KEPT = ["kv", "kv.damaged", "groups", ...AGES_FILES];
-const NEEDLESS = ["kv.new", "incoming", "snapshots", "repair", "aside", "scrub.json", "job.json"];
+const NEEDLESS = ["kv.new", "incoming", "snapshots", "repair", "aside", "scrub.json", "job.json", "doubts.json"];
 
 type Places = Pick<ClusterOptions, "dataDirectory" | "logDirectory">;
 

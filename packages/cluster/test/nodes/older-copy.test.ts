@@ -1,6 +1,6 @@
-import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
-import { hasCode } from "@ringtide/common";
+import { hasCode, sealedJson } from "@ringtide/common";
 import { expect, it, onTestFinished } from "vitest";
 import { chooseAddresses, eventually, nodeOptions, startNode, temporaryDirectory } from "../support/nodes.ts";
 import { read, readLast, write } from "../support/reads.ts";
@@ -105,7 +105,10 @@ it("an older copy of a directory does not start, and comes back with --replace",
   expect(await codeOf(copied.start(3))).toBe("DATA_DIR_STALE");
   await copied.start(1, 2);
 
+  const doubts = `${copied.pathOf(3)}/doubts.json`;
+  writeFileSync(doubts, sealedJson({ since: [[16, 1]] }));
   await copied.startWith(3, { join: { replace: true } });
+  expect(existsSync(doubts), "they were about the replicas of the old node").toBe(false);
   const { self } = copied.node(3).cluster;
   expect(self).toBe(4);
   await eventually("the new node has the place of the old one", () =>
