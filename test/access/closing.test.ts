@@ -114,6 +114,11 @@ it("who owns the data directory sets a lost password anew", async () => {
 it("the log has a line for each event, whatever its texts contain, and never a password", async () => {
   const root = await as("root", "found again");
   await expect(as('x\n{"message":"audit: log-in"}', "guess 1")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+  const orders = [{ do: "verify" }, { do: "beginJob", kind: "partial" }] as const;
+  for (const order of orders) {
+    const refused = operate(addressOf(addresses()[0] ?? ""), order, { user: "张伟", password: "密码密码" });
+    await expect(refused).rejects.toMatchObject({ code: "NO_PERMISSION" });
+  }
   await root.execute("DELETE FROM root.open.d.s WHERE time < 2 -- \u001b[31m");
   const log = () => readFileSync(state?.nodes[0]?.logFile ?? "", "utf8");
   await eventually("the lines are written", 5000, async () => log().includes("audit: deletes"));
@@ -125,6 +130,8 @@ it("the log has a line for each event, whatever its texts contain, and never a p
   const found = (message: string, fields: object) =>
     expect(lines).toContainEqual(expect.objectContaining({ message, ...fields }));
   found("audit: log-in refused", { user: 'x\n{"message":"audit: log-in"}', door: "cluster_rpc_port" });
+  for (const order of orders)
+    found("audit: refused", { user: "张伟", what: expect.stringContaining(JSON.stringify(order)) as string });
   found("audit: deletes", { user: "root", what: "DELETE FROM root.open.d.s WHERE time < 2 -- \u001b[31m" });
   found("audit: users changed", { what: expect.stringMatching(/^ALTER USER root SET PASSWORD/) as string });
   for (const secret of ["only mine", "found again", "guess 1", "密码密码"]) expect(log()).not.toContain(secret);
