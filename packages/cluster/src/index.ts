@@ -13,6 +13,7 @@ export { differenceText, type StateDifference, standingOf, stateDifference } fro
 export {
   type DoorAddresses,
   doorAddress,
+  type ExportProgramsStatus,
   type FeedStatus,
   type NodeSettings,
   type NodeStatus,

@@ -202,6 +202,12 @@ export const ERRORS = {
     700,
     "A repair cannot use that node's replicas, or there is no majority to repair from. The message says which, and what to do.",
   ),
+  EXPORT_REFUSED: spec(
+    3027,
+    700,
+    "A task cannot export to that destination or table. The message says why, and what to change (docs/export.md).",
+  ),
+  EXPORT_NOT_FOUND: spec(3028, 700, "There is no such task. `synctool-helper.sh status` lists those that export rows."),
   LOSS_REFUSED: spec(
     3026,
     700,

@@ -59,6 +59,8 @@ const FEATURES = {
   contentDigests: 3,
   /** What is left of a data file can take its place. */
   replacedFiles: 3,
+  /** Tasks that export rows to tables, and the privilege EXPORT. */
+  exports: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

@@ -39,9 +39,10 @@ export const CLUSTER_PRIVILEGES = [
   "STOP_TRIGGER",
   "CREATE_CONTINUOUS_QUERY",
   "DROP_CONTINUOUS_QUERY",
-  // Ours: to look at the cluster's state and metrics, and to look after it.
+  // Ours: to look at the cluster's state and metrics, to look after it, and to copy rows to tables outside.
   "MONITOR",
   "MAINTAIN",
+  "EXPORT",
 ] as const;
 
 export type PathPrivilege = (typeof PATH_PRIVILEGES)[number];

@@ -45,6 +45,10 @@ export type CopyCommand =
    * next start.
    */
   | { readonly do: "tell"; readonly centre: string; readonly code?: string; readonly text?: string }
+  /** `Collecting`: a collector runs beside the node, at that address. It says so every few seconds. */
+  | { readonly do: "collect"; readonly endpoint: string }
+  /** `ExportTask`: that of this id, if a SyncTool with this token runs and the creator of the task still has the rights. */
+  | { readonly do: "ticket"; readonly token: string; readonly task: number }
   /** `Changed`: the links are not needed any more. */
   | { readonly do: "unlink"; readonly group: number; readonly centre: string };
 
@@ -56,8 +60,11 @@ export interface CopyBorder {
 
 /** What all nodes remember of a copy. */
 export interface CopySettings {
-  /** `ahead`: a part of another copy, which sends the newest rows of one group while older ones wait. */
-  readonly kind: "sync" | "export" | "ahead";
+  /**
+   * `ahead`: a part of another copy, which sends the newest rows of one group while older ones wait. `table`: that of a task
+   * which exports rows, with which it begins and ends.
+   */
+  readonly kind: "sync" | "export" | "ahead" | "table";
   /** The cluster that gets the rows. */
   readonly clusterUuid?: string;
   readonly clusterName?: string;
@@ -113,6 +120,12 @@ export interface CopyNext {
    * are the groups that a split has made.
    */
   readonly splits: readonly { readonly group: number; readonly epoch: number; readonly parts: readonly number[] }[];
+}
+
+export interface Collecting {
+  readonly node: number;
+  /** For the operator of the collector. */
+  readonly warning?: string;
 }
 
 export interface CopyLinks {

@@ -1,6 +1,8 @@
 export { callerMetadata, errorFromWire } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type * from "./copies.ts";
+export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";
+export * from "./exports.ts";
 export * from "./generated/types.ts";
 export type * from "./jobs.ts";
 export type * from "./operator.ts";

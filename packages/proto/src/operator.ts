@@ -1,8 +1,10 @@
 import type { CopyRefusal, CopySettings } from "./copies.ts";
+import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
 
 /** What an operator can ask of a cluster. `operate` sends it. Beside each command stands the type of its answer. */
 export type OperatorCommand =
+  | ExportCommand
   /** `GroupsReport`: the data groups, with their slots, replicas and sizes. */
   | { readonly do: "groups" }
   /** `MovesReport`: the groups that move to other nodes, and how far they are. */

@@ -21,6 +21,7 @@ import type {
   CopySettings,
   CopySource,
 } from "@ringtide/proto";
+import { collecting, ticket } from "./exports/collectors.ts";
 import { type Fields, fieldsOf, numberOf, optionalText, textOf } from "./fields.ts";
 import type { Serving } from "./readiness.ts";
 
@@ -43,6 +44,8 @@ const COMMANDS: Readonly<Record<CopyCommand["do"], Answer>> = {
   },
   next,
   link,
+  collect: collecting,
+  ticket,
   unlink: async ({ cluster }, fields): Promise<Changed> => {
     const request = { group: numberOf(fields, "group"), copy: textOf(fields, "centre") };
     return { changed: await cluster.snapshots.ranges.unlink(request) };

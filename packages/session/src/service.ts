@@ -129,8 +129,13 @@ export class SessionService {
   }
 
   /** Carries out an order to the cluster. The audit names it, and how it ended. */
-  async order<T>(principal: Principal, order: string, act: () => Promise<T>): Promise<T> {
-    await this.require(principal, [{ privilege: "MAINTAIN" }], order);
+  async order<T>(
+    principal: Principal,
+    order: string,
+    act: () => Promise<T>,
+    needs: readonly Need[] = [{ privilege: "MAINTAIN" }],
+  ): Promise<T> {
+    await this.require(principal, needs, order);
     return this.#guard.recorded(principal, "order", order, act);
   }
 

@@ -1,6 +1,6 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
-import type { CopyBorder, CopyRefusal } from "@ringtide/proto";
+import type { CopyBorder, CopyRefusal, ToolProgress } from "@ringtide/proto";
 
 /** What a node reports about its replica of one group. */
 export interface ReplicaStatus {
@@ -128,6 +128,12 @@ export interface SenderTrouble {
   readonly text: string;
 }
 
+/** The programs of the export that have called a node, and how long ago. */
+export interface ExportProgramsStatus {
+  readonly collector?: { readonly endpoint: string; readonly silentMs: number };
+  readonly tools: readonly (ToolProgress & { readonly tokenDigest: string; readonly silentMs: number })[];
+}
+
 /** What a node reports about itself. */
 export interface NodeStatus {
   readonly node: NodeId;
@@ -159,6 +165,8 @@ export interface NodeStatus {
   readonly olderCopies?: readonly NodeId[];
   /** Missing when there are none. */
   readonly senderTroubles?: readonly SenderTrouble[];
+  /** Missing while none has called. */
+  readonly exportPrograms?: ExportProgramsStatus;
   readonly replicas: readonly ReplicaStatus[];
 }
 

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
 import { type AccessCommand, readAccessCommand } from "./access-command.ts";
+import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
 import type { CommandFields, ReadCommand } from "./part.ts";
 import { type PlanCommand, readPlanCommand } from "./plan-command.ts";
@@ -16,6 +17,7 @@ export interface CommandsByPart {
   readonly access: AccessCommand;
   readonly feeds: FeedCommand;
   readonly sources: SourceCommand;
+  readonly exports: ExportCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -23,15 +25,20 @@ export type PartName = keyof CommandsByPart;
 /** The commands in the log of the meta group. */
 export type MetaCommand = CommandsByPart[PartName];
 
-const OF_COPIES: ReadonlySet<string> = new Set<(FeedCommand | SourceCommand)["kind"]>([
+const OF_COPIES: ReadonlySet<string> = new Set<(FeedCommand | SourceCommand | ExportCommand)["kind"]>([
   "createFeed",
   "pauseFeed",
   "dropFeed",
   "noteSource",
   "forgetSource",
+  "createExport",
+  "endExport",
+  "retryExport",
+  "renewExport",
+  "forgetExport",
 ]);
 
-/** True for commands about copies of rows in other clusters, or from there. */
+/** True for commands about copies of rows outside of the cluster, or from there. */
 export function isOfCopies({ kind }: MetaCommand): boolean {
   return OF_COPIES.has(kind);
 }
@@ -44,6 +51,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   access: readAccessCommand,
   feeds: readFeedCommand,
   sources: readSourceCommand,
+  exports: readExportCommand,
 };
 
 /** A command and the part of the state that executes it. */

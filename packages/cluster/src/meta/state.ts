@@ -19,6 +19,7 @@ import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
 import { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandsByPart, decodeMetaCommand, type PartCommand, type PartName } from "./command.ts";
+import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
 import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
@@ -31,14 +32,16 @@ type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], ob
 
 /** The parts of the state, in the order in which a snapshot has their fields. */
 function makeParts(formation: FormationRecord) {
+  const feeds = new Feeds();
   return {
     storageGroups: new StorageGroups(),
     versions: new Versions(),
     requests: new Requests(),
     plan: new ClusterPlan(formation),
     access: new Access(),
-    feeds: new Feeds(),
+    feeds,
     sources: new Sources(),
+    exports: new Exports(feeds),
   } satisfies AnyParts;
 }
 
@@ -94,6 +97,11 @@ export class MetaState {
   /** The clusters that send their rows to this one, by the feed that each has there. */
   get sources(): ReadonlyMap<number, SourcePlan> {
     return this.#parts.sources.byFeed;
+  }
+
+  /** The tasks that export rows to tables, and those that have ended. */
+  get exports(): Exports["lists"] {
+    return this.#parts.exports.lists;
   }
 
   /** Users and roles. */

@@ -8,6 +8,7 @@ import { Replicas } from "../group/replicas.ts";
 import { TurnQueue } from "../group/turn-queue.ts";
 import { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
+import { ExportPrograms } from "../health/export-programs.ts";
 import { Fitness } from "../health/fitness.ts";
 import { NodeHealth } from "../health/node-health.ts";
 import { Peers } from "../health/peers.ts";
@@ -77,7 +78,7 @@ export function linkUp({ options, record, self, identity, ages, log, diskWatch, 
   const senderTroubles = new SenderTroubles();
   return {
     ...{ membership, health, time, peers, fitness, replicas, transport, snapshots, turns },
-    ...{ sourceContacts, senderTroubles },
+    ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };
 }
 

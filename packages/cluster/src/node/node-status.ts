@@ -25,6 +25,7 @@ export class NodeStatuses {
     const { health, replicas, snapshots, fitness, membership, sourceContacts, senderTroubles } = this.#links;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const sources = sourceContacts.list;
+    const exportPrograms = this.#links.exportPrograms.status;
     const { freeBytes } = diskWatch;
     const doors = options.doorAddresses?.() ?? {};
     return {
@@ -39,6 +40,7 @@ export class NodeStatuses {
       doors,
       ...(sources.length > 0 && { sources }),
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
+      ...(exportPrograms !== undefined && { exportPrograms }),
       scrubBehindMs: this.#scrub.behindMs,
       ...(snapshots.aside.count > 0 && { statesAside: snapshots.aside.count }),
       ...(olderCopies.length > 0 && { olderCopies }),

@@ -14,6 +14,7 @@ import { leaveLeadership } from "../group/leadership.ts";
 import { committedMembers } from "../group/read-rounds.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import type { ExportPrograms } from "../health/export-programs.ts";
 import type { Peers } from "../health/peers.ts";
 import type { SenderTroubles } from "../health/sender-troubles.ts";
 import type { SourceContacts } from "../health/source-contacts.ts";
@@ -60,6 +61,7 @@ export class RunningCluster implements ClusterFront {
   readonly whereabouts: Whereabouts;
   readonly sourceContacts: SourceContacts;
   readonly senderTroubles: SenderTroubles;
+  readonly exportPrograms: ExportPrograms;
   readonly examination: Examination;
   readonly losses: Losses;
   readonly jobs: Jobs;
@@ -96,6 +98,7 @@ export class RunningCluster implements ClusterFront {
     this.snapshots = snapshots;
     this.sourceContacts = links.sourceContacts;
     this.senderTroubles = links.senderTroubles;
+    this.exportPrograms = links.exportPrograms;
     this.metaState = meta.state;
     links.membership.follow(meta.state);
     this.coordinator = new Coordinator({ ...start, ...links, metaState: this.metaState });

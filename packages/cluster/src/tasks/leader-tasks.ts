@@ -3,8 +3,10 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeStatus } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
 import { DropTask } from "./drop-task.ts";
+import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
 import { VersionTask } from "./version-task.ts";
 
@@ -20,6 +22,7 @@ interface LeaderTasksParts {
   readonly coordinator: Coordinator;
   readonly proofOf: (member: NodeId) => ProofOfLife | undefined;
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
+  readonly time: ClusterTime;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -29,6 +32,7 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
   const { options, proofOf } = parts;
   return [
     new DropTask(parts),
+    new ForgetExportsTask(parts),
     new PlacementTask({ ...parts, minGroupsPerNode: options.minGroupsPerNode }),
     new VersionTask({
       ...parts,

@@ -108,3 +108,13 @@ export function explainRefusal(error: unknown, credentials: Credentials | undefi
     { cause: error },
   );
 }
+
+const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
+
+/** Who asks for a page, by the header of HTTP's basic authentication. Undefined when nobody is named. */
+export function basicCredentials(authorization: string | undefined): Credentials | undefined {
+  const encoded = BASIC.exec(authorization ?? "")?.[1];
+  if (encoded === undefined) return undefined;
+  const [user = "", ...rest] = Buffer.from(encoded, "base64").toString("utf8").split(":");
+  return { user, password: rest.join(":") };
+}

@@ -2,6 +2,7 @@ import type { RunningCluster } from "@ringtide/cluster";
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem } from "@ringtide/proto";
 import { damageProblems } from "./damage-problems.ts";
+import { exportProblems } from "./export-problems.ts";
 import { collectFacts, type Evidence } from "./facts.ts";
 import { groupProblems } from "./group-problems.ts";
 import { moveProblems } from "./move-problems.ts";
@@ -20,7 +21,13 @@ export async function examine(cluster: RunningCluster, clock: Parameters<typeof 
 
 /** All that is wrong, and what to do about it. */
 export function problemsOf(evidence: Evidence): readonly Problem[] {
-  return [nodeProblems, damageProblems, groupProblems, moveProblems, syncProblems, settingProblems].flatMap((find) =>
-    find(evidence),
-  );
+  return [
+    nodeProblems,
+    damageProblems,
+    groupProblems,
+    moveProblems,
+    syncProblems,
+    exportProblems,
+    settingProblems,
+  ].flatMap((find) => find(evidence));
 }

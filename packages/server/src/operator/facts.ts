@@ -8,7 +8,7 @@ import {
   type SourcePlan,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
-import type { CopyFeed } from "@ringtide/proto";
+import type { CopyFeed, ExportTask } from "@ringtide/proto";
 
 /** What a node reported. Undefined for a node that did not answer. */
 export type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
@@ -24,6 +24,11 @@ export interface ClusterFacts extends PlannedCluster {
   readonly copies: readonly CopyFeed[];
   /** Clusters that send their rows here. */
   readonly sources: readonly SourcePlan[];
+  readonly exports: readonly ExportTask[];
+  /** Those of the exports. They are not among `copies`. */
+  readonly exportFeeds: readonly CopyFeed[];
+  readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
+  readonly nowMs: number;
   readonly precision: Precision;
 }
 
@@ -36,7 +41,7 @@ export interface Evidence extends ClusterFacts {
 /** Asks all nodes. One that does not answer costs a second. */
 export async function collectFacts(cluster: RunningCluster): Promise<ClusterFacts> {
   const statuses = await cluster.clusterStatus();
-  const { plan, table, access, feeds, sources } = cluster.metaState;
+  const { plan, table, access, feeds, sources, exports, ttls } = cluster.metaState;
   const groups = table.groups.map((group) => ({ ...group, slots: table.slotsOf(group.group) }));
   return {
     nodes: plan.nodes,
@@ -46,7 +51,11 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     groups,
     statuses,
     // Feeds that send ahead are a part of another one.
-    copies: feeds.filter(({ settings }) => settings.kind !== "ahead"),
+    copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
+    exports: exports.tasks,
+    exportFeeds: feeds.filter(({ settings }) => settings.kind === "table"),
+    ttls,
+    nowMs: cluster.time.nowMs,
     sources: Array.from(sources.values()),
     precision: cluster.record.precision,
   };

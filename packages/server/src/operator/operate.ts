@@ -5,6 +5,7 @@ import type { Principal } from "@ringtide/session";
 import { type Fields, fieldsOf, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
 import { examine } from "./doctor.ts";
+import { EXPORT_COMMANDS } from "./export-commands.ts";
 import { collectFacts } from "./facts.ts";
 import { forceQuorum } from "./force.ts";
 import { groupsReport } from "./groups.ts";
@@ -71,6 +72,8 @@ export async function operate(serving: Serving, principal: Principal, json: stri
   const { sessions } = serving;
   const fields = fieldsOf(json, "a command of the operator");
   const asked = fields["do"];
+  const ofExports = EXPORT_COMMANDS.get(asked);
+  if (ofExports !== undefined) return ofExports(serving, fields, principal);
   const question = QUESTIONS.get(asked);
   if (question !== undefined) {
     await sessions.require(principal, [{ privilege: "MONITOR" }], json);

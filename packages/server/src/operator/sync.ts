@@ -26,7 +26,7 @@ export function syncReport(facts: SyncFacts): SyncReport {
   return { copies: facts.copies.map((copy) => copyReport(copy, facts)), troubles, sources: sourceReports(facts) };
 }
 
-function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: SyncFacts): CopyReport {
+export function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: SyncFacts): CopyReport {
   const found = facts.groups.map(({ group }) => ({ group, status: statusOf(id, group, facts) }));
   const known = found.flatMap(({ status }) => status ?? []);
   const bytesBehind = known.reduce((sum, one) => sum + one.bytesBehind, 0);
@@ -117,15 +117,24 @@ export async function acknowledgeLosses(cluster: RunningCluster, given: string):
   // They may have lost something that nobody has read.
   if (silent.length > 0)
     throw new RingtideError("NO_LEADER", `${silent.join(", ")} did not say what ${name} lacks: try again`);
-  for (const { group } of metaState.table.groups)
-    await coordinator.nextRange({ group, id, has: undefined, note: undefined, acknowledgesLosses: true, everyMs: 0 });
+  await forgetLosses(cluster, id);
   const { lost, missesDeletions = false } = known ?? {};
   return { name, missesDeletions, ...(lost !== undefined && { lost }) };
 }
 
+export async function forgetLosses({ coordinator, metaState }: RunningCluster, id: number): Promise<void> {
+  for (const { group } of metaState.table.groups)
+    await coordinator.nextRange({ group, id, has: undefined, note: undefined, acknowledgesLosses: true, everyMs: 0 });
+}
+
+/** The feed of an export ends with its task. */
+function isOfSync({ settings }: CopyFeed): boolean {
+  return settings.kind !== "table";
+}
+
 function copyNamed(feeds: readonly CopyFeed[], given: string): CopyFeed {
   return only(
-    feeds.filter(({ id, name }) => given === name || given === String(id)),
+    feeds.filter(isOfSync).filter(({ id, name }) => given === name || given === String(id)),
     given,
   );
 }
@@ -133,7 +142,7 @@ function copyNamed(feeds: readonly CopyFeed[], given: string): CopyFeed {
 /** Gives up a copy of this cluster's rows, or forgets a cluster that sends its own here. */
 export async function forgetSync({ coordinator, metaState }: RunningCluster, given: string): Promise<ForgottenSync> {
   await coordinator.catchUpMetaForWrite();
-  const copies = metaState.feeds.map(({ id, name }) => ({ was: "copy", id, name }) as const);
+  const copies = metaState.feeds.filter(isOfSync).map(({ id, name }) => ({ was: "copy", id, name }) as const);
   const sources = Array.from(
     metaState.sources.values(),
     ({ feed, clusterName }) => ({ was: "source", id: feed, name: clusterName }) as const,

@@ -76,7 +76,7 @@ export class AccessStatements {
   }
 
   async #commandOf(statement: AccessChange): Promise<AccessCommand> {
-    const { passwords } = this.#options;
+    const { passwords, cluster } = this.#options;
     switch (statement.kind) {
       case "createUser":
       case "setPassword": {
@@ -86,7 +86,7 @@ export class AccessStatements {
       }
       case "grantPrivileges":
       case "revokePrivileges":
-        return { ...statement, ...meantBy(statement) };
+        return { ...statement, ...meantBy(statement, knows(cluster.metaState, "exports")) };
       default:
         return statement;
     }
@@ -118,10 +118,13 @@ export class AccessStatements {
   }
 }
 
-/** Without a path, everything is meant. ALL on a path is all that has a path. */
-function meantBy({ privileges, paths }: Pick<PrivilegeChange, "privileges" | "paths">) {
+/** Without a path, everything is meant. ALL on a path is all that has a path. Older nodes do not know EXPORT. */
+function meantBy({ privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">, knowsExport: boolean) {
+  const isAll = named.length === PRIVILEGES.length;
+  if (!knowsExport && !isAll && named.includes("EXPORT"))
+    throw new RingtideError("UNSUPPORTED", "there is no privilege EXPORT before all nodes have this version");
+  const privileges = knowsExport ? named : named.filter((privilege) => privilege !== "EXPORT");
   if (paths.length === 0) return { privileges, paths: ["root"] };
-  const isAll = privileges.length === PRIVILEGES.length;
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };
 }
 

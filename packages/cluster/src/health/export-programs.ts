@@ -1,0 +1,42 @@
+import type { Clock } from "@ringtide/common";
+import type { ToolProgress } from "@ringtide/proto";
+import type { ExportProgramsStatus } from "../base/status.ts";
+
+/** More than anybody runs. Each start of a program counts. */
+const MAX_TOOLS = 8;
+/** What a SyncTool has said of its tasks is of no use after this time. */
+const TASKS_KEPT_MS = 60_000;
+
+/** The programs of the export that have called this node. A sign of life is no agreed state, so it is in memory. */
+export class ExportPrograms {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #tools = new Map<number, { tool: ToolProgress; tokenDigest: string; heardMs: number }>();
+  #collector: { readonly endpoint: string; readonly heardMs: number } | undefined;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  heardCollector(endpoint: string): void {
+    this.#collector = { endpoint, heardMs: this.#clock.monotonicMs() };
+  }
+
+  heardTool(tool: ToolProgress, tokenDigest: string): void {
+    this.#tools.delete(tool.id);
+    this.#tools.set(tool.id, { tool, tokenDigest, heardMs: this.#clock.monotonicMs() });
+    const [oldest] = this.#tools.keys();
+    if (this.#tools.size > MAX_TOOLS && oldest !== undefined) this.#tools.delete(oldest);
+  }
+
+  /** Undefined while none has called. */
+  get status(): ExportProgramsStatus | undefined {
+    if (this.#collector === undefined && this.#tools.size === 0) return undefined;
+    const nowMs = this.#clock.monotonicMs();
+    const tools = Array.from(this.#tools.values(), ({ tool, tokenDigest, heardMs }) => {
+      const silentMs = nowMs - heardMs;
+      return { ...tool, ...(silentMs > TASKS_KEPT_MS && { tasks: [] }), tokenDigest, silentMs };
+    });
+    const { endpoint, heardMs = 0 } = this.#collector ?? {};
+    return { tools, ...(endpoint !== undefined && { collector: { endpoint, silentMs: nowMs - heardMs } }) };
+  }
+}

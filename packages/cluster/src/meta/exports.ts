@@ -1,0 +1,181 @@
+import { PathPattern } from "@ringtide/common";
+import type { ApplyOutcome } from "@ringtide/engine";
+import { type EndedExport, EXPORT_MODES, type ExportOrder, type ExportTask, exportScope } from "@ringtide/proto";
+import type { Feeds } from "./feeds.ts";
+import type { CommandFields, MetaPart } from "./part.ts";
+
+/** Each has no effect when it comes again. `id` names the task. */
+export type ExportCommand = { readonly id: number } & (
+  | { readonly kind: "createExport"; readonly order: ExportOrder }
+  | ({ readonly kind: "endExport" } & Pick<EndedExport, "outcome" | "endedMs" | "reason">)
+  | { readonly kind: "retryExport"; readonly retries: number }
+  /** `by` takes the place of `feed`. */
+  | { readonly kind: "renewExport"; readonly feed: number; readonly by: number }
+  /** A deleted task cannot go on exactly any more. */
+  | { readonly kind: "forgetExport" }
+);
+
+/** A task that was deleted, and whose feed is still there. */
+interface DeletedExport extends ExportTask {
+  readonly endedMs: number;
+}
+
+const MAX_TEXT_LENGTH = 2048;
+const MAX_HISTORY = 1000;
+const OUTCOMES: readonly EndedExport["outcome"][] = ["SUCCESS", "DELETED", "REFUSED"];
+
+const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+const isText = (value: unknown): value is string => typeof value === "string" && value.length <= MAX_TEXT_LENGTH;
+
+/** Undefined when the fields are no such command. */
+export function readExportCommand(fields: CommandFields): ExportCommand | undefined {
+  const { kind, id, endedMs, reason, retries, feed, by } = fields;
+  if (!isNumber(id) || id === 0) return undefined;
+  switch (kind) {
+    case "createExport": {
+      const order = readOrder({ ...Object(fields["order"]) });
+      return order && { kind, id, order };
+    }
+    case "endExport": {
+      const outcome = OUTCOMES.find((one) => one === fields["outcome"]);
+      if (outcome === undefined || !isNumber(endedMs)) return undefined;
+      return { kind, id, outcome, endedMs, ...(isText(reason) && { reason }) };
+    }
+    case "retryExport":
+      return isNumber(retries) ? { kind, id, retries } : undefined;
+    case "renewExport":
+      return isNumber(feed) && isNumber(by) && by > 0 ? { kind, id, feed, by } : undefined;
+    case "forgetExport":
+      return { kind, id };
+    default:
+      return undefined;
+  }
+}
+
+function readOrder({ path, from, destination, user, createdMs, ...others }: CommandFields): ExportOrder | undefined {
+  const mode = EXPORT_MODES.find((one) => one === others["mode"]);
+  if (mode === undefined || !isText(path) || !isText(destination) || !isText(user) || !isNumber(createdMs))
+    return undefined;
+  if (from !== undefined && !(isText(from) && /^-?\d{1,19}$/.test(from))) return undefined;
+  return { path: new PathPattern(path).text, mode, ...(from !== undefined && { from }), destination, user, createdMs };
+}
+
+interface Lists {
+  readonly tasks: readonly ExportTask[];
+  readonly deleted: readonly DeletedExport[];
+  /** The newest first. */
+  readonly history: readonly EndedExport[];
+}
+
+interface StoredExports {
+  /** Missing while there has been no task. */
+  readonly exports?: Lists;
+}
+
+const NOTHING: Lists = { tasks: [], deleted: [], history: [] };
+const UNCHANGED: ApplyOutcome = { ok: true, affected: 0 };
+
+/** The tasks that export rows to tables. Each has a feed, which begins and ends in the same step as the task. */
+export class Exports implements MetaPart<ExportCommand, StoredExports> {
+  readonly #feeds: Feeds;
+  #lists = NOTHING;
+
+  constructor(feeds: Feeds) {
+    this.#feeds = feeds;
+  }
+
+  get lists(): Lists {
+    return this.#lists;
+  }
+
+  execute(command: ExportCommand): ApplyOutcome {
+    const { tasks, deleted } = this.#lists;
+    if (command.kind === "forgetExport") return this.#forget(deleted.find(({ id }) => id === command.id));
+    const task = tasks.find(({ id }) => id === command.id);
+    if (command.kind === "createExport") return task === undefined ? this.#create(command) : UNCHANGED;
+    if (task === undefined) return UNCHANGED;
+    switch (command.kind) {
+      case "endExport":
+        return this.#end(task, command);
+      case "retryExport":
+        return command.retries > task.retries ? this.#replace({ ...task, retries: command.retries }) : UNCHANGED;
+      case "renewExport":
+        if (task.feed !== command.feed) return UNCHANGED;
+        this.#dropFeed(task.feed);
+        this.#createFeed(command.by, task);
+        return this.#replace({ ...task, feed: command.by, start: "compared" });
+    }
+  }
+
+  #create({ id, order }: Extract<ExportCommand, { kind: "createExport" }>): ApplyOutcome {
+    const isSame = ({ path, destination }: ExportOrder) =>
+      exportScope(path) === exportScope(order.path) && destination === order.destination;
+    if (this.#lists.tasks.some(isSame))
+      return {
+        ok: false,
+        code: "EXPORT_REFUSED",
+        message: `a task exports ${order.path} to ${order.destination} already: delete it first`,
+      };
+    const before = this.#lists.deleted.find(isSame);
+    const goesOn = before?.mode === order.mode && before.from === order.from;
+    if (!goesOn) {
+      this.#forget(before);
+      const created = this.#createFeed(id, order);
+      if (!created.ok) return created;
+    }
+    const { tasks, deleted, history } = this.#lists;
+    const hasTables = history.some((ended) => ended.outcome !== "REFUSED" && isSame(ended));
+    const start = goesOn ? "exact" : hasTables ? "compared" : "new";
+    const task = { ...order, id, feed: goesOn ? before.feed : id, start, retries: 0 } as const;
+    return this.#change({ tasks: [...tasks, task], deleted: deleted.filter((one) => one !== before) });
+  }
+
+  #end(task: ExportTask, { outcome, endedMs, reason }: Extract<ExportCommand, { kind: "endExport" }>): ApplyOutcome {
+    const { tasks, deleted, history } = this.#lists;
+    const { id: _id, feed, start, retries: _retries, ...order } = task;
+    const mayGoOn = outcome === "DELETED" || (outcome === "REFUSED" && start === "exact");
+    if (!mayGoOn) this.#dropFeed(feed);
+    const ended = { ...order, outcome, endedMs, ...(reason !== undefined && { reason }) };
+    return this.#change({
+      tasks: tasks.filter((one) => one !== task),
+      deleted: mayGoOn ? [...deleted, { ...task, endedMs }] : deleted,
+      history: [ended, ...history.slice(0, MAX_HISTORY - 1)],
+    });
+  }
+
+  #forget(task: DeletedExport | undefined): ApplyOutcome {
+    if (task === undefined) return UNCHANGED;
+    this.#dropFeed(task.feed);
+    return this.#change({ deleted: this.#lists.deleted.filter((one) => one !== task) });
+  }
+
+  #createFeed(id: number, { destination, createdMs }: ExportOrder): ApplyOutcome {
+    const settings = { kind: "table", address: destination, since: new Date(createdMs).toJSON() } as const;
+    return this.#feeds.execute({ kind: "createFeed", id, name: feedName(id), settings });
+  }
+
+  #dropFeed(id: number): void {
+    this.#feeds.execute({ kind: "dropFeed", name: feedName(id) });
+  }
+
+  #replace(task: ExportTask): ApplyOutcome {
+    return this.#change({ tasks: this.#lists.tasks.map((one) => (one.id === task.id ? task : one)) });
+  }
+
+  #change(lists: Partial<Lists>): ApplyOutcome {
+    this.#lists = { ...this.#lists, ...lists };
+    return { ok: true, affected: 1 };
+  }
+
+  store(): StoredExports {
+    return this.#lists === NOTHING ? {} : { exports: this.#lists };
+  }
+
+  restore({ exports = NOTHING }: StoredExports): void {
+    this.#lists = exports;
+  }
+}
+
+function feedName(id: number): string {
+  return `export-${id}`;
+}

@@ -1,0 +1,38 @@
+import { asRingtideError, type Clock, type Logger } from "@ringtide/common";
+import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
+import type { MetaState } from "../meta/state.ts";
+
+interface ForgetExportsParts {
+  readonly state: MetaState;
+  readonly coordinator: Pick<Coordinator, "writeMeta">;
+  readonly time: Pick<ClusterTime, "agreedMs" | "isSure">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** For so long, a task that was deleted can go on exactly. */
+const KEEP_MS = 7 * 24 * 3_600_000;
+const LOOK_EVERY_MS = 60_000;
+
+/** Gives up the feeds of exports that were deleted a week ago. */
+export class ForgetExportsTask {
+  readonly #parts: ForgetExportsParts;
+  #nextMs = 0;
+
+  constructor(parts: ForgetExportsParts) {
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    const { state, coordinator, time, clock, logger } = this.#parts;
+    if (state.exports.deleted.length === 0 || clock.monotonicMs() < this.#nextMs) return;
+    this.#nextMs = clock.monotonicMs() + LOOK_EVERY_MS;
+    const { agreedMs = 0, isSure } = time;
+    for (const { id, endedMs } of state.exports.deleted)
+      if (isSure && agreedMs - endedMs >= KEEP_MS)
+        coordinator.writeMeta(undefined, { kind: "forgetExport", id }).catch((error: unknown) => {
+          logger.warn("the feed of a deleted export is given up later", { reason: asRingtideError(error).message });
+        });
+  }
+}

@@ -1,0 +1,97 @@
+import type { RunningCluster } from "@ringtide/cluster";
+import { knows, RingtideError, randomId, VERSION } from "@ringtide/common";
+import {
+  type CreatedExport,
+  destinationUrl,
+  EXPORT_MODES,
+  type ExportOrder,
+  type ExportTask,
+  exportScope,
+  requireAllowedDestination,
+} from "@ringtide/proto";
+import { parseTimestamp } from "@ringtide/sql";
+import { runningTools } from "../exports/programs.ts";
+import { type Fields, optionalText, textOf } from "../fields.ts";
+import type { Serving } from "../readiness.ts";
+import { collectFacts, type Statuses } from "./facts.ts";
+import { copyReport, forgetLosses } from "./sync.ts";
+
+/* Creates, deletes and retries the tasks of exports. The caller has checked the rights on the path. */
+
+const MAX_REASON_LENGTH = 1000;
+
+export async function createExport(serving: Serving, fields: Fields, user: string): Promise<CreatedExport> {
+  const { cluster, random } = serving;
+  const { coordinator, metaState, time } = cluster;
+  const destination = destinationUrl(textOf(fields, "destination"));
+  const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user };
+  const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
+  if (!knows(metaState, "exports")) throw tooOld(statuses);
+  const [tool] = runningTools(statuses);
+  if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
+  const id = randomId(random);
+  await coordinator.writeMeta(undefined, {
+    ...{ kind: "createExport", id },
+    order: { ...order, createdMs: Math.floor(time.nowMs) },
+  });
+  const task = metaState.exports.tasks.find((one) => one.id === id);
+  if (task !== undefined) return { task };
+  throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it: see status");
+}
+
+function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {
+  const mode = EXPORT_MODES.find((one) => one === fields["mode"]);
+  const from = optionalText(fields, "from");
+  if (mode === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `the modes are ${EXPORT_MODES.join(", ")}`);
+  if (mode === "INCREMENTAL_BY_TIMESTAMP" && from === undefined)
+    throw new RingtideError("CONFIG_INVALID_VALUE", `mode 1 (${mode}) needs -ts: the first time that is exported`);
+  if (from === undefined) return { mode };
+  if (mode !== "INCREMENTAL_BY_TIMESTAMP")
+    throw new RingtideError("CONFIG_INVALID_VALUE", `-ts belongs to mode 1: ${mode} exports rows of all times`);
+  return { mode, from: String(parseTimestamp(from, { precision: cluster.record.precision, zone: config.timeZone })) };
+}
+
+function tooOld(statuses: Statuses): RingtideError {
+  const others = Array.from(statuses).flatMap(([node, status]) => {
+    if (status === undefined) return [`node ${node} does not answer`];
+    return status.version === VERSION ? [] : [`node ${node} runs ${status.version ?? "0.1.0"}`];
+  });
+  const reason = others.length > 0 ? others.join(", ") : "they have, and agree on that in a moment";
+  return new RingtideError("UNSUPPORTED", `rows can be exported once all nodes have version ${VERSION}: ${reason}`);
+}
+
+export async function deleteExport({ cluster }: Serving, fields: Fields): Promise<ExportOrder> {
+  const task = await taskNamed(cluster, fields);
+  const reason = optionalText(fields, "refusal")?.slice(0, MAX_REASON_LENGTH);
+  await cluster.coordinator.writeMeta(undefined, {
+    ...{ kind: "endExport", id: task.id, endedMs: Math.floor(cluster.time.nowMs) },
+    ...(reason === undefined ? { outcome: "DELETED" } : { outcome: "REFUSED", reason }),
+  });
+  return task;
+}
+
+export async function retryExport({ cluster }: Serving, fields: Fields): Promise<ExportOrder> {
+  const task = await taskNamed(cluster, fields);
+  await cluster.coordinator.writeMeta(undefined, { kind: "retryExport", id: task.id, retries: task.retries + 1 });
+  const facts = await collectFacts(cluster);
+  const feed = facts.exportFeeds.find(({ id }) => id === task.feed);
+  const { lost, missesDeletions } = feed === undefined ? {} : copyReport(feed, facts);
+  if (lost !== undefined || missesDeletions === true) await forgetLosses(cluster, task.feed);
+  return task;
+}
+
+async function taskNamed({ coordinator, metaState }: RunningCluster, fields: Fields): Promise<ExportTask> {
+  const [path, given] = [textOf(fields, "path"), optionalText(fields, "destination")];
+  const destination = given === undefined ? undefined : destinationUrl(given);
+  await coordinator.catchUpMetaForWrite();
+  const ofPath = metaState.exports.tasks.filter((task) => exportScope(task.path) === exportScope(path));
+  const [task, second] = ofPath.filter((one) => destination === undefined || one.destination === destination);
+  const known = ofPath.map((one) => one.destination).join(", ");
+  if (task === undefined)
+    throw new RingtideError(
+      "EXPORT_NOT_FOUND",
+      ofPath.length === 0 ? `no task exports ${path}: see status` : `${path} is exported only to ${known}`,
+    );
+  if (second === undefined) return task;
+  throw new RingtideError("CONFIG_INVALID_VALUE", `${path} has several destinations. Name one with -d: ${known}`);
+}

@@ -1,0 +1,68 @@
+import { durationText, isPrefixPath } from "@ringtide/common";
+import type { Problem, TaskReport } from "@ringtide/proto";
+import { readPathOf } from "../exports/rights.ts";
+import { exportsReport } from "./exports.ts";
+import type { Evidence } from "./facts.ts";
+
+/** Programs are restarted, and stores are away, for a moment. */
+const PATIENCE_SECONDS = 300;
+
+/** Problems of the tasks that export rows to tables. */
+export function exportProblems(evidence: Evidence): readonly Problem[] {
+  return exportsReport(evidence).tasks.flatMap((task) => [
+    ...standstill(task),
+    ...expiring(task, evidence),
+    ...losses(task),
+  ]);
+}
+
+function nameOf({ path, destination }: TaskReport): string {
+  return `the export of ${path} to ${destination}`;
+}
+
+function standstill(task: TaskReport): readonly Problem[] {
+  if (task.failure !== undefined)
+    return [
+      {
+        problem: "export-failed",
+        text: `${nameOf(task)} has failed: ${task.failure.code}: ${task.failure.text}`,
+        advice: `mend that, then: synctool-helper.sh retry -t '${task.path}'`,
+      },
+    ];
+  const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= PATIENCE_SECONDS);
+  const [first] = waiting;
+  if (first === undefined) return [];
+  return [
+    {
+      problem: "export-waits",
+      text: `${nameOf(task)} has waited for ${durationText((first.waitingSeconds ?? 0) * 1000)} in ${waiting.length} groups: ${first.reason}`,
+      advice: "mend that; the task goes on by itself",
+    },
+  ];
+}
+
+/** Rows do not wait for an export: a forgotten task would fill the disk. */
+function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem[] {
+  const path = readPathOf(task.path);
+  const concerned = ttls.filter((ttl) => isPrefixPath(ttl.path, path) || isPrefixPath(path, ttl.path));
+  const ttlMs = Math.min(...concerned.map((ttl) => ttl.ttlMs));
+  const lagMs = task.lagSeconds === undefined ? nowMs - task.createdMs : task.lagSeconds * 1000;
+  if (lagMs < ttlMs / 2) return [];
+  return [
+    {
+      problem: "export-behind",
+      text: `${nameOf(task)} is ${durationText(lagMs)} behind, and rows expire after ${durationText(ttlMs)}, exported or not`,
+      advice: "synctool-helper.sh status says what it waits for. SET TTL gives the rows more time",
+    },
+  ];
+}
+
+function losses(task: TaskReport): readonly Problem[] {
+  const { lost, missesDeletions, path } = task;
+  const texts = [
+    ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before ${nameOf(task)} had them`]),
+    ...(missesDeletions ? [`there were too many deletions to keep them all for ${nameOf(task)}`] : []),
+  ];
+  const advice = `the tables stay as they are. Once that is known: synctool-helper.sh retry -t '${path}'`;
+  return texts.map((text) => ({ problem: "export-lost", text, advice }));
+}
