@@ -10,6 +10,8 @@ const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
 /** Browsers, curl and health checks speak HTTP/1. They get an answer. */
 const HTTP_1 = /^[A-Z]+ /;
+/** GET and HEAD begin so. */
+const PAGE_BYTES: readonly (number | undefined)[] = [0x47, 0x48];
 const WRONG_HTTP = [
   "HTTP/1.1 415 Unsupported Media Type",
   "Content-Type: text/plain",
@@ -59,9 +61,9 @@ export class ConnectionWatch {
 
   /**
    * Waits for the HTTP/2 preface and calls `ready`. If the first byte is that of a guest, it calls `other`, if there is
-   * one. What was read stays in the socket.
+   * one, and for HTTP/1 `page`. What was read stays in the socket.
    */
-  awaitPreface(ready: () => void, other?: () => void): void {
+  awaitPreface(ready: () => void, other?: () => void, page?: () => void): void {
     const socket = this.#socket;
     let seen: Buffer = Buffer.alloc(0);
     const onReadable = (): void => {
@@ -69,10 +71,11 @@ export class ConnectionWatch {
       if (!Buffer.isBuffer(chunk)) return;
       seen = Buffer.concat([seen, chunk]);
       const compared = Math.min(seen.length, PREFACE.length);
-      if (seen[0] === GUEST_BYTE && other !== undefined) {
+      const guest = seen[0] === GUEST_BYTE ? other : PAGE_BYTES.includes(seen[0]) ? page : undefined;
+      if (guest !== undefined) {
         stop();
         socket.unshift(seen);
-        other();
+        guest();
       } else if (seen.compare(PREFACE, 0, compared, 0, compared) !== 0) {
         this.report(this.#wrongPreface(seen[0]));
         if (HTTP_1.test(seen.toString("latin1"))) socket.end(WRONG_HTTP, () => socket.destroy());

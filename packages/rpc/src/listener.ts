@@ -42,6 +42,7 @@ export type Guests = (socket: Socket, guest: Guest) => void;
 
 export interface ListenerEnvironment {
   readonly guests: Guests | undefined;
+  readonly pages: Guests | undefined;
   readonly clock: Clock;
   readonly ports: PortOpener;
   readonly prefaceTimeoutMs: number;
@@ -108,7 +109,8 @@ class GrpcListener implements Listener, CallHost {
     server.maxConnections = this.#options.maxConnections + MAX_REFUSED_CONNECTIONS;
     this.#port = await ports.open(server, address, {
       silenceMs: prefaceTimeoutMs,
-      names: ["h2"],
+      // Browsers and curl offer both, and gRPC only the second.
+      names: this.#environment.pages === undefined ? ["h2"] : ["http/1.1", "h2"],
       refusePlain: (socket, report) => this.#accept(socket, report),
     });
     this.#countConnections();
@@ -140,18 +142,21 @@ class GrpcListener implements Listener, CallHost {
       this.#countConnections();
     });
     this.#countConnections();
-    const { guests } = this.#environment;
+    const { guests, pages } = this.#environment;
+    const handOver = (to: Guests | undefined) =>
+      to &&
+      (() => {
+        clearTimeout(silence);
+        this.#handOver(socket, connection, to);
+      });
     connection.thriftCallers = this.#options.thriftCallers;
     connection.awaitPreface(
       () => {
         clearTimeout(silence);
         this.#serve(connection, socket);
       },
-      guests &&
-        (() => {
-          clearTimeout(silence);
-          this.#handOver(socket, connection, guests);
-        }),
+      handOver(guests),
+      handOver(pages),
     );
   }
 

@@ -21,6 +21,8 @@ export interface NetOptions {
   readonly rulesOf?: (service: string) => PortRules;
   /** Serves connections of another protocol on the port of a service. Default: they are malformed. */
   readonly guestsOf?: (service: string) => Guests | undefined;
+  /** Serves connections that ask for a page by HTTP/1, on any port. Default: they are told that this is gRPC. */
+  readonly pages?: Guests;
   /** TLS of the connections that are made. If left out, they are plain. */
   readonly tls?: CallTls;
   /** How long a new connection may stay silent. Default: 10 s. */
@@ -57,7 +59,7 @@ export function createNet(options: NetOptions): Net {
     listen(address, listenOptions) {
       const ports = new PortOpener(options.rulesOf?.(listenOptions.service) ?? {}, options);
       const guests = options.guestsOf?.(listenOptions.service);
-      return startListener(address, listenOptions, { ...environment, ports, guests });
+      return startListener(address, listenOptions, { ...environment, ports, guests, pages: options.pages });
     },
     connect: (address, connectOptions) => new GrpcConnection(address, connectOptions, linkOptions),
     resolves: (host) =>
