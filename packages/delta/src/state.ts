@@ -4,7 +4,7 @@ import { type Action, type AddedFile, type MetaData, PROTOCOL, type RemovedFile 
 /** What a table has after some commit. */
 export class TableState {
   readonly files = new Map<string, AddedFile>();
-  /** Files that readers of earlier versions may still need. */
+  /** Files that readers of earlier versions may still need. Who deletes one takes it out. */
   readonly removed = new Map<string, RemovedFile>();
   /** How far each program is. */
   readonly transactions = new Map<string, number>();
@@ -24,15 +24,14 @@ export class TableState {
     if (txn !== undefined) this.transactions.set(txn.appId, txn.version);
   }
 
-  /** Everything again, as a checkpoint has it. Removed files are left out once nobody can need them. */
-  actions(removedAfterMs: number): readonly Action[] {
-    const removed = Array.from(this.removed.values()).filter((file) => file.deletionTimestamp > removedAfterMs);
+  /** Everything again, as a checkpoint has it. */
+  actions(): readonly Action[] {
     return [
       { protocol: PROTOCOL },
       ...(this.metaData === undefined ? [] : [{ metaData: this.metaData }]),
       ...Array.from(this.transactions, ([appId, version]) => ({ txn: { appId, version } })),
       ...Array.from(this.files.values(), (file) => ({ add: { ...file, dataChange: false } })),
-      ...removed.map((file) => ({ remove: { ...file, dataChange: false } })),
+      ...Array.from(this.removed.values(), (file) => ({ remove: { ...file, dataChange: false } })),
     ];
   }
 }

@@ -9,8 +9,6 @@ export interface TableOptions {
   /** Of the table in the store; "" for all of it. */
   readonly folder: string;
   readonly clock: Clock;
-  /** Readers of an earlier version find its files for this time. */
-  readonly keepRemovedMs: number;
 }
 
 const LOG = "_delta_log";
@@ -61,8 +59,8 @@ export class DeltaTable {
   }
 
   /**
-   * Makes a commit that follows the last one that was read. Returns false when there is another one: read on, and plan
-   * again. The first commit has to have metaData. `id` is unique.
+   * Makes a commit that follows the last one that was read. Returns false when there is another one, or when the table
+   * is gone: read it again, and plan again. The first commit has to have metaData. `id` is unique.
    */
   async commit(actions: readonly Action[], { id, operation }: { readonly id: string; readonly operation: string }) {
     const timestamp = Math.floor(this.#options.clock.wallMs());
@@ -70,6 +68,9 @@ export class DeltaTable {
     const all: readonly Action[] = this.#version < 0 ? [info, { protocol: PROTOCOL }, ...actions] : [info, ...actions];
     if (this.#version < 0 && !all.some(({ metaData }) => metaData !== undefined))
       throw new RingtideError("INTERNAL", "the first commit of a table has no metaData");
+    // A commit in a folder that was emptied would make a table that nobody can read.
+    if (this.#version >= 0 && (await this.#options.store.read(this.#commitName(this.#version), 0, 1)) === undefined)
+      return false;
     const text = all.map((action) => `${JSON.stringify(action)}\n`).join("");
     if (!(await this.#options.store.create(this.#commitName(this.#version + 1), utf8Bytes(text)))) return false;
     this.#apply(all);
@@ -79,9 +80,9 @@ export class DeltaTable {
   /** Writes a checkpoint when there are many commits without one. */
   async checkpointIfDue(): Promise<boolean> {
     if (this.#version - this.#checkpointVersion < COMMITS_FOR_CHECKPOINT) return false;
-    const { store, clock, keepRemovedMs } = this.#options;
+    const { store } = this.#options;
     const version = this.#version;
-    const actions = this.#state.actions(clock.wallMs() - keepRemovedMs);
+    const actions = this.#state.actions();
     const bytes = encodeCheckpoint(actions);
     await store.put(this.#checkpointName(version), contentOf(bytes));
     const pointer = utf8Bytes(JSON.stringify({ version, size: actions.length }));

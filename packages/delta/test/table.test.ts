@@ -9,10 +9,9 @@ import { type Action, DeltaTable } from "../src/index.ts";
 const directory = mkdtempSync(join(tmpdir(), "ringtide-delta-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, environment: {} };
 const open = async (folder: string) =>
-  DeltaTable.open({ store: await openStore(directory, ports), folder, clock: holdingClock, keepRemovedMs: 7 * DAY_MS });
+  DeltaTable.open({ store: await openStore(directory, ports), folder, clock: holdingClock });
 
 const column = (name: string, type: string) => ({ name, type, nullable: true, metadata: {} });
 const metaData: NonNullable<Action["metaData"]> = {
@@ -47,15 +46,16 @@ it("lets one of two writers make a commit, and the other one read it", async () 
   expect([first.version, Array.from(first.state.files.values())]).toEqual([1, [file(1)]]);
 });
 
-it("has the same after a checkpoint, and knows removed files as long as readers may need them", async () => {
+it("has the same after a checkpoint, and knows removed files until they are deleted", async () => {
   const table = await open("long");
   await table.commit([{ metaData }, { txn: { appId: "a", version: 1 } }], info(0));
   for (let i = 1; i <= 100; i++) {
     const removed = (path: string, deletionTimestamp: number) => ({
       remove: { path, deletionTimestamp, dataChange: true },
     });
-    const changes = i === 50 ? [removed(file(1).path, Date.now()), removed(file(2).path, Date.now() - 8 * DAY_MS)] : [];
+    const changes = i === 50 ? [removed(file(1).path, 1), removed(file(2).path, 2)] : [];
     await table.commit([{ add: file(i) }, ...changes, { txn: { appId: "a", version: i } }], info(i));
+    table.state.removed.delete(file(2).path);
     expect(await table.checkpointIfDue()).toBe(i === 99);
   }
   // Nobody needs the old commits to read the table.
@@ -68,6 +68,14 @@ it("has the same after a checkpoint, and knows removed files as long as readers 
   expect(Array.from(state.files.keys())).toEqual(names);
   expect(state.files.get(file(3).path)).toEqual({ ...file(3), dataChange: false });
   expect(Array.from(state.removed.keys())).toEqual([file(1).path]);
+});
+
+it("makes no commit when the table was removed", async () => {
+  const table = await open("gone");
+  await table.commit([{ metaData }], info(0));
+  rmSync(join(directory, "gone"), { recursive: true });
+  expect(await table.commit([{ add: file(1) }], info(1))).toBe(false);
+  expect((await open("gone")).version).toBe(-1);
 });
 
 it("refuses what it does not understand", async () => {

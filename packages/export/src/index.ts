@@ -1,2 +1,8 @@
-export type { Deletion } from "./deletions.ts";
-export { type Changes, TableExport, type TableExportOptions } from "./table-export.ts";
+export { Collector, type CollectorSettings, type CollectorStatus } from "./collector/collector.ts";
+export type { CollectorPorts, NodeDirectories } from "./collector/local-node.ts";
+export { linkAll } from "./collector/own-links.ts";
+export type { SyncToolPorts, SyncToolSettings } from "./synctool/ports.ts";
+export { SyncTool } from "./synctool/synctool.ts";
+export { folderOf } from "./synctool/tables.ts";
+export type { Changes } from "./table/changes.ts";
+export { TableExport } from "./table/table-export.ts";

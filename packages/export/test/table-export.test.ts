@@ -27,12 +27,13 @@ async function optionsOf(folder: string, precision: Precision = "ms") {
   const store = await openStore(join(directory, "store"), ports);
   const workDirectory = join(directory, "work");
   await ports.disk.mkdir(workDirectory);
-  return { ...ports, store, workDirectory, folder, precision, keepRemovedMs: 7 * DAY_MS };
+  const owner = { cluster: "c", path: "root", storageGroup: folder };
+  return { ...ports, store, workDirectory, folder, owner, precision, keepRemovedMs: 7 * DAY_MS };
 }
 
 type Series = readonly [measurement: string, type: DataTypeName, values: readonly (Value | null)[]];
 
-function add(changes: Changes, device: string, times: readonly bigint[], series: readonly Series[]): Promise<void> {
+function add(changes: Changes, device: string, times: readonly bigint[], series: readonly Series[]): Promise<number> {
   const columns = series.map(([, type, values]) => columnFromValues(typeOf(type), values));
   const batch = { rows: times.length, times: timesFromBigints(times), columns };
   const measurements = series.map(([name]) => name);

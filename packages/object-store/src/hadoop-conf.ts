@@ -23,6 +23,12 @@ export async function hdfsPlaceIn(host: string, folder: string, environment: Env
   return { name: `hdfs://${service}`, nameNodes: addresses.map((address) => `http://${address}`), folder };
 }
 
+/** Where a bare path is: in the default file system of Hadoop if there is a configuration that names one, else on the disk. */
+export async function defaultStoreIn(environment: Environment): Promise<string> {
+  const properties = await propertiesIn(environment["HADOOP_CONF_DIR"] || undefined);
+  return /^hdfs:\/\/[^/]+/.exec(properties.get("fs.defaultFS") ?? "")?.[0] ?? "file://";
+}
+
 function portIn(properties: ReadonlyMap<string, string>): string {
   return /:(\d+)$/.exec(properties.get("dfs.namenode.http-address") ?? "")?.[1] ?? String(HTTP_PORT);
 }

@@ -46,6 +46,8 @@ export class RowReader {
     try {
       return new RowReader(await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors, parsers: TICKS }));
     } catch (error) {
+      // The store has failed, and says nothing about the file.
+      if (error instanceof RingtideError) throw error;
       throw new RingtideError("DISK_CORRUPT", `${what} is no Parquet file: ${String(error)}`, { cause: error });
     }
   }

@@ -18,12 +18,18 @@ export class RowWriter {
   readonly #columns: readonly ParquetColumn[];
   readonly #bytes: GroupWriter;
   readonly #parquet: ParquetWriter;
+  readonly #groupValues: number;
   #values: (Value | null)[][];
   #textLength = 0;
   rows = 0;
 
-  /** `write` gets the bytes of the file, one part after the other. */
-  constructor(columns: readonly ParquetColumn[], write: (bytes: Uint8Array) => Promise<void>) {
+  /** `write` gets the bytes of the file, one part after the other. A group ends when it has `groupValues`. */
+  constructor(
+    columns: readonly ParquetColumn[],
+    write: (bytes: Uint8Array) => Promise<void>,
+    groupValues = GROUP_VALUES,
+  ) {
+    this.#groupValues = groupValues;
     this.#columns = columns;
     this.#values = columns.map(() => []);
     this.#bytes = new GroupWriter(write);
@@ -52,7 +58,7 @@ export class RowWriter {
     }
     this.rows += rows;
     const waiting = this.#values[0]?.length ?? 0;
-    const isFull = waiting >= GROUP_ROWS || waiting * this.#columns.length >= GROUP_VALUES;
+    const isFull = waiting >= GROUP_ROWS || waiting * this.#columns.length >= this.#groupValues;
     if (isFull || this.#textLength >= GROUP_TEXT_LENGTH) await this.#writeGroup();
   }
 
@@ -68,7 +74,14 @@ export class RowWriter {
     const columnData = this.#columns.map(({ name }, i) => {
       const data = this.#values[i] ?? [];
       // Least and greatest value leave NaN out, and readers would skip the group when they look for it.
-      return { name, data, statistics: !data.some(Number.isNaN) };
+      const statistics = !data.some(Number.isNaN);
+      // The library's dictionaries take −0 for 0.
+      return {
+        name,
+        data,
+        statistics,
+        ...(data.some((value) => Object.is(value, -0)) && { encoding: "PLAIN" as const }),
+      };
     });
     this.#values = this.#columns.map(() => []);
     this.#textLength = 0;

@@ -1,6 +1,7 @@
 import { type Connection, hasCode, parseAddress, RingtideError, readTextIfThere } from "@ringtide/common";
 import {
   CLIENT_SERVICE,
+  type Collecting,
   type CopyBorder,
   type CopyCommand,
   type CopyFeed,
@@ -10,6 +11,7 @@ import {
   type CopySource,
   callerMetadata,
   decodeMessage,
+  type ExportTask,
   encodeMessage,
   JsonResponse,
   OperateRequest,
@@ -34,13 +36,15 @@ export interface NextRequest {
 
 type LinkRequest = Omit<Extract<CopyCommand, { readonly do: "link" }>, "do">;
 
-/** The node beside the sender. Who may read its data directory owns it, so no password is needed. */
+type OwnNodePorts = Pick<SenderPorts, "disk" | "clock" | "netToNode">;
+
+/** The node beside a sender or a collector. Who may read its data directory owns it, so no password is needed. */
 export class OwnNode {
   readonly #directory: string;
-  readonly #ports: SenderPorts;
+  readonly #ports: OwnNodePorts;
   #connection: Connection | undefined;
 
-  constructor(directory: string, ports: SenderPorts) {
+  constructor(directory: string, ports: OwnNodePorts) {
     this.#directory = directory;
     this.#ports = ports;
   }
@@ -83,6 +87,14 @@ export class OwnNode {
 
   async unlink(group: number, centre: string): Promise<void> {
     await this.#ask({ do: "unlink", group, centre });
+  }
+
+  collect(endpoint: string): Promise<Collecting> {
+    return this.#ask({ do: "collect", endpoint });
+  }
+
+  ticket(token: string, task: number): Promise<ExportTask> {
+    return this.#ask({ do: "ticket", token, task });
   }
 
   /** Sums of what is at and below a path. */

@@ -159,16 +159,21 @@ export class RangeReader {
     const isBehind = ({ place: { major, minor } }: ImportItem) =>
       major > after.major || (major === after.major && minor > after.minor);
     if (after.major <= DELETIONS)
-      for await (const item of this.#deletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
+      for await (const item of this.deletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
     if (after.major < ROWS)
       for await (const item of this.#newSeries()) if (isBehind(item) && takes(item.device)) yield item;
     yield* this.#rows(after, { takes, sentUpTo });
     this.#doneBytes = this.totalBytes;
   }
 
+  /** The rows of the devices from a slot on, in order of their slots. */
+  rowsFrom(slot: number, takes: (device: string) => boolean): AsyncGenerator<ImportItem> {
+    return this.#rows({ major: ROWS + orderOf({ slot, id: 0 }), minor: 0 }, { takes, sentUpTo: () => 0 });
+  }
+
   /** Says what the range changes, without reading rows. It may name more than that. */
   async *extents(takes: (device: string) => boolean): AsyncGenerator<Extent> {
-    for await (const { device, to } of this.#deletions()) if (takes(device)) yield { device, from: MIN_TIME, to };
+    for await (const { device, to } of this.deletions()) if (takes(device)) yield { device, from: MIN_TIME, to };
     for await (const { device } of this.#newSeries()) if (takes(device)) yield { device, from: MAX_TIME, to: MIN_TIME };
     const { files, state } = await this.#open();
     try {
@@ -187,7 +192,7 @@ export class RangeReader {
    * All parts of a split inherit kept deletions. Each gives only those of its own devices: a slow part would otherwise
    * delete what another one has sent since.
    */
-  async *#deletions(
+  async *deletions(
     sentUpTo: (device: string) => number = () => 0,
   ): AsyncGenerator<Extract<ImportItem, { kind: "deletion" }>> {
     const { slotStrategy } = this.#options;

@@ -16,7 +16,7 @@ interface StoredFile {
 const SLOT_STEP = 2 ** 32;
 
 /** A number for a device. Files have their devices in the order of these numbers: by slot, then by id. */
-export function orderOf({ slot, id }: DevicePlace): number {
+export function orderOf({ slot, id }: Pick<DevicePlace, "slot" | "id">): number {
   return slot * SLOT_STEP + id;
 }
 

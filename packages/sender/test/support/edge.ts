@@ -115,6 +115,9 @@ export class Edge {
         return { changed: true };
       case "unlink":
         return { changed: true };
+      case "collect":
+      case "ticket":
+        throw new RingtideError("UNSUPPORTED", "a sender is no collector");
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Disk, DiskFile, Precision } from "@ringtide/common";
 import { blockBatch, type ColumnBatch, readAt, timeAt, typeName, valuesIn } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
-import { type Rows, rowAt, sliceRows } from "./rows.ts";
+import { type Rows, rowAt, sliceRows, withoutEmptyRows } from "./rows.ts";
 import { type Month, monthOf } from "./times.ts";
 
 /** Rows of a device in the spool. */
@@ -27,6 +27,7 @@ export class Spool {
   readonly #months = new Map<string, Month>();
   readonly #precision: Precision;
   #sizeBytes = 0;
+  #kept = { sizeBytes: 0, rowsLeftOut: 0 };
   /** Rows with times that tables cannot have. */
   rowsLeftOut = 0;
 
@@ -47,19 +48,41 @@ export class Spool {
     return Array.from(this.#months.values());
   }
 
-  /** Takes an encoded block with rows of a device. */
-  async add(device: string, measurements: readonly string[], block: Uint8Array): Promise<void> {
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** What was added so far stays. */
+  keep(): void {
+    this.#kept = { sizeBytes: this.#sizeBytes, rowsLeftOut: this.rowsLeftOut };
+  }
+
+  /** Drops what was added since `keep`. */
+  undo(): void {
+    const { sizeBytes, rowsLeftOut } = this.#kept;
+    if (sizeBytes === this.#sizeBytes) return;
+    [this.#sizeBytes, this.rowsLeftOut] = [sizeBytes, rowsLeftOut];
+    for (const [device, blocks] of this.#devices)
+      this.#devices.set(
+        device,
+        blocks.filter(({ offset }) => offset < sizeBytes),
+      );
+  }
+
+  /** Takes an encoded block with rows of a device. Returns their number. */
+  async add(device: string, measurements: readonly string[], block: Uint8Array): Promise<number> {
     const batch = blockBatch(block);
     const { times, rows } = batch;
-    if (times === undefined || rows === 0) return;
+    if (times === undefined || rows === 0) return 0;
     const columns = batch.columns.map(({ type }, i) => this.#columns.numberOf(measurements[i] ?? "", typeName(type)));
     const [first, last] = [timeAt(times, 0), timeAt(times, rows - 1)];
     this.#noteMonths(batch, first, last);
     const blocks = this.#devices.get(device) ?? [];
     blocks.push({ offset: this.#sizeBytes, length: block.length, first, last, columns });
     this.#devices.set(device, blocks);
-    await this.#file.write([block], this.#sizeBytes);
     this.#sizeBytes += block.length;
+    await this.#file.write([block], this.#sizeBytes - block.length);
+    return rows;
   }
 
   #noteMonths({ times, rows }: ColumnBatch, first: bigint, last: bigint): void {
@@ -122,7 +145,9 @@ export class Spool {
           columns.map((column, i) => [column, (values[i] ?? []).map((value) => this.#columns.valueIn(column, value))]),
         ),
       };
-      yield sliceRows(rows, rowAt(ticks, from), rowAt(ticks, to));
+      const within = sliceRows(rows, rowAt(ticks, from), rowAt(ticks, to));
+      // The task may take only some series of the block.
+      yield batch.columns.some(({ present }) => present === undefined) ? within : withoutEmptyRows(within);
     }
     return undefined;
   }

@@ -1,6 +1,6 @@
 import type { Value } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
-import type { Rows } from "./rows.ts";
+import { type Rows, withoutEmptyRows } from "./rows.ts";
 
 /** What a user has deleted: the values of some series, from a time up to and including another one. */
 export interface Deletion {
@@ -20,11 +20,5 @@ export function withoutDeleted(rows: Rows, deletions: readonly Deletion[], colum
       for (const [row, time] of rows.times.entries())
         if (values !== undefined && time >= from && time <= to) values[row] = null;
     }
-  const all = Array.from(kept.values());
-  const left = rows.times.flatMap((_, row) => (all.some((values) => values[row] !== null) ? [row] : []));
-  if (left.length === rows.times.length) return { times: rows.times, columns: kept };
-  return {
-    times: left.map((row) => rows.times[row] ?? 0n),
-    columns: new Map(Array.from(kept, ([column, values]) => [column, left.map((row) => values[row] ?? null)])),
-  };
+  return withoutEmptyRows({ times: rows.times, columns: kept });
 }

@@ -23,6 +23,7 @@ export interface FileWriterOptions {
   /** False when the table has the same rows as before. */
   readonly dataChange: boolean;
   readonly wallMs: () => number;
+  readonly groupValues?: number;
 }
 
 /** A file that gets larger is ended, and another one begun. */
@@ -80,15 +81,15 @@ export class MonthWriter {
   }
 
   async #begin(span: FileSpan): Promise<Open> {
-    const { disk, workDirectory, random, columns } = this.#options;
+    const { disk, workDirectory, random, columns, groupValues } = this.#options;
     const path = `${workDirectory}/${randomId(random).toString(36)}.parquet`;
     const file = await disk.open(path, "create");
     let at = 0;
-    const writer = new RowWriter(columns.parquet, async (bytes) => {
+    const write = async (bytes: Uint8Array) => {
       await file.write([bytes], at);
       at += bytes.length;
-    });
-    return { path, file, writer, span };
+    };
+    return { path, file, writer: new RowWriter(columns.parquet, write, groupValues), span };
   }
 
   async #end(): Promise<void> {
@@ -99,10 +100,8 @@ export class MonthWriter {
     await writer.end();
     const size = await file.sizeBytes();
     const name = `${prefix}${randomId(random).toString(36)}${randomId(random).toString(36)}.parquet`;
-    await store.put(`${folder}/${name}`, {
-      sizeBytes: size,
-      read: (offset, length) => readAt(file, path, offset, length),
-    });
+    const key = `${folder}/${name}`;
+    await store.put(key, { sizeBytes: size, read: (offset, length) => readAt(file, path, offset, length) });
     this.#added.push({
       ...{ path: name, partitionValues: { month }, size, dataChange },
       modificationTime: Math.floor(wallMs()),

@@ -1,4 +1,4 @@
-import { type Precision, RingtideError } from "@ringtide/common";
+import { nameOfNode, type Precision, RingtideError } from "@ringtide/common";
 import type { MetaData } from "@ringtide/delta";
 import { type ParquetColumn, timeColumn, valueColumn } from "@ringtide/parquet";
 import { canWiden, type DataTypeName, type Value } from "@ringtide/tsfile";
@@ -31,8 +31,8 @@ const DELTA_TYPES: Readonly<Record<DataTypeName, string>> = {
 
 /** Beyond this, readers and files get slow, and users should export less in one table. */
 const MAX_COLUMNS = 1000;
-/** Delta refuses these in names, and readers compare names without case. */
-const FORBIDDEN = /[\s,;{}()=]|\p{C}/gu;
+/** Delta refuses some of these in names, and readers take the others for SQL. Names are compared without case. */
+const FORBIDDEN = /[\s,;{}()=.`"'\\]|\p{C}/gu;
 
 interface DeltaField {
   readonly name: string;
@@ -67,6 +67,13 @@ export class TableColumns {
 
   get count(): number {
     return this.#columns.length;
+  }
+
+  /** Those that are not named as their measurement. */
+  get renamed(): readonly { readonly measurement: string; readonly column: string }[] {
+    return this.#columns.flatMap(({ name, measurement }) =>
+      name === measurement ? [] : [{ measurement, column: name }],
+    );
   }
 
   get siblings(): Siblings {
@@ -126,8 +133,8 @@ export class TableColumns {
   #add(column: SeriesColumn): number {
     if (this.#columns.length >= MAX_COLUMNS)
       throw new RingtideError(
-        "UNSUPPORTED",
-        `the table would have more than ${MAX_COLUMNS} columns: export fewer devices into one table`,
+        "EXPORT_REFUSED",
+        `a table would have more than ${MAX_COLUMNS} columns, one for each name of a measurement: delete the task, and export narrower paths, each to a destination of its own`,
       );
     const place = this.#columns.length;
     const others = this.numbersOf(column.measurement);
@@ -139,7 +146,7 @@ export class TableColumns {
   }
 
   #nameFor(measurement: string, type: DataTypeName): string {
-    const plain = measurement.replaceAll(FORBIDDEN, "_");
+    const plain = nameOfNode(measurement).replaceAll(FORBIDDEN, "_") || "_";
     const isTaken = (name: string) => this.#names.has(name.toLowerCase());
     const hasColumn = this.#columns.some((column) => column.measurement === measurement);
     const base = hasColumn ? `${plain}_${type.toLowerCase()}` : plain;

@@ -18,6 +18,17 @@ export function sliceRows({ times, columns }: Rows, from: number, to: number): R
   };
 }
 
+/** A row without any value is no row. */
+export function withoutEmptyRows({ times, columns }: Rows): Rows {
+  const all = Array.from(columns.values());
+  const left = times.flatMap((_, row) => (all.some((values) => values[row] !== null) ? [row] : []));
+  if (left.length === times.length) return { times, columns };
+  return {
+    times: left.map((row) => times[row] ?? 0n),
+    columns: new Map(Array.from(columns, ([column, values]) => [column, left.map((row) => values[row] ?? null)])),
+  };
+}
+
 /** Number of the first row at or after a time. */
 export function rowAt(times: readonly bigint[], time: bigint): number {
   let [low, high] = [0, times.length];

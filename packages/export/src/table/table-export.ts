@@ -9,10 +9,12 @@ import {
 } from "@ringtide/common";
 import { type Action, type AddedFile, DeltaTable, type Transaction } from "@ringtide/delta";
 import type { ObjectStore } from "@ringtide/object-store";
+import { Changes } from "./changes.ts";
 import { MONTH, TableColumns } from "./columns.ts";
 import type { Deletion } from "./deletions.ts";
 import { MonthWriter } from "./file-writer.ts";
 import { joinFiles, writeMonth } from "./month.ts";
+import { DATA_FILE, propertiesOf, requireOwn, type TableOwner } from "./owner.ts";
 import { Spool } from "./spool.ts";
 import { spanOf } from "./table-file.ts";
 import { filesToJoin } from "./tidying.ts";
@@ -22,6 +24,7 @@ export interface TableExportOptions {
   readonly store: ObjectStore;
   /** Of the table in the store. */
   readonly folder: string;
+  readonly owner: TableOwner;
   readonly disk: Disk;
   /** For files that are being made. */
   readonly workDirectory: string;
@@ -30,50 +33,17 @@ export interface TableExportOptions {
   readonly precision: Precision;
   /** Readers of an earlier version of the table find its files for this time. */
   readonly keepRemovedMs: number;
+  /** See `RowWriter`. */
+  readonly groupValues?: number;
 }
 
-/** What happened in a range of the cluster's log, for one table. */
-export interface Changes {
-  /** Takes an encoded block with the newest rows of a device. */
-  addRows(device: string, measurements: readonly string[], block: Uint8Array): Promise<void>;
-  /** Concerns only what the table has. */
-  addDeletion(deletion: Deletion): void;
-  /** Rows with times that tables cannot have. */
-  readonly rowsLeftOut: number;
-  /** Call it in any case. */
-  close(): Promise<void>;
-}
-
-class PlannedChanges implements Changes {
-  readonly spool: Spool;
-  readonly deletions = new Map<string, Deletion[]>();
-
-  constructor(spool: Spool) {
-    this.spool = spool;
-  }
-
-  get rowsLeftOut(): number {
-    return this.spool.rowsLeftOut;
-  }
-
-  addRows(device: string, measurements: readonly string[], block: Uint8Array): Promise<void> {
-    return this.spool.add(device, measurements, block);
-  }
-
-  addDeletion(deletion: Deletion): void {
-    const others = this.deletions.get(deletion.device) ?? [];
-    others.push(deletion);
-    this.deletions.set(deletion.device, others);
-  }
-
-  close(): Promise<void> {
-    return this.spool.close();
-  }
-}
+/** By device. */
+type Deletions = ReadonlyMap<string, readonly Deletion[]>;
 
 /** Says which writer the table has. Each one has a higher number than those before it. */
 const WRITER = "ringtide:writer";
-const FILE = /\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
+/** Counts the rows with times that tables cannot have. */
+const LEFT_OUT = "ringtide:rows-left-out";
 
 /**
  * A table that follows some devices of the cluster. Each commit has one row for each device and time.
@@ -85,8 +55,7 @@ export class TableExport {
   readonly #options: TableExportOptions;
   readonly #table: DeltaTable;
   readonly #writer: number;
-  #columns: TableColumns;
-  #removed: ReadonlySet<string> = new Set();
+  readonly #columns: TableColumns;
   #hasLeftovers = true;
 
   private constructor(options: TableExportOptions, table: DeltaTable) {
@@ -97,7 +66,26 @@ export class TableExport {
   }
 
   static async open(options: TableExportOptions): Promise<TableExport> {
-    return new TableExport(options, await DeltaTable.open(options));
+    const table = await DeltaTable.open(options);
+    await requireOwn(options, table.state.metaData);
+    return new TableExport(options, table);
+  }
+
+  get url(): string {
+    return `${this.#options.store.url}/${this.#options.folder}`;
+  }
+
+  /** Number of the last commit. −1: there is no table yet. */
+  get version(): number {
+    return this.#table.version;
+  }
+
+  get renamed(): TableColumns["renamed"] {
+    return this.#columns.renamed;
+  }
+
+  get rowsLeftOut(): number {
+    return this.transactions.get(LEFT_OUT) ?? 0;
   }
 
   /** How far each program is, by its name. */
@@ -108,7 +96,7 @@ export class TableExport {
   async begin(): Promise<Changes> {
     const { workDirectory, disk, random, precision } = this.#options;
     const path = `${workDirectory}/${randomId(random).toString(36)}.rows`;
-    return new PlannedChanges(await Spool.create(path, disk, this.#columns, precision));
+    return new Changes(await Spool.create(path, disk, this.#columns, precision));
   }
 
   /**
@@ -116,39 +104,47 @@ export class TableExport {
    * changes are void then.
    */
   async commit(changes: Changes, progress: readonly Transaction[]): Promise<void> {
-    if (!(changes instanceof PlannedChanges)) throw new TypeError("changes of another table");
-    const { clock, random } = this.#options;
-    const { state, version } = this.#table;
+    const { spool, deletions } = changes;
     const files: Action[] = [];
-    for (const month of this.#monthsOf(changes)) files.push(...(await this.#writeMonth(month, changes)));
-    const { schemaString } = this.#columns;
-    const metaData = state.metaData ?? {
-      ...{ id: randomUuid(random), format: { provider: "parquet", options: {} }, configuration: {} },
-      ...{ partitionColumns: [MONTH], createdTime: Math.floor(clock.wallMs()) },
-    };
-    const news = schemaString === state.metaData?.schemaString ? [] : [{ metaData: { ...metaData, schemaString } }];
-    const operation = version < 0 ? "CREATE TABLE" : "WRITE";
-    await this.#commit([...news, ...progress.map((txn) => ({ txn })), ...files], operation);
+    for (const month of this.#monthsOf(spool, deletions))
+      files.push(...(await this.#writeMonth(month, spool, deletions)));
+    const leftOut = spool.rowsLeftOut === 0 ? [] : [{ appId: LEFT_OUT, version: this.rowsLeftOut + spool.rowsLeftOut }];
+    const transactions = [...progress, ...leftOut].map((txn) => ({ txn }));
+    await this.#commit([...transactions, ...files], this.version < 0 ? "CREATE TABLE" : "WRITE");
   }
 
   async #commit(actions: readonly Action[], operation: string): Promise<void> {
-    const { random, store, folder } = this.#options;
-    const own = { txn: { appId: WRITER, version: this.#writer } };
-    const isFirst = this.transactions.get(WRITER) !== this.#writer;
-    const id = randomUuid(random);
-    if (await this.#table.commit(isFirst ? [own, ...actions] : actions, { id, operation })) return;
-    throw new RingtideError("NOT_LEADER", `another program writes to ${store.url}/${folder}: open the table again`);
+    const own = this.#hasCommitted ? [] : [{ txn: { appId: WRITER, version: this.#writer } }];
+    const id = randomUuid(this.#options.random);
+    if (await this.#table.commit([...this.#newColumns(), ...own, ...actions], { id, operation })) return;
+    throw new RingtideError("NOT_LEADER", `another program has written to ${this.url}, or has removed it`);
+  }
+
+  get #hasCommitted(): boolean {
+    return this.transactions.get(WRITER) === this.#writer;
+  }
+
+  /** New files have all columns, so the table has to know them with the same commit. */
+  #newColumns(): readonly Action[] {
+    const { clock, random, owner } = this.#options;
+    const { schemaString } = this.#columns;
+    const { metaData } = this.#table.state;
+    if (metaData !== undefined)
+      return schemaString === metaData.schemaString ? [] : [{ metaData: { ...metaData, schemaString } }];
+    const format = { provider: "parquet", options: {} };
+    const first = { id: randomUuid(random), format, schemaString, configuration: propertiesOf(owner) };
+    return [{ metaData: { ...first, partitionColumns: [MONTH], createdTime: Math.floor(clock.wallMs()) } }];
   }
 
   /**
    * Looks after the table: joins small files, writes checkpoints, and removes files that nobody needs. Call it now and then
-   * between commits. Returns false when there was nothing to do.
+   * between commits. Returns false when there was nothing to do. Without `isTimeSure`, nothing goes for its age.
    */
-  async tidy(): Promise<boolean> {
-    if (this.transactions.get(WRITER) !== this.#writer) return false;
+  async tidy(isTimeSure = true): Promise<boolean> {
+    if (!this.#hasCommitted) return false;
     const hasJoined = await this.#joinFiles();
+    const hasRemoved = await this.#removeFiles(isTimeSure);
     const hasCheckpoint = await this.#table.checkpointIfDue();
-    const hasRemoved = await this.#removeFiles();
     return hasJoined || hasCheckpoint || hasRemoved;
   }
 
@@ -167,27 +163,29 @@ export class TableExport {
   }
 
   /** Removes files that were replaced long ago, and once, those that earlier writers have left. */
-  async #removeFiles(): Promise<boolean> {
+  async #removeFiles(isTimeSure: boolean): Promise<boolean> {
     const { store, folder, clock, keepRemovedMs } = this.#options;
     const { files, removed } = this.#table.state;
     const untilMs = clock.wallMs() - keepRemovedMs;
     const old = Array.from(removed.values()).flatMap(({ path, deletionTimestamp }) =>
-      deletionTimestamp < untilMs && !this.#removed.has(path) ? [path] : [],
+      isTimeSure && deletionTimestamp < untilMs ? [path] : [],
     );
     if (this.#hasLeftovers)
       for await (const { name } of store.list(folder)) {
         const path = name.slice(folder.length + 1);
-        const writer = Number(FILE.exec(name)?.[1] ?? this.#writer);
+        const writer = Number(DATA_FILE.exec(name)?.[1] ?? this.#writer);
         if (writer < this.#writer && !files.has(path) && !removed.has(path)) old.push(path);
       }
     this.#hasLeftovers = false;
-    for (const path of old) await store.remove(`${folder}/${path}`);
-    this.#removed = new Set([...this.#removed, ...old]);
+    for (const path of old) {
+      await store.remove(`${folder}/${path}`);
+      removed.delete(path);
+    }
     return old.length > 0;
   }
 
   /** The months with new rows, and those of files that may have deleted ones. */
-  #monthsOf({ spool, deletions }: PlannedChanges): readonly Month[] {
+  #monthsOf(spool: Spool, deletions: Deletions): readonly Month[] {
     const { precision } = this.#options;
     const months = new Map(spool.months.map((month) => [month.name, month]));
     if (deletions.size === 0) return Array.from(months.values());
@@ -199,7 +197,7 @@ export class TableExport {
     return Array.from(months.values());
   }
 
-  async #writeMonth(month: Month, { spool, deletions }: PlannedChanges): Promise<readonly Action[]> {
+  async #writeMonth(month: Month, spool: Spool, deletions: Deletions): Promise<readonly Action[]> {
     const ofMonth = ({ partitionValues }: AddedFile) => partitionValues[MONTH] === month.name;
     const files = Array.from(this.#table.state.files.values()).filter(ofMonth);
     const columns = this.#columns;

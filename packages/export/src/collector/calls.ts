@@ -1,0 +1,35 @@
+import { RingtideError } from "@ringtide/common";
+import { type CollectorCall, decodeMessage, type NextCall, OperateRequest, type RowsCall } from "@ringtide/proto";
+
+/* Reads the calls of a collector. Anybody can reach its port. The node checks borders and notes. */
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const isNumber = (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0;
+const isRun = (run: unknown) => Array.isArray(run) && run.length === 2 && run.every(isNumber);
+const isTable = (has: unknown) =>
+  Array.isArray(has) && typeof has[0] === "string" && Array.isArray(has[1]) && has[1].every(isRun);
+
+function read<Call extends CollectorCall>(bytes: Uint8Array, isFine: (fields: Fields) => boolean): Call {
+  const { json } = decodeMessage(OperateRequest, bytes, "call of a collector");
+  try {
+    const fields = JSON.parse(json) as Fields & Call;
+    const { token, task, feed, node, group } = fields as Fields;
+    if (typeof token === "string" && [task, feed, node, group].every(isNumber) && isFine(fields)) return fields;
+  } catch (cause) {
+    throw new RingtideError("FRAME_MALFORMED", "a call of a collector is a JSON object", { cause });
+  }
+  throw new RingtideError("FRAME_MALFORMED", "a field is missing in a call of a collector, or has another type");
+}
+
+export function readNextCall(bytes: Uint8Array): NextCall {
+  return read(bytes, ({ note = "" }) => typeof note === "string");
+}
+
+export function readRowsCall(bytes: Uint8Array): RowsCall {
+  return read(
+    bytes,
+    ({ epoch, fromSlot, maxBytes, has }) =>
+      [epoch, fromSlot, maxBytes].every(isNumber) && Array.isArray(has) && has.every(isTable),
+  );
+}

@@ -1,0 +1,65 @@
+import { findPrefix, PathPattern, slotOf, splitPath } from "@ringtide/common";
+import { ownsSlot, type RangeReader } from "@ringtide/engine";
+import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
+import { selectionOf } from "@ringtide/sender";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { Entry } from "../packs.ts";
+
+/**
+ * What the tables of a task lack of a range, from one slot on and up to about `maxBytes`. A portion ends between two slots, so
+ * that a commit can say which slots have the range. `source` was asked after the files were linked: it has their storage groups.
+ */
+export async function* portionOf(
+  reader: RangeReader,
+  call: RowsCall,
+  task: ExportTask,
+  source: CopySource,
+): AsyncGenerator<Entry> {
+  const { slotStrategy, encoderVersion } = source;
+  const pattern = new PathPattern(task.path);
+  const times = { from: task.from === undefined ? MIN_TIME : BigInt(task.from), to: MAX_TIME };
+  const selection = selectionOf(pattern, times, encoderVersion);
+  const [has, storageGroups] = [new Map(call.has), new Set(source.storageGroups)];
+  const lacks = (table: string, device: string) => !ownsSlot(has.get(table) ?? [], slotOf(device, slotStrategy));
+  /** Undefined also when the storage group was dropped since. */
+  const tableFor = (device: string) => {
+    const table = selection.takes(device) ? findPrefix(device, (path) => storageGroups.has(path)) : undefined;
+    return table !== undefined && lacks(table, device) ? table : undefined;
+  };
+  let [entries, bytes, lastSlot] = [0, 0, call.fromSlot];
+  let untilSlot = slotStrategy.slotCount;
+  for await (const item of reader.rowsFrom(call.fromSlot, (device) => tableFor(device) !== undefined)) {
+    const slot = slotOf(item.device, slotStrategy);
+    if (slot > lastSlot && bytes >= call.maxBytes) {
+      untilSlot = slot;
+      break;
+    }
+    lastSlot = slot;
+    const [rows, table] = [selection.partOf(item), tableFor(item.device)];
+    if (rows?.kind !== "rows" || table === undefined) continue;
+    yield { kind: "rows", table, device: rows.device, measurements: rows.measurements, block: rows.block };
+    entries++;
+    bytes += rows.block.length;
+  }
+  // The table of a storage group that was dropped still follows the deletions from before.
+  const tables = new Set([...has.keys(), ...storageGroups]);
+  if (!call.isFirst)
+    for await (const { device, measurements: all, dropsSeries, from, to } of reader.deletions()) {
+      const slot = slotOf(device, slotStrategy);
+      if (dropsSeries || slot < call.fromSlot || slot >= untilSlot || !selection.takes(device)) continue;
+      const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
+      for (const table of pathsOf(device)) {
+        if (measurements.length === 0 || !tables.has(table) || !lacks(table, device)) continue;
+        yield { kind: "deletion", table, device, measurements, from, to };
+        entries++;
+      }
+    }
+  const isLast = untilSlot === slotStrategy.slotCount;
+  const { doneBytes, totalBytes } = reader;
+  yield { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes: Math.min(doneBytes, totalBytes) };
+}
+
+/** The path and those above it. */
+function pathsOf(path: string): readonly string[] {
+  return splitPath(path).map((_, i, nodes) => nodes.slice(0, i + 1).join("."));
+}

@@ -1,0 +1,85 @@
+import { ByteReader, ByteWriter, crc32c } from "@ringtide/common";
+
+interface OfDevice {
+  /** The storage group. */
+  readonly table: string;
+  readonly device: string;
+  readonly measurements: readonly string[];
+}
+
+/** Says that a portion is whole. Without it, nothing of the portion is used. */
+export interface PortionEnd {
+  readonly kind: "end";
+  /** The portion has everything of the slots before this one. */
+  readonly untilSlot: number;
+  /** Nothing of the range is left. */
+  readonly isLast: boolean;
+  /** The number of entries before this one. */
+  readonly entries: number;
+  /** Of the data files of the range. */
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+}
+
+/** What a collector sends of a range. */
+export type Entry =
+  | (OfDevice & { readonly kind: "rows"; readonly block: Uint8Array })
+  | (OfDevice & { readonly kind: "deletion"; readonly from: bigint; readonly to: bigint })
+  | PortionEnd;
+
+const VERSION = 1;
+const CODES = { rows: 1, deletion: 2, end: 3 } as const;
+const CHECKSUM_BYTES = 4;
+/** A pack ends behind the entry with which it reaches `max_pack_size`. So it may be larger by a block. */
+export const MAX_PACK_BYTES = 256 * 1024 * 1024;
+
+/** Joins entries to messages of about `wantedBytes`. Each has a version and a checksum. */
+export async function* packsOf(entries: AsyncIterable<Entry>, wantedBytes: number): AsyncGenerator<Uint8Array> {
+  let writer: ByteWriter | undefined;
+  for await (const entry of entries) {
+    writer ??= new ByteWriter().u8(VERSION);
+    writeEntry(writer, entry);
+    if (entry.kind !== "end" && writer.view().length < wantedBytes) continue;
+    yield writer.u32(crc32c(writer.view())).view();
+    writer = undefined;
+  }
+}
+
+function writeEntry(writer: ByteWriter, entry: Entry): void {
+  writer.u8(CODES[entry.kind]);
+  if (entry.kind === "end") {
+    const { untilSlot, isLast, entries, doneBytes, totalBytes } = entry;
+    writer.u32(untilSlot).u8(Number(isLast)).u53(entries).u53(doneBytes).u53(totalBytes);
+    return;
+  }
+  writer.text(entry.table).text(entry.device).u32(entry.measurements.length);
+  for (const name of entry.measurements) writer.text(name);
+  if (entry.kind === "rows") writer.bytes(entry.block);
+  else writer.i64(entry.from).i64(entry.to);
+}
+
+/** The blocks are views of the pack. FRAME_MALFORMED when it is not as it was sent. */
+export function entriesOf(pack: Uint8Array): readonly Entry[] {
+  const body = pack.subarray(0, -CHECKSUM_BYTES);
+  const reader = new ByteReader(body, "pack of a collector");
+  if (new ByteReader(pack.subarray(-CHECKSUM_BYTES), "checksum of a pack").u32() !== crc32c(body))
+    reader.fail("another checksum");
+  const version = reader.u8();
+  if (version !== VERSION) reader.fail(`unknown version ${version}`);
+  const entries: Entry[] = [];
+  while (reader.remaining > 0) entries.push(readEntry(reader));
+  return entries;
+}
+
+function readEntry(reader: ByteReader): Entry {
+  const code = reader.u8();
+  if (code === CODES.end) {
+    const [untilSlot, isLast] = [reader.u32(), reader.u8() === 1];
+    return { kind: "end", untilSlot, isLast, entries: reader.u53(), doneBytes: reader.u53(), totalBytes: reader.u53() };
+  }
+  const [table, device] = [reader.text(), reader.text()];
+  const of = { table, device, measurements: Array.from({ length: reader.count(4) }, () => reader.text()) };
+  if (code === CODES.rows) return { kind: "rows", ...of, block: reader.bytes() };
+  if (code === CODES.deletion) return { kind: "deletion", ...of, from: reader.i64(), to: reader.i64() };
+  return reader.fail(`unknown entry ${code}`);
+}

@@ -1,0 +1,74 @@
+import { type Address, addressText, type Connection, parseAddress, RingtideError } from "@ringtide/common";
+import {
+  CLIENT_SERVICE,
+  callerMetadata,
+  decodeMessage,
+  type ExportCommand,
+  encodeMessage,
+  JsonResponse,
+  OperateRequest,
+} from "@ringtide/proto";
+import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
+
+const TIMEOUT_MS = 5000;
+const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
+
+/** Calls the cluster at one node. After a failure, the next call goes to another one. */
+export class ClusterCalls {
+  readonly #ports: SyncToolPorts;
+  readonly #settings: SyncToolSettings;
+  #nodes: readonly Address[];
+  #failures = 0;
+  #connection: Connection | undefined;
+
+  constructor(ports: SyncToolPorts, settings: SyncToolSettings) {
+    this.#ports = ports;
+    this.#settings = settings;
+    this.#nodes = settings.nodes;
+  }
+
+  /** Adds the nodes that the cluster names to those of the configuration. */
+  learn(nodes: readonly string[]): void {
+    this.#nodes = Array.from(new Set([...this.#settings.nodes.map(addressText), ...nodes]), parseAddress);
+  }
+
+  async ask<T>(command: ExportCommand): Promise<T> {
+    const connection = this.#connection ?? this.#connect();
+    this.#connection = connection;
+    try {
+      return await askInJson<T>(connection, "Operate", command, TIMEOUT_MS);
+    } catch (error) {
+      if (this.#connection === connection) {
+        this.#failures++;
+        this.close();
+      }
+      throw error;
+    }
+  }
+
+  #connect(): Connection {
+    const address = this.#nodes[this.#failures % this.#nodes.length];
+    if (address === undefined) throw new RingtideError("INTERNAL", "no node to ask");
+    const { user, password } = this.#settings.credentials() ?? {};
+    return this.#ports.net.connect(address, {
+      service: CLIENT_SERVICE,
+      metadata: callerMetadata(user, password),
+      maxMessageBytes: MAX_ANSWER_BYTES,
+      connectTimeoutMs: TIMEOUT_MS,
+    });
+  }
+
+  close(): void {
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+}
+
+export function jsonRequest(request: unknown): Uint8Array {
+  return encodeMessage(OperateRequest, { json: JSON.stringify(request) });
+}
+
+export async function askInJson<T>(connection: Connection, method: string, request: unknown, timeoutMs: number) {
+  const answer = await connection.unary(method, jsonRequest(request), { timeoutMs });
+  return JSON.parse(decodeMessage(JsonResponse, answer, `answer to ${method}`).json) as T;
+}

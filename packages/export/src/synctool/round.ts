@@ -1,0 +1,185 @@
+import { groupName, hasCode, RingtideError, randomId } from "@ringtide/common";
+import { isSameBorder } from "@ringtide/engine";
+import type { CopyBorder, CopyNext, ExportGroup, ExportTask } from "@ringtide/proto";
+import { Batch } from "./batch.ts";
+import { CollectorCalls, SourceTrouble } from "./collector-calls.ts";
+import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
+import type { Subtask } from "./subtask.ts";
+import type { Tables, Versions } from "./tables.ts";
+
+export interface RoundParts {
+  readonly ports: SyncToolPorts;
+  readonly settings: SyncToolSettings;
+  readonly token: string;
+  readonly task: ExportTask;
+  readonly tables: Tables;
+  readonly signal: AbortSignal;
+  /** Commits need much memory, so tasks take turns. */
+  readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+}
+
+/** The tables and the feed do not belong together any more. Only all rows again, over a new feed, can mend that. */
+export class FeedBroken extends RingtideError {
+  /** A person may have removed it on purpose, or may put it back. */
+  readonly isTableLost: boolean;
+
+  constructor(message: string, isTableLost: boolean) {
+    super("EXPORT_REFUSED", message);
+    this.isTableLost = isTableLost;
+  }
+}
+
+/** What a group keeps for a task. Each note is another one, so that it goes through the group's log. */
+interface Note {
+  readonly tables?: Versions;
+  readonly nonce: number;
+}
+
+/** A group keeps 64 KiB. */
+const MAX_NOTE_LENGTH = 20_000;
+
+/**
+ * Brings what is new in some groups to the tables of a task. The order is: files, commit, and only with the next question the
+ * group hears of it. To say so at once would close a second file in each round.
+ */
+export class Round {
+  readonly #parts: RoundParts;
+  readonly #batch: Batch;
+  readonly #nextMs: number;
+
+  constructor(parts: RoundParts) {
+    this.#parts = parts;
+    this.#batch = new Batch(parts.tables, parts.task.feed);
+    // All groups are due at the same moments, also those that had trouble. So they share their commits.
+    const { commitIntervalMs } = parts.settings;
+    this.#nextMs = (Math.floor(parts.ports.clock.monotonicMs() / commitIntervalMs) + 1) * commitIntervalMs;
+  }
+
+  /** Goes on with the others when a group cannot be read. Throws what is wrong with the tables. */
+  async run(subtasks: readonly Subtask[]): Promise<void> {
+    // The plan may change meanwhile. The groups of one plan have no slot in common.
+    const planned = subtasks.map((subtask) => ({ subtask, group: subtask.group }));
+    try {
+      for (const { subtask, group } of planned) {
+        this.#parts.signal.throwIfAborted();
+        await this.#tryGroup(subtask, group);
+      }
+      await this.#commit();
+    } finally {
+      await this.#batch.clear();
+    }
+  }
+
+  #commit(): Promise<void> {
+    const { inTurn, signal } = this.#parts;
+    return inTurn(async () => {
+      signal.throwIfAborted();
+      await this.#batch.commit();
+    });
+  }
+
+  async #tryGroup(subtask: Subtask, group: ExportGroup): Promise<void> {
+    const { ports, token, task } = this.#parts;
+    const collector = subtask.chooseCollector();
+    if (collector === undefined) {
+      subtask.reassign("no collector runs beside a replica: start one with start-data-collector.sh");
+      return;
+    }
+    const call = { token, task: task.id, feed: task.feed, node: collector.node, group: group.group };
+    const calls = new CollectorCalls(ports, collector.endpoint, call);
+    try {
+      await this.#takeGroup(subtask, group, calls);
+    } catch (error) {
+      if (!(error instanceof SourceTrouble)) throw error;
+      // Another SyncTool has gone on, or the group was set back. The tables will tell.
+      if (hasCode(error, "BORDER_UNKNOWN")) subtask.finished = undefined;
+      subtask.reassign(`${collector.endpoint}: ${error.message}`);
+    } finally {
+      calls.close();
+    }
+  }
+
+  async #takeGroup(subtask: Subtask, group: ExportGroup, calls: CollectorCalls): Promise<void> {
+    const { ports, task, tables } = this.#parts;
+    const isOnce = task.mode === "FULL";
+    const state = isOnce ? "SUCCESS" : "RUNNING";
+    const { finished } = subtask;
+    const askedMs = ports.clock.monotonicMs();
+    // A leader that was replaced may not know yet, and say that there is nothing. A note proves that it leads.
+    const news = finished && { finished: finished.border, note: finished.note };
+    const next = await this.#next(calls, group, news ?? (isOnce ? { note: this.#noteOf({}) } : {}));
+    subtask.finished = undefined;
+    const { end } = next;
+    if (end === undefined) {
+      subtask.succeeded(askedMs, this.#nextMs, state);
+      return;
+    }
+    await this.#takeRange(subtask, group, calls, { end, isFirst: next.done === undefined });
+    const isFresh = isOnce || (finished === undefined ? subtask.hasCaughtUp : isSameBorder(finished.border, next.done));
+    this.#batch.afterCommit(() => {
+      const note = this.#noteOf({ ...versionsIn(next.note), ...tables.versions(group.slots) });
+      if (!isOnce) subtask.finished = { border: end, note };
+      subtask.succeeded(isFresh ? askedMs : undefined, this.#nextMs, state);
+    });
+  }
+
+  /** Asks for the next range, and checks that it follows what the tables have. */
+  async #next(calls: CollectorCalls, group: ExportGroup, news: Parameters<CollectorCalls["next"]>[0]) {
+    const { tables } = this.#parts;
+    let next = requireAnswer(await calls.next(news), group);
+    const lost = await tables.findLost(versionsIn(next.note));
+    if (lost !== undefined)
+      throw new FeedBroken(
+        `${lost.url} is gone, or was set back. Put it back, or leave it so to have all rows exported again`,
+        true,
+      );
+    if (tables.follow(group.slots, next)) return next;
+    next = requireAnswer(await calls.next({ note: this.#noteOf(versionsIn(next.note)) }), group);
+    if (tables.follow(group.slots, next)) return next;
+    throw new FeedBroken(`${groupName(group.group)} was set back, and does not know the place of its tables`, false);
+  }
+
+  async #takeRange(
+    subtask: Subtask,
+    { slots, epoch }: ExportGroup,
+    calls: CollectorCalls,
+    range: { readonly end: CopyBorder; readonly isFirst: boolean },
+  ): Promise<void> {
+    const { tables, settings, signal } = this.#parts;
+    const batch = this.#batch;
+    for (let fromSlot = 0, isLast = false; !isLast; ) {
+      const maxBytes = settings.commitBytes - batch.sizeBytes;
+      const entries = calls.portion(
+        { ...range, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
+        signal,
+      );
+      const portion = await batch.take(entries, { slots, fromSlot, border: range.end });
+      subtask.runs();
+      subtask.underWay = { doneBytes: portion.doneBytes, totalBytes: portion.totalBytes };
+      batch.afterCommit(() => subtask.advanced(portion.rows));
+      [fromSlot, isLast] = [portion.untilSlot, portion.isLast];
+      if (!isLast || batch.sizeBytes >= settings.commitBytes) await this.#commit();
+    }
+  }
+
+  #noteOf(tables: Versions): string {
+    const nonce = randomId(this.#parts.ports.random);
+    const text = JSON.stringify({ tables, nonce } satisfies Note);
+    // Of so many tables, the loss of some is noticed.
+    const half = () => Object.fromEntries(Object.entries(tables).filter((_, i) => i % 2 === 1));
+    return text.length <= MAX_NOTE_LENGTH ? text : this.#noteOf(half());
+  }
+}
+
+function versionsIn(note: string): Versions {
+  return note === "" ? {} : ((JSON.parse(note) as Note).tables ?? {});
+}
+
+function requireAnswer(next: CopyNext, { group, epoch }: ExportGroup): CopyNext {
+  const trouble = (code: "NOT_LEADER" | "SOURCE_SPLIT", what: string) =>
+    new SourceTrouble(new RingtideError(code, `${groupName(group)} ${what}`));
+  if (next.state === "elsewhere" || (next.state === "range" && next.end === undefined))
+    throw trouble("NOT_LEADER", "is read elsewhere, or has moved away");
+  if (next.epoch !== epoch) throw trouble("SOURCE_SPLIT", "has split");
+  return next;
+}

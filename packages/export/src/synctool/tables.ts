@@ -1,0 +1,141 @@
+import { murmur3, type Precision, RingtideError } from "@ringtide/common";
+import { isSameBorder } from "@ringtide/engine";
+import type { ObjectStore } from "@ringtide/object-store";
+import {
+  type CopyBorder,
+  type CopyNext,
+  type ExportTask,
+  exportScope,
+  type RowsCall,
+  type Slots,
+  type TableProgress,
+} from "@ringtide/proto";
+import { TableExport, type TableExportOptions } from "../table/table-export.ts";
+import { type Reached, reachedIn } from "./borders.ts";
+
+export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owner"> {
+  readonly store: ObjectStore;
+  readonly precision: Precision;
+  readonly clusterUuid: string;
+  readonly task: Pick<ExportTask, "path" | "feed">;
+}
+
+/** By storage group, the version that each table with rows of a group had when it had a range. The group keeps it. */
+export type Versions = Readonly<Record<string, number>>;
+
+/** So many fit into the note of a group, and into memory. */
+const MAX_TABLES = 1000;
+const MAX_FOLDER_LENGTH = 200;
+const SHOWN_RENAMED = 100;
+
+/** The folder of the table of a storage group. No `..`, `/` or `%` of a user gets into a path. */
+export function folderOf(storageGroup: string): string {
+  const safe = storageGroup.replaceAll(/[^\w.-]/g, "_").slice(0, MAX_FOLDER_LENGTH);
+  if (safe === storageGroup) return safe;
+  return `${safe}-${[0, 1].map((seed) => (murmur3(storageGroup, seed) >>> 0).toString(16).padStart(8, "0")).join("")}`;
+}
+
+/**
+ * The tables of a task. Each that exists is read before a group is asked for a range. So whatever another SyncTool commits after
+ * that, also a later range, makes the commit of this one fail.
+ */
+export class Tables {
+  readonly #options: TablesOptions;
+  readonly #open = new Map<string, TableExport>();
+  /** Also those of storage groups that were dropped. */
+  readonly #names = new Set<string>();
+
+  constructor(options: TablesOptions) {
+    this.#options = options;
+  }
+
+  get all(): readonly TableExport[] {
+    return Array.from(this.#open.values());
+  }
+
+  get progress(): readonly TableProgress[] {
+    return this.all
+      .filter(({ version }) => version >= 0)
+      .map(({ url, version, renamed, rowsLeftOut }) => ({
+        ...{ url, version, rowsLeftOut },
+        renamed: renamed.slice(0, SHOWN_RENAMED),
+      }));
+  }
+
+  /** Call it before groups are asked. */
+  async read(storageGroups: readonly string[]): Promise<void> {
+    for (const name of [...storageGroups, ...this.#names]) if (!this.#open.has(name)) await this.#read(name);
+  }
+
+  /** What is known of the tables may be old: the next `read` reads them again. */
+  forget(): void {
+    this.#open.clear();
+  }
+
+  /** The table for rows of a range that is under way. */
+  async of(storageGroup: string): Promise<TableExport> {
+    const known = this.#open.get(storageGroup);
+    if (known !== undefined) return known;
+    const table = await this.#read(storageGroup);
+    if (table.version >= 0) throw readAgain(table);
+    return table;
+  }
+
+  async #read(name: string): Promise<TableExport> {
+    const { clusterUuid, task } = this.#options;
+    if (!this.#names.has(name) && this.#names.size >= MAX_TABLES)
+      throw new RingtideError(
+        "EXPORT_REFUSED",
+        `${task.path} has more than ${MAX_TABLES} storage groups: export it with several tasks of narrower paths`,
+      );
+    const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name };
+    const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });
+    this.#names.add(name);
+    this.#open.set(name, table);
+    return table;
+  }
+
+  /** Returns a table that has less than a group was told: it was removed, or set back. */
+  async findLost(noted: Versions): Promise<TableExport | undefined> {
+    for (const [name, version] of Object.entries(noted)) {
+      if ((this.#open.get(name)?.version ?? -1) >= version) continue;
+      const table = await this.#read(name);
+      if (table.version >= version) throw readAgain(table);
+      return table;
+    }
+    return undefined;
+  }
+
+  /** False when a table has a border that the group does not know. */
+  follow(slots: Slots, { done, end }: Pick<CopyNext, "done" | "end">): boolean {
+    const isKnown = ({ border }: Reached) =>
+      border.index < (done?.index ?? 0) || isSameBorder(border, done) || isSameBorder(border, end);
+    return this.all.every((table) => this.#reached(table, slots).every(isKnown));
+  }
+
+  /** Of which of these slots each table has the range that ends there. */
+  having(slots: Slots, end: CopyBorder): RowsCall["has"] {
+    return this.#existing().map(([name, table]) => [
+      name,
+      this.#reached(table, slots).flatMap(({ from, to, border }) => (isSameBorder(border, end) ? [[from, to]] : [])),
+    ]);
+  }
+
+  /** Of the tables that have something of these slots. */
+  versions(slots: Slots): Versions {
+    const concerned = this.#existing().filter(([, table]) => this.#reached(table, slots).length > 0);
+    return Object.fromEntries(concerned.map(([name, { version }]) => [name, version]));
+  }
+
+  #existing(): readonly (readonly [string, TableExport])[] {
+    return Array.from(this.#open).filter(([, { version }]) => version >= 0);
+  }
+
+  #reached({ transactions }: TableExport, slots: Slots): readonly Reached[] {
+    return reachedIn(transactions, this.#options.task.feed, slots);
+  }
+}
+
+function readAgain({ url }: TableExport): RingtideError {
+  return new RingtideError("NOT_LEADER", `${url} has commits that were not known when the round began`);
+}

@@ -1,0 +1,181 @@
+import {
+  asRingtideError,
+  type Clock,
+  type ErrorCode,
+  hasCode,
+  isPrefixPath,
+  PathPattern,
+  RingtideError,
+  randomId,
+  sleep,
+} from "@ringtide/common";
+import { requireConditions } from "@ringtide/object-store";
+import { type ExportPlan, requireAllowedDestination, type TaskProgress } from "@ringtide/proto";
+import type { ClusterCalls } from "./cluster-calls.ts";
+import { FeedBroken, Round, type RoundParts } from "./round.ts";
+import { Subtask } from "./subtask.ts";
+import { Tables } from "./tables.ts";
+
+export type PlannedTask = ExportPlan["tasks"][number];
+
+export interface TaskRunParts extends Omit<RoundParts, "task" | "tables" | "signal"> {
+  readonly cluster: ClusterCalls;
+  /** Its wall clock is that of the cluster. */
+  readonly clusterClock: Clock;
+}
+
+/** What does not get better by trying again. */
+const FOR_PEOPLE: readonly ErrorCode[] = [
+  ...(["EXPORT_REFUSED", "NO_PERMISSION", "UNAUTHENTICATED", "DISK_DENIED"] as const),
+  ...(["UNSUPPORTED", "CONFIG_INVALID_VALUE", "PATH_INVALID"] as const),
+];
+/** No bucket, or a file in the place of a folder. Later, another SyncTool may have removed files that this one was writing. */
+const FOR_PEOPLE_AT_FIRST: readonly ErrorCode[] = ["DISK_NOT_FOUND", "DISK_EXISTS"];
+const LOOK_EVERY_MS = 1000;
+/** Steps of tidying between two rounds. Each joins eight files. */
+const TIDY_STEPS = 8;
+
+/** Works on one task with one feed, round after round. */
+export class TaskRun {
+  readonly #parts: TaskRunParts;
+  readonly #ending = new AbortController();
+  readonly #subtasks = new Map<number, Subtask>();
+  #task: PlannedTask;
+  #plan: ExportPlan;
+  #tables: Tables | undefined;
+  #isAccepted: boolean | undefined;
+  #failure: RingtideError | undefined;
+  /** A person has asked to go on although a table is lost. */
+  #mayBeginAnew = false;
+
+  constructor(parts: TaskRunParts, task: PlannedTask, plan: ExportPlan) {
+    this.#parts = parts;
+    this.#task = task;
+    this.#plan = plan;
+    this.follow(task, plan);
+  }
+
+  /** Takes what the cluster says now. */
+  follow(task: PlannedTask, plan: ExportPlan): void {
+    const { ports, settings } = this.#parts;
+    if (task.retries > this.#task.retries) {
+      this.#mayBeginAnew = this.#failure instanceof FeedBroken;
+      this.#failure = undefined;
+      for (const subtask of this.#subtasks.values()) subtask.dueMs = 0;
+    }
+    [this.#task, this.#plan] = [task, plan];
+    for (const group of plan.groups) {
+      const known = this.#subtasks.get(group.group);
+      if (known === undefined)
+        this.#subtasks.set(group.group, new Subtask(group, ports.clock, settings.commitIntervalMs));
+      else {
+        if (known.group.collectors.length === 0 && group.collectors.length > 0) known.dueMs = 0;
+        known.group = group;
+      }
+    }
+  }
+
+  get #cause(): RingtideError | undefined {
+    const { denied } = this.#task;
+    return denied === undefined ? this.#failure : new RingtideError("NO_PERMISSION", denied);
+  }
+
+  get progress(): TaskProgress {
+    const cause = this.#cause;
+    const subtasks = Array.from(this.#subtasks.values(), ({ progress }) =>
+      cause === undefined || progress.state === "SUCCESS" ? progress : { ...progress, state: "FAILED" as const },
+    );
+    return {
+      ...{ id: this.#task.id, subtasks, tables: this.#tables?.progress ?? [] },
+      ...(this.#isAccepted !== undefined && { isAccepted: this.#isAccepted }),
+      ...(cause !== undefined && { failure: { code: cause.code, text: cause.message } }),
+    };
+  }
+
+  /** What is under way may still be committed: it is right whoever works now. */
+  stop(): void {
+    this.#ending.abort(new RingtideError("SHUTTING_DOWN", "the task is not this SyncTool's any more"));
+  }
+
+  /** Never rejects. */
+  async run(): Promise<void> {
+    const { clock } = this.#parts.ports;
+    const { signal } = this.#ending;
+    while (!signal.aborted) {
+      const all = Array.from(this.#subtasks.values());
+      const due = all.filter(({ isDue }) => isDue);
+      try {
+        if (this.#cause === undefined && due.length > 0) await this.#round(due);
+        else if (all.every(({ state }) => state === "SUCCESS")) await this.#finish();
+        else await sleep(clock, this.#pauseMs(all), signal);
+      } catch (error) {
+        if (!signal.aborted) await this.#failed(asRingtideError(error), due);
+      }
+    }
+  }
+
+  #pauseMs(subtasks: readonly Subtask[]): number {
+    const nowMs = this.#parts.ports.clock.monotonicMs();
+    return Math.min(LOOK_EVERY_MS, ...subtasks.flatMap(({ dueMs }) => (dueMs > nowMs ? [dueMs - nowMs] : [])));
+  }
+
+  async #round(due: readonly Subtask[]): Promise<void> {
+    const tables = this.#tables ?? (await this.#accept());
+    await tables.read(this.#storageGroups);
+    await new Round({ ...this.#parts, task: this.#task, tables, signal: this.#ending.signal }).run(due);
+    for (const table of tables.all)
+      for (let step = 0; step < TIDY_STEPS; step++) {
+        this.#ending.signal.throwIfAborted();
+        if (!(await this.#parts.inTurn(() => table.tidy(this.#plan.isTimeSure)))) break;
+      }
+  }
+
+  /** Those that may have series of the task. */
+  get #storageGroups(): readonly string[] {
+    const prefix = new PathPattern(this.#task.path).exactPrefix.join(".") || "root";
+    return this.#plan.storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
+  }
+
+  /** Looks at the destination before anything is written there. */
+  async #accept(): Promise<Tables> {
+    const { ports, settings, clusterClock } = this.#parts;
+    const task = this.#task;
+    requireAllowedDestination(task.destination, settings.destinations);
+    const store = await ports.openStore(task.destination);
+    const { clusterUuid, precision } = this.#plan;
+    const tables = new Tables({ ...ports, ...settings, clock: clusterClock, store, task, clusterUuid, precision });
+    await tables.read(this.#storageGroups);
+    await requireConditions(store, String(randomId(ports.random)));
+    [this.#tables, this.#isAccepted] = [tables, true];
+    return tables;
+  }
+
+  async #finish(): Promise<void> {
+    const { ports, cluster } = this.#parts;
+    // Until the next plan has come.
+    await sleep(ports.clock, LOOK_EVERY_MS, this.#ending.signal);
+    if (this.#subtasks.values().some(({ state }) => state !== "SUCCESS")) return;
+    await cluster.ask({ do: "finishExport", id: this.#task.id });
+  }
+
+  async #failed(error: RingtideError, due: readonly Subtask[]): Promise<void> {
+    const { id, feed, path, destination } = this.#task;
+    const { logger } = this.#parts.ports;
+    const facts = { path, destination, code: error.code, reason: error.message };
+    this.#tables?.forget();
+    const beginsAnew = error instanceof FeedBroken && (!error.isTableLost || this.#mayBeginAnew);
+    const isFirst = this.#tables === undefined;
+    if (!beginsAnew && (hasCode(error, ...FOR_PEOPLE) || (isFirst && hasCode(error, ...FOR_PEOPLE_AT_FIRST)))) {
+      logger.error("a task has failed, and waits for synctool-helper.sh retry", facts);
+      this.#failure = error;
+      if (isFirst) this.#isAccepted = false;
+      return;
+    }
+    logger.warn(beginsAnew ? "all rows of a task are compared with its tables" : "a task is tried again", facts);
+    for (const subtask of due) if (subtask.isDue) subtask.wait(error.message);
+    if (beginsAnew)
+      await this.#parts.cluster.ask({ do: "renewExport", id, feed }).catch((thrown: unknown) => {
+        logger.warn("the task gets its new feed later", { reason: asRingtideError(thrown).message });
+      });
+  }
+}

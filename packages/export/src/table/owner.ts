@@ -1,0 +1,39 @@
+import { RingtideError } from "@ringtide/common";
+import type { MetaData } from "@ringtide/delta";
+import type { ObjectStore } from "@ringtide/object-store";
+
+/** Whose rows a table has. It stands among the properties of the table. */
+export interface TableOwner {
+  /** Its UUID. */
+  readonly cluster: string;
+  /** What the task exports. */
+  readonly path: string;
+  readonly storageGroup: string;
+}
+
+/** The name of a data file has the number of its writer. */
+export const DATA_FILE = /\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
+const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
+
+export function propertiesOf({ cluster, path, storageGroup }: TableOwner): Readonly<Record<string, string>> {
+  return { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": storageGroup };
+}
+
+/** EXPORT_REFUSED unless the folder has the table of this owner, or nothing but what a writer has left before its first commit. */
+export async function requireOwn(
+  { store, folder, owner }: { readonly store: ObjectStore; readonly folder: string; readonly owner: TableOwner },
+  metaData: MetaData | undefined,
+): Promise<void> {
+  const refused = (what: string) =>
+    new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: take another destination`);
+  if (metaData === undefined) {
+    for await (const { name } of store.list(folder))
+      if (!DATA_FILE.test(name) && !UNFINISHED_COMMIT.test(name)) throw refused(`has other files, such as ${name}`);
+    return;
+  }
+  const { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": of } = metaData.configuration;
+  if (cluster === undefined) throw refused("has the table of another program");
+  if (cluster !== owner.cluster) throw refused(`has the table of another cluster, ${cluster}`);
+  if (path !== owner.path) throw refused(`has the table of another task, which exports ${path}`);
+  if (of !== owner.storageGroup) throw refused(`has the table of ${of}, and not of ${owner.storageGroup}`);
+}
