@@ -2,6 +2,7 @@ import { AGE_MUTATIONS } from "./catalogue/ages.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
+import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
 import { QUERY_MUTATIONS } from "./catalogue/queries.ts";
@@ -28,6 +29,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...AGE_MUTATIONS,
   ...STRANGER_MUTATIONS,
   ...SYNC_MUTATIONS,
+  ...EXPORT_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];

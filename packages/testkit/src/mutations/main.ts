@@ -70,8 +70,8 @@ async function runAll(
   return rows;
 }
 
-function simulatorFor({ isOfSync = false }: Mutation): readonly string[] {
-  return isOfSync ? [...SIMULATOR, "--sync"] : SIMULATOR;
+function simulatorFor({ scenario }: Mutation): readonly string[] {
+  return scenario === undefined ? SIMULATOR : [...SIMULATOR, `--${scenario}`];
 }
 
 /** A seed that also fails without the bug has not caught it. */

@@ -9,8 +9,8 @@ export interface Mutation {
   readonly replacement: string;
   /** The bug, in one line. */
   readonly what: string;
-  /** Only seeds with two clusters, of which one sends its rows to the other, can show it. */
-  readonly isOfSync?: boolean;
+  /** Only seeds with this flag of the simulator can show it. */
+  readonly scenario?: "sync" | "export";
 }
 
 /**

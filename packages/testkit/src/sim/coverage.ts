@@ -96,6 +96,17 @@ export const SYNC_FLOORS: Floors = {
   "link cut": 280,
 };
 
+/** The same for seeds whose rows are exported. */
+export const EXPORT_FLOORS: Floors = {
+  commit: 1,
+  "file replaced": 1,
+  "answer of the store lost": 1,
+  "collector killed": 1,
+  "SyncTool killed": 1,
+  "SyncTool paused": 1,
+  "group that has split": 1,
+};
+
 /** With fewer seeds, chance decides what happens at all. */
 const SEEDS_FOR_FLOORS = 100;
 

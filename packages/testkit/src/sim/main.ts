@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import { Coverage, SYNC_FLOORS } from "./coverage.ts";
+import { Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
@@ -19,7 +19,8 @@ const args = yargs(process.argv.slice(2))
   .option("trace", { type: "boolean", describe: "with --seed: prints a line for each event", default: false })
   .option("sync", { type: "boolean", describe: "two clusters a seed, of which one sends its rows to the other" })
   .option("compare", { type: "boolean", describe: "replicas are compared all the time, in every seed" })
-  .conflicts("sync", "compare")
+  .option("export", { type: "boolean", describe: "a cluster a seed, whose rows are exported to tables" })
+  .conflicts({ sync: ["compare", "export"], compare: "export" })
   .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "plants this bug first; exit code 1 says that it was caught" })
   .option("list-mutations", { type: "boolean", describe: "prints the names of all planted bugs", default: false })
@@ -40,7 +41,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare"] as const).find((name) => args[name] === true);
+const flagged = (["sync", "compare", "export"] as const).find((name) => args[name] === true);
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -81,7 +82,7 @@ function sayReplayed({ seed, virtualMs, events, operations, traceHash }: SeedRes
 
 /** Prints the coverage table. Returns whether every event happened often enough. */
 function sayCoverage(results: readonly SeedResult[]): boolean {
-  const coverage = args.sync ? new Coverage(SYNC_FLOORS) : new Coverage();
+  const coverage = new Coverage(args.sync ? SYNC_FLOORS : args.export ? EXPORT_FLOORS : undefined);
   for (const result of results) coverage.merge(result.coverage);
   say(coverage.table(results.length));
   const missing = coverage.belowFloor(results.length);

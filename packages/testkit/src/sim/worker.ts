@@ -1,5 +1,6 @@
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
+import { runExportSeed } from "./export/run-export-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
 import type { Scenario } from "./seed-pool.ts";
@@ -9,6 +10,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   cluster: runSeed,
   compare: (seed, options) => runSeed(seed, { ...options, alwaysCompares: true }),
   sync: runSyncSeed,
+  export: runExportSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

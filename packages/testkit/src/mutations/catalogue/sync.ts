@@ -71,4 +71,4 @@ const ALL: readonly Mutation[] = [
 ];
 
 /** What one cluster sends to another. */
-export const SYNC_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, isOfSync: true }));
+export const SYNC_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "sync" }));

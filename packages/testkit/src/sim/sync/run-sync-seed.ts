@@ -2,9 +2,8 @@ import type { Session } from "@ringtide/client";
 import type { RoundReport } from "@ringtide/sender";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import type { BesidesOptions } from "../besides.ts";
-import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { compareReplicas, isSettled, restsEvenly, whatIsMissing } from "../quiet-point.ts";
+import { RECOVERY_LIMIT_MS, requireEqualReplicas, settle, splitGroups, traceWorld } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
@@ -16,10 +15,8 @@ import { SyncFaults } from "./sync-faults.ts";
 import { becomeEqual, TwoClusters } from "./two-clusters.ts";
 
 const FAULTS_MS = 60_000;
-const RECOVERY_LIMIT_MS = 90_000;
 /** Senders wait up to a minute between attempts. */
 const EQUAL_LIMIT_MS = 180_000;
-const EVEN_LIMIT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const WRITERS = 3;
 /** Nodes join and leave in one of this many seeds, the first among them. */
@@ -44,10 +41,8 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
   const changes = { ...drawSizes(random), raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
   const isElastic = seed % ELASTIC_EVERY === 1;
   const clusters = new TwoClusters({ seed, random, isElastic, flags: drawFlags(random), changes, onRound });
-  const { scheduler, logs } = clusters.world;
-  scheduler.onStep = ({ owner, label, atMs }) => options.trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
-  logs.onLine = ({ process, level, message, fields }) =>
-    options.trace?.(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`);
+  const { scheduler } = clusters.world;
+  traceWorld(clusters.edge, options.trace);
   let failure: SeedFailure | undefined;
   try {
     await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
@@ -100,37 +95,10 @@ async function story(
   coverage.add("point corrected at the centre", corrections.count);
   await edge.runFor(corrections.check({ session: sessions.centre }, targetPath), REQUEST_TIMEOUT_MS);
   for (const sender of clusters.senders) sender.kill();
-  for (const cluster of [edge, centre]) await compare(cluster, cluster === edge ? sessions.edge : sessions.centre);
-}
-
-function splitGroups({ nodes }: SimCluster): number {
-  return nodes[0]?.node?.cluster.metaState.table.groups.filter(({ epoch }) => epoch !== undefined).length ?? 0;
+  for (const cluster of [edge, centre])
+    await requireEqualReplicas(cluster, cluster === edge ? sessions.edge : sessions.centre);
 }
 
 async function open(cluster: SimCluster): Promise<Session> {
   return (await cluster.runFor(cluster.connect(), 60_000)).session;
-}
-
-async function settle(cluster: SimCluster): Promise<void> {
-  for (const node of cluster.nodes) {
-    node.resume();
-    if (node.state === "off" || node.state === "failed") node.start();
-  }
-  const { world } = cluster;
-  let nextLookMs = 0;
-  const hasSettled = () => {
-    if (world.nowMs < nextLookMs) return false;
-    nextLookMs = world.nowMs + 200;
-    return isSettled(cluster);
-  };
-  if (!(await world.scheduler.runUntil(hasSettled, world.nowMs + RECOVERY_LIMIT_MS)))
-    throw new Violation("all is well again after the faults", whatIsMissing(cluster));
-}
-
-async function compare(cluster: SimCluster, session: Session): Promise<void> {
-  const { world } = cluster;
-  await cluster.runFor(session.execute("FLUSH"), 60_000);
-  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
-    throw new Violation("equal digests of caught-up replicas", whatIsMissing(cluster));
-  await cluster.runFor(compareReplicas(cluster), 60_000);
 }

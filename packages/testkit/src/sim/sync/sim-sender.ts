@@ -1,8 +1,8 @@
-import { asRingtideError, type RingtideError, utf8Bytes } from "@ringtide/common";
+import { asRingtideError, type RingtideError } from "@ringtide/common";
 import { type RoundReport, Sender, type SenderSettings } from "@ringtide/sender";
 import { simCompression } from "../../ports/sim-compression.ts";
-import { clientAddress } from "../sim-config.ts";
-import { OWNER_KEY, type SimNode } from "../sim-node.ts";
+import { writeOwnerFiles } from "../plain-cluster.ts";
+import type { SimNode } from "../sim-node.ts";
 
 export type SimSenderSettings = Omit<SenderSettings, "dataDirectory" | "centre">;
 
@@ -30,12 +30,9 @@ export class SimSender {
     const process = this.node.machine.startBeside();
     this.#stop = new AbortController();
     const { signal } = this.#stop;
-    const { net, disk } = process;
+    const { net } = process;
     const life = async () => {
-      // A real node's program writes these at its start.
-      const door = { address: clientAddress(this.node.name) };
-      await disk.replaceFile("/data/owner-key", utf8Bytes(OWNER_KEY));
-      await disk.replaceFile("/data/owner-door.json", utf8Bytes(JSON.stringify(door)));
+      await writeOwnerFiles(process, this.node);
       const ports = { ...process, compression: simCompression, netToNode: () => net };
       const settings = { ...this.#settings(), dataDirectory: "/data", centre: "centre" };
       const sender = await Sender.open(ports, settings, { onRound: this.#onRound });

@@ -4,13 +4,13 @@ import type { RoundReport } from "@ringtide/sender";
 import { World } from "../../ports/world.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
+import { supervise } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions, TASK_MODULES } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import { DEVICES } from "./edge-writer.ts";
 import { SimSender, type SimSenderSettings } from "./sim-sender.ts";
 
 const SYNC_PORT = 5555;
-const RESTART_AFTER_MS = 1500;
 
 export interface TwoClustersOptions {
   readonly seed: number;
@@ -63,17 +63,7 @@ export class TwoClusters {
   /** Gives a node a supervisor, and a sender if it is one of the edge. */
   #equip(cluster: SimCluster, node: SimNode): void {
     if (cluster === this.edge) this.#senders.set(node, new SimSender(node, this.#settings, this.#onRound));
-    const joinsAnew = () => {
-      if (node.join?.replace === true) node.join = { replace: false };
-    };
-    node.onServing = joinsAnew;
-    node.onFailure = ({ code }) => {
-      // The node whose place it should take was removed meanwhile.
-      if (code === "NODE_UNKNOWN") joinsAnew();
-      this.world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
-        if (node.state === "failed" && !node.isRemoved) node.start();
-      });
-    };
+    supervise(cluster, node);
   }
 
   get senders(): readonly SimSender[] {

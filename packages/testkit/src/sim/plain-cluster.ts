@@ -1,0 +1,113 @@
+import type { Session } from "@ringtide/client";
+import { utf8Bytes } from "@ringtide/common";
+import type { Process } from "../ports/world.ts";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import { DifferenceCheck } from "./checks/difference-check.ts";
+import { Violation } from "./checks/violation.ts";
+import type { Coverage } from "./coverage.ts";
+import { FAULT_KINDS, type FaultKind, type Scene } from "./faults/fault.ts";
+import { makeElastic, Nemesis } from "./faults/nemesis.ts";
+import { Troubles } from "./faults/troubles.ts";
+import { compareReplicas, isSettled, restsEvenly, whatIsMissing } from "./quiet-point.ts";
+import type { SimCluster } from "./sim-cluster.ts";
+import { clientAddress } from "./sim-config.ts";
+import { OWNER_KEY, type SimNode } from "./sim-node.ts";
+
+/* For simulations that judge programs beside a cluster. Its nodes have faults, but nobody watches each of their steps. */
+
+/** Faults that other simulations judge: they need a view of what each disk has lost. */
+const NOT_HERE: readonly FaultKind[] = [
+  ...(["rotten log", "rotten file", "rotten store"] as const),
+  ...(["empty disk", "older copy", "membership change"] as const),
+];
+const RESTART_AFTER_MS = 1500;
+export const RECOVERY_LIMIT_MS = 90_000;
+const EVEN_LIMIT_MS = 30_000;
+
+export interface PlainFaultsOptions {
+  readonly coverage: Coverage;
+  readonly say: (line: string) => void;
+  /** Nodes join and leave, so that groups split and move. */
+  readonly isElastic: boolean;
+}
+
+export function plainNemesis(
+  cluster: SimCluster,
+  random: SeededRandom,
+  join: Scene["join"],
+  { coverage, say, isElastic }: PlainFaultsOptions,
+): Nemesis {
+  const scene: Scene = {
+    ...{ cluster, random, say, join },
+    troubles: new Troubles(cluster),
+    damaged: new Map(),
+    strangers: new Set(),
+    differences: new DifferenceCheck(),
+    olderCopies: new Set(),
+    count: (name) => coverage.add(name),
+    look: () => undefined,
+    accuse: (violation) => {
+      throw violation;
+    },
+  };
+  const kinds = FAULT_KINDS.filter((kind) => !NOT_HERE.includes(kind) && random.chance(0.4));
+  const plan = { kinds: kinds.length > 0 ? kinds : ["kill" as const], meanGapMs: random.between(2000, 8000) };
+  return new Nemesis(scene, isElastic ? makeElastic(plan) : plan);
+}
+
+/** Starts the node again whenever it ends by itself. */
+export function supervise({ world }: SimCluster, node: SimNode): void {
+  const joinsAnew = () => {
+    if (node.join?.replace === true) node.join = { replace: false };
+  };
+  node.onServing = joinsAnew;
+  node.onFailure = ({ code }) => {
+    // The node whose place it should take was removed meanwhile.
+    if (code === "NODE_UNKNOWN") joinsAnew();
+    world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
+      if (node.state === "failed" && !node.isRemoved) node.start();
+    });
+  };
+}
+
+/** A real node's program writes these at its start. */
+export async function writeOwnerFiles({ disk }: Process, node: SimNode): Promise<void> {
+  await disk.replaceFile("/data/owner-key", utf8Bytes(OWNER_KEY));
+  await disk.replaceFile("/data/owner-door.json", utf8Bytes(JSON.stringify({ address: clientAddress(node.name) })));
+}
+
+export function splitGroups({ nodes }: SimCluster): number {
+  return nodes[0]?.node?.cluster.metaState.table.groups.filter(({ epoch }) => epoch !== undefined).length ?? 0;
+}
+
+/** Starts all nodes, and waits until all is well again. */
+export async function settle(cluster: SimCluster): Promise<void> {
+  for (const node of cluster.nodes) {
+    node.resume();
+    if (node.state === "off" || node.state === "failed") node.start();
+  }
+  const { world } = cluster;
+  let nextLookMs = 0;
+  const hasSettled = () => {
+    if (world.nowMs < nextLookMs) return false;
+    nextLookMs = world.nowMs + 200;
+    return isSettled(cluster);
+  };
+  if (!(await world.scheduler.runUntil(hasSettled, world.nowMs + RECOVERY_LIMIT_MS)))
+    throw new Violation("all is well again after the faults", whatIsMissing(cluster));
+}
+
+export async function requireEqualReplicas(cluster: SimCluster, session: Session): Promise<void> {
+  const { world } = cluster;
+  await cluster.runFor(session.execute("FLUSH"), 60_000);
+  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
+    throw new Violation("equal digests of caught-up replicas", whatIsMissing(cluster));
+  await cluster.runFor(compareReplicas(cluster), 60_000);
+}
+
+/** Has the world tell each of its events and lines of logs. */
+export function traceWorld({ world: { scheduler, logs } }: SimCluster, trace?: (line: string) => void): void {
+  scheduler.onStep = ({ owner, label, atMs }) => trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
+  logs.onLine = ({ process, level, message, fields }) =>
+    trace?.(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`);
+}
