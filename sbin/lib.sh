@@ -150,6 +150,9 @@ run_program() {
       certs) program="$RINGTIDE_HOME/packages/cli/src/certs/main.ts" ;;
       quickstart) program="$RINGTIDE_HOME/packages/cli/src/quickstart/main.ts" ;;
       sync) program="$RINGTIDE_HOME/packages/cli/src/sync-client/main.ts" ;;
+      collector) program="$RINGTIDE_HOME/packages/cli/src/collector/main.ts" ;;
+      synctool) program="$RINGTIDE_HOME/packages/cli/src/synctool/main.ts" ;;
+      export) program="$RINGTIDE_HOME/packages/nodetool/src/export-helper/main.ts" ;;
     esac
   fi
   shift

@@ -19,6 +19,9 @@ const ENTRIES = {
   quickstart: "packages/cli/src/quickstart/main.ts",
   certs: "packages/cli/src/certs/main.ts",
   sync: "packages/cli/src/sync-client/main.ts",
+  collector: "packages/cli/src/collector/main.ts",
+  synctool: "packages/cli/src/synctool/main.ts",
+  export: "packages/nodetool/src/export-helper/main.ts",
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
@@ -57,6 +60,11 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "certs.sh": "ringtide certs",
   "start-sync-client.sh": "ringtide sync",
   "stop-sync-client.sh": "ringtide stop-sync",
+  "start-data-collector.sh": "ringtide collector",
+  "stop-data-collector.sh": "ringtide stop-collector",
+  "start-synctool.sh": "ringtide synctool",
+  "stop-synctool.sh": "ringtide stop-synctool",
+  "synctool-helper.sh": "ringtide export",
 };
 const SCRIPT = new RegExp(`(?:sbin/)?(${Object.keys(COMMANDS).join("|").replaceAll(".", "[.]")})`, "g");
 
@@ -137,7 +145,7 @@ export async function bundleTestPrograms(): Promise<void> {
 /** Writes the programs behind the command `ringtide`. */
 export async function bundlePrograms(): Promise<void> {
   const modules = await bundle(ENTRIES, PROGRAMS, commands);
-  for (const script of ["stop-node.sh", "stop-sync-client.sh"]) {
+  for (const script of Object.keys(COMMANDS).filter((name) => name.startsWith("stop-"))) {
     const text = withCommands(readFileSync(join(ROOT, "sbin", script), "utf8"));
     writeFileSync(join(DIST, script), text, { mode: 0o755 });
   }

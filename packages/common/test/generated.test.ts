@@ -9,6 +9,8 @@ const GENERATED: Readonly<Record<string, () => string>> = {
   "conf/ringtide-cluster.properties": () => renderProperties("cluster"),
   "conf/ringtide-engine.properties": () => renderProperties("engine"),
   "conf/ringtide-sync-client.properties": () => renderProperties("sync-client"),
+  "conf/data_collector.flags": () => renderProperties("collector"),
+  "conf/synctool.properties": () => renderProperties("synctool"),
   "docs/configuration.md": renderConfigDocs,
   "docs/errors.md": renderErrorDocs,
 };

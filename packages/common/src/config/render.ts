@@ -1,36 +1,42 @@
 import { markdownTable } from "../markdown-table.ts";
 import { CLUSTER_KEYS } from "./cluster-keys.ts";
 import { ENGINE_KEYS } from "./engine-keys.ts";
+import { COLLECTOR_KEYS, SYNCTOOL_KEYS } from "./export-keys.ts";
 import { IDLE_KEYS } from "./iotdb-keys.ts";
 import type { Key } from "./key.ts";
 import { type ConfigFile, LIVE_KEYS } from "./schema.ts";
 import { SYNC_CLIENT_KEYS } from "./sync-client-keys.ts";
 
 /** The files that are shipped. The first two are a node's. */
-type ShippedFile = ConfigFile | "sync-client";
+type ShippedFile = ConfigFile | "sync-client" | "collector" | "synctool";
 
 const TITLES: Readonly<Record<ShippedFile, string>> = {
   cluster: "What the nodes of a cluster know of each other, and how they replicate.",
   engine: "What one node does with its disks, its memory and its doors.",
   "sync-client": "What start-sync-client.sh sends to another cluster (docs/sync.md).",
+  collector: "Where start-data-collector.sh gives the rows of this machine's nodes to exports (docs/export.md).",
+  synctool: "Where and how often start-synctool.sh writes the tables of exports (docs/export.md).",
 };
 
 const KEYS_OF: Readonly<Record<ShippedFile, Readonly<Record<string, Key<unknown>>>>> = {
   cluster: CLUSTER_KEYS,
   engine: ENGINE_KEYS,
   "sync-client": SYNC_CLIENT_KEYS,
+  collector: COLLECTOR_KEYS,
+  synctool: SYNCTOOL_KEYS,
 };
 
 /** The shipped properties file. It has every key with its description and default. */
 export function renderProperties(file: ShippedFile): string {
+  const dashes = file === "collector" ? "--" : "";
   const parts = [
     `# ${TITLES[file]}`,
-    "# Lines are key=value. All values here are the defaults: a key that is left out has them too.",
+    `# Lines are ${dashes}key=value. All values here are the defaults: a key that is left out has them too.`,
     "# A flag of the same name overrides it: --key value. The keys are explained in docs/configuration.md.",
   ].join("\n");
   const keys = Object.entries(KEYS_OF[file]).map(([name, key]) => {
     const facts = [key.unit, key.allowed, agreeText(key)].filter((fact) => fact !== undefined && fact !== "");
-    return `# ${key.help}${laterText(key)}\n# (${facts.join("; ")})\n${name}=${key.defaultText}`;
+    return `# ${key.help}${laterText(key)}\n# (${facts.join("; ")})\n${dashes}${name}=${key.defaultText}`;
   });
   return `${[parts, ...keys].join("\n\n")}\n`;
 }
@@ -79,6 +85,20 @@ The program that sends rows to another cluster ([sync.md](sync.md)) reads this f
 after a change.
 
 ${table(SYNC_CLIENT_KEYS)}
+
+## conf/data_collector.flags
+
+The collector of [exports](export.md) reads this file alone. Its lines are \`--key=value\`.
+
+${table(COLLECTOR_KEYS)}
+
+## conf/synctool.properties
+
+The SyncTool of [exports](export.md) reads this file alone.
+
+${table(SYNCTOOL_KEYS)}
+
+In both files, the other keys that OpenMLDB has there cause one warning each, and change nothing.
 
 ## Keys without effect
 

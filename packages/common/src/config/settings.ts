@@ -165,7 +165,7 @@ function checkKnown({ key, where }: Setting, file?: ConfigFile): void {
 export function parseFlags(args: readonly string[]): Record<string, string> {
   const flags: Record<string, string> = {};
   for (let i = 0; i < args.length; i++) {
-    const match = /^--?([A-Za-z][\w-]*)(?:=([\s\S]*))?$/.exec(args[i] ?? "");
+    const match = /^--?([A-Za-z][\w.-]*)(?:=([\s\S]*))?$/.exec(args[i] ?? "");
     const key = match?.[1];
     if (key === undefined)
       throw new RingtideError("CONFIG_INVALID_VALUE", `command line: '${args[i]}' is no flag; flags are --key value`);

@@ -2,7 +2,7 @@ import { splitPath } from "../names.ts";
 import { isHost } from "./addresses.ts";
 import { ANY_SIZE, boolean, integer, list, PORT, special, text } from "./key.ts";
 
-const anyText = (): boolean => true;
+export const anyText = (): boolean => true;
 const MAX_PERIOD_SECONDS = 7 * 24 * 3600;
 
 function isPath(given: string): boolean {
@@ -18,6 +18,20 @@ function readPaths(given: string): readonly string[] | undefined {
   const paths = given.split(",").map((path) => path.trim());
   return paths.every(isPath) ? paths : undefined;
 }
+
+/** How a program that runs by itself calls a cluster. */
+export const CALLER_KEYS = {
+  password_file: text("", "a file, or nothing", anyText, {
+    help: "The file with the user's password in its first line, which only the user of this program may read. Also: RINGTIDE_PASSWORD in the environment.",
+  }),
+  tls: boolean(false, { help: "Encrypts the connection. The system's authorities are trusted." }),
+  tls_ca: text("", "a file, or nothing", anyText, {
+    help: "Encrypts the connection, and trusts the authority in this file, such as ca.crt.",
+  }),
+  tls_unverified: boolean(false, {
+    help: "Encrypts the connection, and takes any certificate: whoever is between can pose as the cluster.",
+  }),
+} as const;
 
 /** The keys of conf/ringtide-sync-client.properties, beginning with those that Apache IoTDB's sync client has. */
 export const SYNC_CLIENT_KEYS = {
@@ -49,16 +63,7 @@ export const SYNC_CLIENT_KEYS = {
   user: text("", "a name, or nothing", anyText, {
     help: "Who sends. The other cluster has to grant INSERT_TIMESERIES and CREATE_TIMESERIES on target_path, with sync_deletes also DELETE_TIMESERIES, and SET_STORAGE_GROUP where storage groups are missing.",
   }),
-  password_file: text("", "a file, or nothing", anyText, {
-    help: "The file with the user's password in its first line, which only the user of this program may read. Also: RINGTIDE_PASSWORD in the environment.",
-  }),
-  tls: boolean(false, { help: "Encrypts the connection. The system's authorities are trusted." }),
-  tls_ca: text("", "a file, or nothing", anyText, {
-    help: "Encrypts the connection, and trusts the authority in this file, such as ca.crt.",
-  }),
-  tls_unverified: boolean(false, {
-    help: "Encrypts the connection, and takes any certificate: whoever is between can pose as the other cluster.",
-  }),
+  ...CALLER_KEYS,
   target_path: text("root", "a path", isPath, {
     help: "Below this path the rows arrive: with root.f7, root.a.b becomes root.f7.a.b. With a path for each sender, none overwrites the rows of another.",
   }),

@@ -1,10 +1,16 @@
 import { existsSync, readFileSync } from "node:fs";
 import { type LoadedConfig, loadConfig } from "../config/load.ts";
+import {
+  type CollectorConfig,
+  loadCollectorConfig,
+  loadSyncToolConfig,
+  type SyncToolConfig,
+} from "../config/load-export.ts";
 import { loadSyncClientConfig, SYNC_CLIENT_SWITCHES, type SyncClientConfig } from "../config/load-sync-client.ts";
 import { RingtideError } from "../errors.ts";
 import { asDiskError } from "./disk-errors.ts";
 
-export { SYNC_CLIENT_SWITCHES, type SyncClientConfig };
+export { type CollectorConfig, SYNC_CLIENT_SWITCHES, type SyncClientConfig, type SyncToolConfig };
 
 /** What a node was started with. Its files may have changed later. */
 export interface ConfigPlace {
@@ -37,6 +43,23 @@ export function readSyncClientFile({
   const { path } = chooseFile(directory ?? "conf", "sync-client");
   const content = directory === undefined && !existsSync(path) ? "" : readText(path);
   return loadSyncClientConfig(content, path, flags);
+}
+
+/** A file of a program. Without a `path` it is the shipped one, and has the defaults if it is not there. */
+interface ProgramPlace extends Pick<ConfigPlace, "flags"> {
+  readonly path: string | undefined;
+}
+
+export function readCollectorFile({ path, flags }: ProgramPlace) {
+  return loadCollectorConfig(...contentOf(path, "conf/data_collector.flags"), flags);
+}
+
+export function readSyncToolFile({ path, flags }: ProgramPlace) {
+  return loadSyncToolConfig(...contentOf(path, "conf/synctool.properties"), flags);
+}
+
+function contentOf(path: string | undefined, shipped: string): readonly [content: string, path: string] {
+  return [path === undefined && !existsSync(shipped) ? "" : readText(path ?? shipped), path ?? shipped];
 }
 
 /** `ringtide-….properties`, unless only `iotdb-….properties` exists. */

@@ -13,10 +13,10 @@ interface Holder {
 const ATTEMPTS = 10;
 
 /**
- * Takes the lock for one data directory and one other cluster, until the process ends. A lock that a killed process has left
- * is replaced. DATA_DIR_IN_USE names the process that has it. The directory goes with the lock when nothing else is in it.
+ * Takes a lock, until the process ends. A lock that a killed process has left
+ * is replaced. DATA_DIR_IN_USE names the process that has it, what that `does`, and `advice`. The directory goes with the lock when nothing else is in it.
  */
-export function takeLock(path: string): void {
+export function takeLock(path: string, does: string, advice: string): void {
   const own: Holder = {
     pid: process.pid,
     processStart: startOfProcess(process.pid),
@@ -31,9 +31,9 @@ export function takeLock(path: string): void {
         process.on("exit", () => release(path));
         return;
       }
-      removeLeft(path);
+      removeLeft(path, does, advice);
     }
-    throw new RingtideError("DATA_DIR_IN_USE", `other sync clients are starting with ${path}: try again`);
+    throw new RingtideError("DATA_DIR_IN_USE", `other programs are starting with ${path}: try again`);
   } catch (error) {
     throw asDiskError(error);
   } finally {
@@ -62,12 +62,12 @@ function made(mine: string, path: string): boolean {
 }
 
 /** Removes a lock whose process is gone. */
-function removeLeft(path: string): void {
+function removeLeft(path: string, does: string, advice: string): void {
   const holder = read(path);
   if (isRunning(holder))
     throw new RingtideError(
       "DATA_DIR_IN_USE",
-      `process ${holder?.pid} sends these rows there already, since ${holder?.startedAt}. stop-sync-client.sh ends it`,
+      `process ${holder?.pid} ${does}, since ${holder?.startedAt}. ${advice}`,
       { details: { ...holder } },
     );
   // Another process may have replaced the lock since. So what was moved away is looked at again.

@@ -1,0 +1,44 @@
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { type Disk, RingtideError } from "@ringtide/common";
+import type { CollectorConfig } from "@ringtide/common/node";
+import { linkAll, type NodeDirectories } from "@ringtide/export";
+import { readState } from "../local-cluster/state.ts";
+
+export interface CollectorDirectories {
+  readonly nodes: readonly NodeDirectories[];
+  /** One for each node, sorted: so of two collectors that start at once, one gets all. */
+  readonly locks: readonly string[];
+}
+
+/** Where the nodes are, and where the collector has its links. */
+export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, home: string): CollectorDirectories {
+  const all = dataDirs.flatMap((given) => {
+    const directory = resolve(home, given);
+    if (!existsSync(directory))
+      throw new RingtideError(
+        "DISK_NOT_FOUND",
+        `there is no ${directory}: data_dirs has to name the data directories of the nodes on this machine`,
+      );
+    return readState(directory)?.nodes.map(({ dataDirectory }) => dataDirectory) ?? [directory];
+  });
+  const datas = Array.from(new Set(all)).sort();
+  const nodes = datas.map((data, i) => ({
+    data,
+    links: collectorDatadir === "" ? `${data}/export/links` : resolve(home, collectorDatadir, `links-${i + 1}`),
+  }));
+  return { nodes, locks: datas.map((data) => `${data}/export/lock`) };
+}
+
+/** Finds out now, and not with the first task, that no links can be made. */
+export async function requireSameDisk(disk: Disk, { data, links }: NodeDirectories): Promise<void> {
+  const probe = `${data}/export/probe`;
+  await disk.mkdir(probe);
+  try {
+    await disk.replaceFile(`${probe}/file`, new Uint8Array());
+    await disk.removeDir(links);
+    await linkAll(disk, probe, links);
+  } finally {
+    await disk.removeDir(probe);
+  }
+}

@@ -1,0 +1,62 @@
+import { createServer, type IncomingMessage, type Server } from "node:http";
+import { asRingtideError, type ErrorCode, printable } from "@ringtide/common";
+import { basicCredentials, type Credentials } from "@ringtide/common/node";
+
+/** What the visitor may see. Throws what a node says of him: programs of the export know no users themselves. */
+export type StatusFor = (visitor: Credentials | undefined) => Promise<object>;
+
+const TIMEOUT_MS = 10_000;
+const MAX_CONNECTIONS = 64;
+const STATUS_OF: Partial<Record<ErrorCode, number>> = { UNAUTHENTICATED: 401, NO_PERMISSION: 403 };
+
+/** Serves /status: as HTML to browsers, and as JSON to all others. */
+export function statusServer(title: string, statusFor: StatusFor): Server {
+  const server = createServer({ headersTimeout: TIMEOUT_MS, requestTimeout: TIMEOUT_MS }, (request, response) => {
+    void pageFor(request, title, statusFor).then(({ status, type, text }) => {
+      response.writeHead(status, {
+        "content-type": `${type}; charset=utf-8`,
+        "content-security-policy": "default-src 'none'",
+        "x-content-type-options": "nosniff",
+        "cache-control": "no-store",
+        connection: "close",
+        ...(status === 401 && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
+      });
+      response.end(`${text}\n`);
+    });
+  });
+  server.maxConnections = MAX_CONNECTIONS;
+  server.timeout = 4 * TIMEOUT_MS;
+  return server;
+}
+
+/** Never rejects. */
+async function pageFor({ method, url = "", headers }: IncomingMessage, title: string, statusFor: StatusFor) {
+  const plain = (status: number, text: string) => ({ status, type: "text/plain", text });
+  if (url.split("?")[0] !== "/status") return plain(404, "there is no such page; there is /status");
+  if (method !== "GET" && method !== "HEAD") return plain(405, "pages are only read: use GET or HEAD");
+  try {
+    const status = await statusFor(basicCredentials(headers.authorization));
+    if (headers.accept?.includes("text/html") !== true)
+      return { status: 200, type: "application/json", text: printable(JSON.stringify(status)) };
+    return {
+      status: 200,
+      type: "text/html",
+      text: `<!doctype html><title>${title}</title><h1>${title}</h1>${htmlOf(status)}`,
+    };
+  } catch (thrown) {
+    const { code, message } = asRingtideError(thrown);
+    const status = STATUS_OF[code];
+    return plain(
+      status ?? 503,
+      status === undefined ? "no node answers who may see this: see the log" : printable(message),
+    );
+  }
+}
+
+export function htmlOf(value: unknown): string {
+  if (Array.isArray(value)) return `<ul>${value.map((item) => `<li>${htmlOf(item)}</li>`).join("")}</ul>`;
+  if (typeof value !== "object" || value === null)
+    return printable(String(value)).replaceAll(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  const rows = Object.entries(value).map(([key, part]) => `<tr><th>${htmlOf(key)}</th><td>${htmlOf(part)}</td></tr>`);
+  return `<table border="1">${rows.join("")}</table>`;
+}

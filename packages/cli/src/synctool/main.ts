@@ -1,0 +1,90 @@
+import { resolve } from "node:path";
+import { operate } from "@ringtide/client";
+import { addressText } from "@ringtide/common";
+import {
+  askInTurn,
+  createDisk,
+  createLogger,
+  createMetrics,
+  holdingClock,
+  readSyncToolFile,
+  type SyncToolConfig,
+  systemRandom,
+} from "@ringtide/common/node";
+import { SyncTool, type SyncToolSettings } from "@ringtide/export";
+import { defaultStoreIn, type Environment, openStore } from "@ringtide/object-store";
+import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
+import { PortOpener } from "@ringtide/rpc";
+import { credentialsOf, netWith, tlsOf } from "../services/calling.ts";
+import { runService, type ServiceArguments } from "../services/service.ts";
+import { statusServer } from "../services/status-page.ts";
+
+/* The program that start-synctool.sh runs. */
+
+const USAGE = `Usage: start-synctool.sh [-c CONF_DIR] [--home DIR] [--KEY VALUE ...]
+
+Writes the tables of the tasks that synctool-helper.sh creates. Run it wherever it reaches the cluster, its collectors and the
+destinations. A second one stands by. It runs in the foreground until SIGTERM or Ctrl-C.
+
+  -c, --conf CONF_DIR   directory of synctool.properties (default: conf)
+  --home DIR            directory that relative paths start from (default: the current one)
+  --KEY VALUE           overrides a key of the configuration file; docs/configuration.md has all keys
+  --version             prints the version and ends
+
+Examples:
+  sbin/start-synctool.sh --nodes 10.0.0.1:55560 --destinations s3://archive
+  sbin/start-synctool.sh --destinations file:///tmp/lake --commit_interval_ms 5000
+`;
+
+const DAY_MS = 24 * 3_600_000;
+const KEEPALIVE_INTERVAL_MS = 5000;
+const SILENCE_MS = 10_000;
+/** Joining files holds a group of rows of eight of them and one more, each value in up to 100 bytes with its garbage. */
+const BYTES_A_GROUP_VALUE = 1024;
+/** The blocks of a commit wait on the disk. Their places are in memory, and small blocks are hardly larger than these. */
+const COMMIT_SHARE = 1 / 8;
+
+async function settingsOf(config: SyncToolConfig, home: string, environment: Environment): Promise<SyncToolSettings> {
+  const defaultStore = await defaultStoreIn(environment);
+  return {
+    address: addressText({ host: config["server.host"], port: config["server.port"] }),
+    nodes: config.nodes,
+    credentials: credentialsOf(config, home),
+    destinations: config.destinations.map((place) => destinationUrl(withStore(place, defaultStore))),
+    defaultStore,
+    commitIntervalMs: config.commitIntervalMs,
+    commitBytes: Math.floor(config.memoryLimitBytes * COMMIT_SHARE),
+    groupValues: Math.floor(config.memoryLimitBytes / BYTES_A_GROUP_VALUE),
+    // Whoever has the port has the directory.
+    workDirectory: resolve(home, config.workDir, `${config["server.host"]}-${config["server.port"]}`),
+    keepRemovedMs: config.keepRemovedDays * DAY_MS,
+  };
+}
+
+async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): Promise<void> {
+  const { config, warnings } = readSyncToolFile(place);
+  const logger = createLogger({ level: config.logLevel, destination: "stdout", sync: true });
+  for (const warning of warnings) logger.warn(warning);
+  const hadoop = config["hadoop.conf.dir"];
+  const environment = { ...process.env, ...(hadoop !== "" && { HADOOP_CONF_DIR: resolve(home, hadoop) }) };
+  const settings = await settingsOf(config, home, environment);
+  const net = netWith(tlsOf(config, home), KEEPALIVE_INTERVAL_MS);
+  const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, logger, net };
+  const tool = new SyncTool({ ...ports, openStore: (url) => openStore(url, { ...ports, environment }) }, settings);
+  const server = statusServer("Ringtide SyncTool", async (visitor) => {
+    const { tasks } = await askInTurn(
+      config.nodes,
+      () => undefined,
+      (address) => operate<ExportsReport>(address, { do: "exports" }, { net, ...visitor }),
+    );
+    return { ...tool.progress, trouble: tool.trouble, tasks };
+  });
+  await new PortOpener({}, { ...ports, metrics: createMetrics() }).open(
+    server,
+    { host: config["server.host"], port: config["server.port"] },
+    { silenceMs: SILENCE_MS, names: ["http/1.1"], refusePlain: (socket) => socket.destroy() },
+  );
+  await tool.run(signal);
+}
+
+runService({ name: "synctool", file: "synctool.properties", usage: USAGE, run });

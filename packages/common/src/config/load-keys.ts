@@ -1,0 +1,35 @@
+import { RingtideError } from "../errors.ts";
+import type { Key } from "./key.ts";
+import { fieldName, type ValuesOf } from "./schema.ts";
+import { invalidValue, nearest, type Setting, withoutRepeats } from "./settings.ts";
+
+/**
+ * The configuration of a program beside the nodes: the lines of its file, flags over them, and defaults. Throws
+ * CONFIG_UNKNOWN_KEY or CONFIG_INVALID_VALUE.
+ */
+export function loadKeys<Keys extends Readonly<Record<string, Key<unknown>>>>(
+  keys: Keys,
+  lines: readonly Setting[],
+  flags: Readonly<Record<string, string>>,
+): ValuesOf<Keys> {
+  const given = Object.entries(flags).map(([key, value]) => ({ key, value: value.trim(), where: "command line" }));
+  const settings = new Map([...withoutRepeats(lines), ...given].map((setting) => [setting.key, setting]));
+  for (const setting of settings.values()) requireKnown(setting, Object.keys(keys));
+  const fields: Record<string, unknown> = {};
+  for (const [name, key] of Object.entries(keys)) {
+    const setting = settings.get(name) ?? { key: name, value: key.defaultText, where: "default" };
+    const value = key.parse(setting.value);
+    if (value === undefined) throw invalidValue(setting, `allowed is ${key.allowed}`);
+    fields[fieldName(name)] = value;
+  }
+  // The loop above has filled exactly these fields.
+  return fields as ValuesOf<Keys>;
+}
+
+function requireKnown({ key, where }: Setting, names: readonly string[]): void {
+  if (names.includes(key)) return;
+  const known = nearest(key, names);
+  throw new RingtideError("CONFIG_UNKNOWN_KEY", `${where}: there is no key '${key}'; the nearest is ${known}`, {
+    details: { key, nearest: known },
+  });
+}

@@ -1,0 +1,114 @@
+import { bytesText, durationText, printable } from "@ringtide/common";
+import {
+  EXPORT_MODES,
+  type ExportHistory,
+  type ExportOrder,
+  type ExportsReport,
+  type SubtaskProgress,
+  type TaskReport,
+} from "@ringtide/proto";
+import { table } from "../table.ts";
+
+/** Line breaks of a name must not begin lines of their own. */
+function tableOf(head: string[], rows: readonly (readonly (string | number)[])[]): string {
+  const made = table(head);
+  for (const row of rows) made.push(row.map((cell) => printable(String(cell))));
+  return made.toString();
+}
+
+const secondsText = (seconds: number | undefined) =>
+  seconds === undefined ? "" : seconds === 0 ? "0 s" : durationText(seconds * 1000);
+const dateText = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+
+export function modeText({ mode, from }: ExportOrder): string {
+  return `${EXPORT_MODES.indexOf(mode)} ${mode}${from === undefined ? "" : ` from ${from}`}`;
+}
+
+function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): string {
+  const range = totalBytes === undefined ? "" : `, ${bytesText(doneBytes)}/${bytesText(totalBytes)}`;
+  return `${rows.toLocaleString("en")} rows${range}`;
+}
+
+export function statusText({ tasks }: ExportsReport): string {
+  if (tasks.length === 0) return "there are no tasks";
+  const subtasks = tasks.flatMap(({ path, subtasks }) =>
+    subtasks.map((one) => [
+      path,
+      one.group,
+      one.state,
+      progressText(one),
+      secondsText(one.lagSeconds),
+      one.collector ?? "",
+    ]),
+  );
+  const scope = tasks.map((task) => [
+    ...[task.path, modeText(task), task.destination, task.state],
+    ...[`${task.failedSubtasks} of ${task.subtasks.length}`, secondsText(task.lagSeconds)],
+  ]);
+  return [
+    tableOf(["Path", "Group", "State", "Progress", "Lag", "Collector"], subtasks),
+    "table scope",
+    tableOf(["Path", "Mode", "Destination", "State", "Failed", "Lag"], scope),
+    ...tasks.flatMap((task) => remarksOf(task).map((line) => printable(`${task.path}: ${line}`))),
+  ].join("\n");
+}
+
+/** What a person has to know of a task. */
+export function remarksOf({ failure, subtasks, tables, start, lost, missesDeletions }: TaskReport): readonly string[] {
+  const waiting = Map.groupBy(subtasks, ({ reason }) => reason);
+  waiting.delete(undefined);
+  const waits = Array.from(waiting, ([reason, some]) => {
+    const longest = secondsText(Math.max(...some.map(({ waitingSeconds = 0 }) => waitingSeconds)));
+    return `${some.length === subtasks.length ? "all subtasks" : some.map(({ group }) => group).join(", ")} waiting for ${longest}: ${reason}`;
+  });
+  return [
+    ...(failure === undefined
+      ? waits
+      : [`${failure.code}: ${failure.text}`, "once that is mended: synctool-helper.sh retry"]),
+    ...(start === "compared"
+      ? ["its tables are older than its feed: all rows are compared once, and deletions in between are missing"]
+      : []),
+    ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before they were exported`]),
+    ...(missesDeletions ? ["some deletions never reach the tables: there were too many"] : []),
+    ...tables.flatMap(({ url, renamed, rowsLeftOut }) => [
+      ...renamed.map(({ measurement, column }) => `${url} has ${measurement} in the column ${column}`),
+      ...(rowsLeftOut > 0 ? [`${url} lacks ${rowsLeftOut} rows with times outside of the years 1 to 9999`] : []),
+    ]),
+  ];
+}
+
+export function toolsText(tools: ExportsReport["tools"]): string {
+  if (tools.length === 0) return "no SyncTool runs";
+  const rows = tools.map((tool) => [
+    tool.address,
+    tool.role,
+    dateText(tool.startedMs),
+    tool.tasks,
+    tool.destinations.join(", "),
+  ]);
+  return tableOf(["SyncTool", "Role", "Since", "Tasks", "Destinations"], rows);
+}
+
+export function collectorsText(collectors: ExportsReport["collectors"]): string {
+  if (collectors.length === 0) return "no collector runs";
+  return tableOf(
+    ["Collector", "Nodes"],
+    collectors.map(({ endpoint, nodes }) => [endpoint, nodes.join(", ")]),
+  );
+}
+
+export function historyText({ tasks }: ExportHistory): string {
+  if (tasks.length === 0) return "no task has ended";
+  const rows = tasks.map((task) => [
+    task.path,
+    modeText(task),
+    task.destination,
+    task.user,
+    task.outcome,
+    dateText(task.endedMs),
+  ]);
+  return [
+    tableOf(["Path", "Mode", "Destination", "User", "Outcome", "Ended"], rows),
+    ...tasks.flatMap(({ path, reason }) => (reason === undefined ? [] : [printable(`${path}: ${reason}`)])),
+  ].join("\n");
+}

@@ -1,0 +1,104 @@
+import { once } from "node:events";
+import { asRingtideError, printableLines, printableMessage, VERSION } from "@ringtide/common";
+import {
+  askInTurn,
+  CREDENTIAL_FLAGS,
+  explainRefusal,
+  NODE_FLAGS,
+  nodesToAsk,
+  readCredentials,
+  readTls,
+  TLS_FLAGS,
+  withPasswordFlag,
+} from "@ringtide/common/node";
+import yargs, { type Options } from "yargs";
+import { isSilence } from "./any-node.ts";
+import type { Arguments, Call, Command } from "./command.ts";
+
+/** A program with commands that ask a node. */
+interface Tool {
+  readonly script: string;
+  readonly summary: string;
+  readonly commands: readonly Command[];
+  /** Of all commands. */
+  readonly options?: Readonly<Record<string, Options>>;
+  readonly examples: readonly [command: string, meaning: string][];
+  /** Turns flags that yargs would misread into others. */
+  readonly prepare: (argv: readonly string[]) => readonly string[];
+}
+
+function nameOf({ usage }: Command): string {
+  return usage.split(" ")[0] ?? "";
+}
+
+function parse({ script, summary, commands, options: own = {}, examples, prepare }: Tool, argv: readonly string[]) {
+  const names = commands.map(nameOf);
+  const parser = yargs([...prepare(withPasswordFlag(argv))])
+    .scriptName(script)
+    .usage(`$0 [-h HOST] [-p PORT] [--format table|json] COMMAND\n\n${summary}`)
+    .options(NODE_FLAGS)
+    .options(CREDENTIAL_FLAGS)
+    .options(TLS_FLAGS)
+    .option("format", { choices: ["table", "json"] as const, default: "table", describe: "how to print" })
+    .option("json", { type: "boolean", default: false, describe: "the same as --format json" })
+    .help("help")
+    .example(examples)
+    .demandCommand(1, 1, `name a command: ${names.join(", ")}`)
+    .parserConfiguration({ "duplicate-arguments-array": false })
+    .check((args) => {
+      if (!names.includes(String(args._[0]))) throw new Error(`unknown command '${args._[0]}': ${names.join(", ")}`);
+      return true;
+    })
+    .strictOptions()
+    .showHelpOnFail(false, `${script} --help explains all`)
+    .version(VERSION)
+    .wrap(110);
+  parser.options(own);
+  for (const { usage, describe, options = {} } of commands)
+    parser.command(usage, describe, (one) => {
+      // As text: an id or a port must not become another number.
+      for (const [, name = ""] of usage.matchAll(/[<[]([\w-]+)[\]>]/g)) one.positional(name, { type: "string" });
+      return one.options(options);
+    });
+  return parser;
+}
+
+async function print(text: string): Promise<void> {
+  if (!process.stdout.write(`${printableLines(text)}\n`)) await once(process.stdout, "drain");
+}
+
+async function run(tool: Tool, argv: readonly string[]): Promise<void> {
+  const args = await parse(tool, argv).parseAsync();
+  const isJson = args.json || args.format === "json";
+  const credentials = await readCredentials(args);
+  const command = tool.commands.find((one) => nameOf(one) === String(args._[0])) as Command;
+  const call: Omit<Call, "address"> = {
+    access: { tls: readTls(args), ...credentials },
+    args: args as Arguments,
+    isJson,
+    note: (line) => process.stderr.write(`${printableLines(line)}\n`),
+  };
+  const nodes = nodesToAsk(args).slice(0, command.isForOneNode === true ? 1 : undefined);
+  const answer = await askInTurn(nodes, call.note, (address) => command.run({ ...call, address })).catch(
+    (error: unknown) => {
+      if (command.tellsOfDamage === true && isSilence(error)) process.exitCode = 2;
+      throw explainRefusal(error, credentials);
+    },
+  );
+  if ("lines" in answer) {
+    for await (const line of answer.lines) await print(line);
+    if (answer.isBad?.() === true) process.exitCode = 1;
+    return;
+  }
+  await print(isJson ? JSON.stringify(answer.json, null, 2) : answer.text);
+  if (answer.isBad === true) process.exitCode = 1;
+  else if (answer.isUnknown === true) process.exitCode = 2;
+}
+
+export function runTool(tool: Tool): void {
+  run(tool, process.argv.slice(2)).catch((error: unknown) => {
+    const { code, message } = asRingtideError(error);
+    process.stderr.write(`${code}: ${printableMessage(message)}\n`);
+    process.exitCode ??= 1;
+  });
+}
