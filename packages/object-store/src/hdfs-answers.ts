@@ -31,6 +31,7 @@ export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
     );
   if (exception === "DSQuotaExceededException" || exception === "NSQuotaExceededException")
     return new RingtideError("DISK_FULL", text);
-  if (answer.status >= 500) return new RingtideError("OVERLOADED", text);
+  // Hadoop answers any IOException with 403, also while no data node has registered yet.
+  if (answer.status >= 500 || answer.status === 403) return new RingtideError("OVERLOADED", text);
   return new RingtideError("UNSUPPORTED", text);
 }

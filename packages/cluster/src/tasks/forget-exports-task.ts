@@ -4,7 +4,7 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
 
 interface ForgetExportsParts {
-  readonly state: MetaState;
+  readonly state: Pick<MetaState, "exports">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly time: Pick<ClusterTime, "agreedMs" | "isSure">;
   readonly clock: Clock;

@@ -1,0 +1,59 @@
+import { nullLogger } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
+import { expect, it } from "vitest";
+import { type ExportCommand, Exports, readExportCommand } from "../../src/meta/exports.ts";
+import { Feeds } from "../../src/meta/feeds.ts";
+import { ForgetExportsTask } from "../../src/tasks/forget-exports-task.ts";
+
+const order = {
+  path: "root.a",
+  mode: "FULL_AND_CONTINUOUS",
+  destination: "s3://b",
+  user: "ann",
+  createdMs: 1,
+} as const;
+const WEEK_MS = 7 * 24 * 3_600_000;
+
+function deletedTask() {
+  const feeds = new Feeds();
+  const exports = new Exports(feeds);
+  exports.execute({ kind: "createExport", id: 1, order });
+  exports.execute({ kind: "endExport", id: 1, outcome: "DELETED", endedMs: 10 });
+  return { feeds, exports };
+}
+
+it.each([
+  [{ agreedMs: WEEK_MS + 9, isSure: true }, "exact", 1],
+  [{ agreedMs: WEEK_MS + 10, isSure: false }, "exact", 1],
+  [{ agreedMs: WEEK_MS + 10, isSure: true }, "compared", 2],
+])("keeps the feed of a deleted task for a week on which the clocks agree: %o", (time, start, feed) => {
+  const { feeds, exports } = deletedTask();
+  const writeMeta = async (_: unknown, command: unknown) => {
+    exports.execute(command as ExportCommand);
+    return { index: 1, affected: 1 };
+  };
+  const state = { exports: exports.lists };
+  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, clock: systemClock, logger: nullLogger }).tick();
+  exports.execute({ kind: "createExport", id: 2, order });
+  expect(exports.lists).toMatchObject({ tasks: [{ id: 2, start, feed }], deleted: [] });
+  expect(feeds.list.map(({ id }) => id)).toEqual([feed]);
+});
+
+it("takes each command once, keeps the last 1,000 tasks, and has the same after a checkpoint", () => {
+  const { feeds, exports } = deletedTask();
+  for (let id = 2; id < 1100; id++)
+    for (const command of [
+      { kind: "createExport", id, order: { ...order, mode: "FULL" } },
+      { kind: "retryExport", id, retries: 1 },
+      { kind: "renewExport", id, feed: id, by: 5000 + id },
+      { kind: "endExport", id, outcome: "SUCCESS", endedMs: id },
+    ] as const) {
+      expect(readExportCommand(JSON.parse(JSON.stringify(command)))).toEqual(command);
+      expect([exports.execute(command), exports.execute(command)]).toMatchObject([{ affected: 1 }, { affected: 0 }]);
+    }
+  expect([feeds.list, exports.lists.history.length, exports.lists.history[0]?.endedMs]).toEqual([[], 1000, 1099]);
+  const restored = new Exports(feeds);
+  expect(restored.store()).toEqual({});
+  restored.restore(JSON.parse(JSON.stringify(exports.store())));
+  expect(restored.lists).toEqual(exports.lists);
+});
