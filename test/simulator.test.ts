@@ -8,6 +8,8 @@ import { PROJECT } from "./support/scripts.ts";
 const SEEDS = amount(12, 500);
 /** Of two clusters, of which one sends its rows to the other. */
 const SYNC_SEEDS = amount(4, 200);
+/** Of a cluster whose rows are exported to tables. */
+const EXPORT_SEEDS = amount(2, 200);
 /** A seed takes about four seconds of one core when the machine is also doing other work. */
 const LIMIT_MS = 20_000;
 
@@ -34,4 +36,10 @@ it(
   `${SYNC_SEEDS} seeds with two clusters bring every row from one to the other`,
   () => keepsPromises("--sync", "--seeds", String(SYNC_SEEDS)),
   SYNC_SEEDS * LIMIT_MS,
+);
+
+it(
+  `${EXPORT_SEEDS} seeds with collectors and SyncTools bring every row into the tables, once`,
+  () => keepsPromises("--export", "--seeds", String(EXPORT_SEEDS)),
+  EXPORT_SEEDS * 3 * LIMIT_MS,
 );

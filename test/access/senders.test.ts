@@ -1,17 +1,15 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { markdownTable, PRIVILEGES } from "@ringtide/common";
 import type { ImportItem } from "@ringtide/engine";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../support/cluster.ts";
+import { compareWithManual } from "../support/manual-table.ts";
 import { greet, rowsOf, Sender, sumsOf, syncConnection } from "../support/sync-client.ts";
 
 /** Tries all that a sender does with all privileges but one. The result is a table of the manual. */
 
 const PASSWORD = "secret";
-const PAGE = join(import.meta.dirname, "../../docs/sync.md");
 const BEGIN = "<!-- begin of the table of a sender's privileges: test/access writes it -->";
 const END = "<!-- end of the table -->";
 
@@ -71,10 +69,5 @@ it("a sender needs the privileges that the manual names, and no others", async (
     connection.close();
   }
   const rows = Array.from(refusing, ([action, privileges]) => [action, privileges.join(", ")]);
-  const page = readFileSync(PAGE, "utf8");
-  const [before = "", rest = ""] = page.split(BEGIN);
-  const table = markdownTable(["to", "the user needs"], rows).trim();
-  const made = `${before}${BEGIN}\n\n${table}\n\n${END}${rest.split(END)[1] ?? ""}`;
-  if (process.env["UPDATE_GENERATED"] === "1") writeFileSync(PAGE, made);
-  expect(readFileSync(PAGE, "utf8")).toBe(made);
+  compareWithManual("sync.md", [BEGIN, END], markdownTable(["to", "the user needs"], rows));
 });

@@ -1,5 +1,3 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import {
   connect,
@@ -15,12 +13,12 @@ import { NEEDS } from "@ringtide/session";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { IotdbClient } from "../support/iotdb-client.ts";
+import { compareWithManual } from "../support/manual-table.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
 
 /** Tries every statement and order with every privilege at every door. The result is a table of the manual. */
 
 const PASSWORD = "secret";
-const PAGE = join(import.meta.dirname, "../../docs/users.md");
 const BEGIN = "<!-- begin of the table of privileges: test/access writes it -->";
 const END = "<!-- end of the table of privileges -->";
 
@@ -160,14 +158,5 @@ it("each call needs the privilege that the manual names, at every door", { timeo
       }),
       "–",
     ]);
-  compareWithManual(markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
+  compareWithManual("users.md", [BEGIN, END], markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
 });
-
-/** `UPDATE_GENERATED=1` writes the table. */
-function compareWithManual(table: string): void {
-  const page = readFileSync(PAGE, "utf8");
-  const [before = "", rest = ""] = page.split(BEGIN);
-  const made = `${before}${BEGIN}\n\n${table.trim()}\n\n${END}${rest.split(END)[1] ?? ""}`;
-  if (process.env["UPDATE_GENERATED"] === "1") writeFileSync(PAGE, made);
-  expect(readFileSync(PAGE, "utf8")).toBe(made);
-}

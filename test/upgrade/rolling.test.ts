@@ -1,14 +1,16 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as today from "@ringtide/client";
 import { asRingtideError, VERSION } from "@ringtide/common";
 import { afterEach, describe, expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
+import { isFull } from "../support/amount.ts";
 import { caughtUp, eventually, statusOf } from "../support/cluster.ts";
 import { IotdbClient } from "../support/iotdb-client.ts";
 import { portsFor } from "../support/ports.ts";
+import { Exporter } from "./support/exporter.ts";
 import { Load } from "./support/load.ts";
 import { compareNodes } from "./support/mixed-state.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
@@ -185,6 +187,9 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
       cleanups.push(() => partner.end());
       await partner.isRefused();
+      const exporter = await Exporter.start(dirname(first.dataDirectory), nodes);
+      cleanups.push(() => exporter.end());
+      expect((await exporter.create()).err).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
       await replace(third, "released");
       await replace(second, "today");
       await compare("two");
@@ -204,6 +209,13 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await partner.hasAll(["root.iotdb.late", ...loads.map(({ name }) => `root.load.${name}`)]);
       say("another cluster has all rows, and this one has those of the other");
       await partner.end();
+      expect(await exporter.create()).toMatchObject({ code: 0 });
+      await exporter.follows(1);
+      // No earlier release has tasks. To the next one, a rolling upgrade is a restart of each node.
+      if (isFull) for (const node of nodes) await replace(node, "today");
+      await exporter.follows(2);
+      await exporter.end();
+      say("a table follows the cluster");
 
       const joining = all[SEEDS] as UpgradableNode;
       await joining.start("today");

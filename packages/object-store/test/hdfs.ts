@@ -11,7 +11,7 @@ const BUILT = join(import.meta.dirname, "../../../node_modules/.cache/hdfs");
 export class Hdfs {
   /** The address of the name node. */
   readonly nameNode: string;
-  readonly #process: ChildProcess;
+  #process: ChildProcess;
   readonly #directory: string;
 
   private constructor(nameNode: string, process: ChildProcess, directory: string) {
@@ -33,15 +33,19 @@ export class Hdfs {
       return undefined;
     }
     const directory = mkdtempSync(join(tmpdir(), "ringtide-hdfs-"));
-    const classes = `${BUILT}/classes:${BUILT}/lib/*`;
-    const java = spawn(
-      "java",
-      ["--add-opens", "java.base/java.lang=ALL-UNNAMED", "-cp", classes, "MiniHdfs", join(directory, "data")],
-      { stdio: ["pipe", "pipe", "ignore"] },
-    );
-    const [line] = (await Promise.race([once(java.stdout, "data"), once(java, "exit")])) as [Buffer | number];
-    if (typeof line === "number") throw new Error(`HDFS does not start: exit code ${line}`);
-    return new Hdfs(line.toString().trim(), java, directory);
+    const { nameNode, java } = await run(directory, "0");
+    return new Hdfs(nameNode, java, directory);
+  }
+
+  /** Kills both nodes, and starts them again with their data. */
+  async restart(downMs: number): Promise<void> {
+    this.kill();
+    await Promise.all([once(this.#process, "exit"), new Promise((resolve) => setTimeout(resolve, downMs))]);
+    this.#process = (await run(this.#directory, new URL(this.nameNode).port)).java;
+  }
+
+  kill(): void {
+    this.#process.kill("SIGKILL");
   }
 
   async end(): Promise<void> {
@@ -49,4 +53,14 @@ export class Hdfs {
     await once(this.#process, "exit");
     rmSync(this.#directory, { recursive: true });
   }
+}
+
+/** With port 0, it begins with nothing. */
+async function run(directory: string, port: string) {
+  const flags = ["-XX:TieredStopAtLevel=1", "--add-opens", "java.base/java.lang=ALL-UNNAMED"];
+  const program = ["-cp", `${BUILT}/classes:${BUILT}/lib/*`, "MiniHdfs", join(directory, "data"), port];
+  const java = spawn("java", [...flags, ...program], { stdio: ["pipe", "pipe", "ignore"] });
+  const [line] = (await Promise.race([once(java.stdout, "data"), once(java, "exit")])) as [Buffer | number];
+  if (typeof line === "number") throw new Error(`HDFS does not start: exit code ${line}`);
+  return { nameNode: line.toString().trim(), java };
 }

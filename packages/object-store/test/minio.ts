@@ -14,14 +14,19 @@ export class Minio {
   readonly credentials = { accessKeyId: "tester", secretAccessKey: "a secret of tests" };
   readonly bucket = "bucket";
   readonly port: number;
-  readonly #process: ChildProcess;
+  #process: ChildProcess;
   readonly #directory: string;
 
   private constructor(port: number, directory: string) {
     this.port = port;
     this.#directory = directory;
     mkdirSync(join(directory, "data", this.bucket), { recursive: true });
-    this.#process = spawn(SERVER, ["server", "--quiet", "--address", `127.0.0.1:${port}`, join(directory, "data")], {
+    this.#process = this.#spawn();
+  }
+
+  #spawn(): ChildProcess {
+    const [port, directory] = [this.port, this.#directory];
+    return spawn(SERVER, ["server", "--quiet", "--address", `127.0.0.1:${port}`, join(directory, "data")], {
       env: {
         ...{ HOME: directory, MINIO_BROWSER: "off", MINIO_UPDATE: "off" },
         ...{ MINIO_ROOT_USER: this.credentials.accessKeyId, MINIO_ROOT_PASSWORD: this.credentials.secretAccessKey },
@@ -41,9 +46,25 @@ export class Minio {
       return undefined;
     }
     const minio = new Minio(await freePort(), mkdtempSync(join(tmpdir(), "ringtide-s3-")));
-    for (const untilMs = Date.now() + START_MS; !(await minio.#isReady()); )
-      if (Date.now() > untilMs) throw new Error("the S3 server does not start");
+    await minio.#awaitReady();
     return minio;
+  }
+
+  /** Kills the server, and starts it again with its data. */
+  async restart(downMs: number): Promise<void> {
+    this.kill();
+    await Promise.all([once(this.#process, "exit"), new Promise((resolve) => setTimeout(resolve, downMs))]);
+    this.#process = this.#spawn();
+    await this.#awaitReady();
+  }
+
+  kill(): void {
+    this.#process.kill("SIGKILL");
+  }
+
+  async #awaitReady(): Promise<void> {
+    for (const untilMs = Date.now() + START_MS; !(await this.#isReady()); )
+      if (Date.now() > untilMs) throw new Error("the S3 server does not start");
   }
 
   async #isReady(): Promise<boolean> {

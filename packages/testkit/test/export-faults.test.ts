@@ -1,8 +1,11 @@
 import { parseAddress, utf8Bytes } from "@ringtide/common";
 import { COLLECTOR_SERVICE, encodeMessage, OperateRequest } from "@ringtide/proto";
+import { OwnNode } from "@ringtide/sender";
 import { describe, expect, it } from "vitest";
-import { EPOCH_MS } from "../src/index.ts";
+import { EPOCH_MS, SeededRandom } from "../src/index.ts";
 import { LAKE } from "../src/sim/export/export-site.ts";
+import { Troubles } from "../src/sim/faults/troubles.ts";
+import { writeOwnerFiles } from "../src/sim/plain-cluster.ts";
 import { exporting, insert } from "./support/exporting.ts";
 
 const SLOW = { timeout: 120_000 };
@@ -203,6 +206,34 @@ describe("a task goes on", SLOW, () => {
 });
 
 describe("a collector", SLOW, () => {
+  it("lets go of files that the group has replaced when the disk gets full, and the range comes again", async () => {
+    const { site, cluster, sql, create, follows } = await exporting({ settings: { commitBytes: 1e9 } });
+    const [node, random] = [cluster.node(0), new SeededRandom(1)];
+    const noise = () => Array.from({ length: 3000 }, () => random.unit().toString(36).slice(2)).join("");
+    for (let time = 1; time <= 60; time++) await sql(insert(`root.a.d${time % 50}`, time, `'${noise()}'`));
+    await create();
+    const linked = () => node.machine.disk.files("/data/export").length;
+    await cluster.runUntil(() => site.sentBytes > 0, 30_000, "rows are on their way");
+    site.toolMachines[0]?.process?.pause();
+    await sql("DELETE FROM root.a.** WHERE time > 10", "FLUSH", "FULL MERGE");
+    await cluster.run(3000);
+    expect(linked()).toBeGreaterThan(0);
+    const makeRoom = new Troubles(cluster).fillDisk(node, node.config.diskLowWaterBytes / 2);
+    await cluster.runUntil(() => linked() === 0, 5000, "the links are gone");
+    makeRoom();
+    site.toolMachines[0]?.process?.resume();
+    await follows();
+  });
+
+  it("warns of an endpoint that other machines cannot reach, and names the address of the node", async () => {
+    const { cluster, during } = await exporting({ starts: false });
+    const process = cluster.node(0).machine.startBeside();
+    await during(writeOwnerFiles(process, cluster.node(0)));
+    const node = new OwnNode("/data", { ...process, netToNode: () => process.net });
+    expect((await during(node.collect("127.0.0.1:8888"))).warning).toMatch(/127\.0\.0\.1:8888.* at node1/);
+    expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1 });
+  });
+
   it("gives nothing to callers that are no SyncTool, and refuses what is no call", async () => {
     const { cluster, sql, create, during } = await exporting();
     await sql(insert("root.a.d", 1, 1));

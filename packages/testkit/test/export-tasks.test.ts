@@ -107,22 +107,50 @@ describe("a table that follows", SLOW, () => {
   });
 
   it("does not begin anew when a large first export is killed near its end", async () => {
-    const DEVICES = 100;
-    const { site, cluster, store, sql, create, follows } = await exporting({ settings: { commitBytes: 500 } });
-    for (let i = 0; i < DEVICES; i++) await sql(insert(`root.a.d${i}`, 1, i));
-    await create();
-    const reader = new TableReader(store, `${LAKE}/root.a`);
-    while ((await reader.rows()).size < 0.9 * DEVICES) await cluster.run(20);
-    site.toolMachines[0]?.kill();
-    const [rows, bytes] = [(await reader.rows()).size, site.sentBytes];
-    expect(rows).toBeLessThan(DEVICES);
-    site.startTool(1);
-    await follows();
-    const twice = site.sentBytes - (bytes / rows) * DEVICES;
-    console.log(`killed at ${rows} %: ${site.sentBytes} bytes were read, about ${Math.round(twice)} of them twice`);
-    expect(site.sentBytes - bytes).toBeLessThan(0.2 * bytes);
-    await reader.rows();
-    expect(reader.replacedFiles).toBe(0);
+    const DEVICES = 50;
+    const bytesRead = async (isKilled: boolean) => {
+      const { site, cluster, store, sql, create, follows } = await exporting({ settings: { commitBytes: 300 } });
+      for (let i = 0; i < DEVICES; i++) await sql(insert(`root.a.d${i}`, 1, i));
+      await create();
+      const reader = new TableReader(store, `${LAKE}/root.a`);
+      while ((await reader.rows()).size < 0.9 * DEVICES) await cluster.run(20);
+      // The next portion is read, and not committed.
+      const sent = site.sentBytes;
+      await cluster.runUntil(() => site.sentBytes > sent, 10_000, "more is read");
+      if (isKilled) site.toolMachines[0]?.kill();
+      site.startTool(1);
+      await follows();
+      await reader.rows();
+      expect(reader.replacedFiles).toBe(0);
+      return site.sentBytes;
+    };
+    const [once, killed] = [await bytesRead(false), await bytesRead(true)];
+    console.log(`killed at 90 %: ${killed - once} of ${once} bytes were read twice`);
+    expect(killed).toBeGreaterThan(once);
+    expect(killed).toBeLessThan(1.1 * once);
+  });
+
+  it("takes no room of the nodes while its destination is away for a day", async () => {
+    const HOURS = amount(2, 24);
+    const usedBytes = async (hasTask: boolean) => {
+      const { cluster, store, sql, create, follows } = await exporting({ settings: { commitIntervalMs: 300_000 } });
+      const random = new SeededRandom(1);
+      await sql(insert("root.a.d0", 0, 1));
+      if (hasTask) await create().then(() => follows());
+      store.refusal = "NET_UNREACHABLE";
+      for (let minute = 1; minute <= HOURS * 60; minute++) {
+        const rows = Array.from({ length: 60 }, (_, second) => `(${(minute * 60 + second) * 1000}, ${random.unit()})`);
+        await sql(`INSERT INTO root.a.d${minute % 4}(time, s) VALUES ${rows.join()}`);
+        // Time passes sixty times as fast.
+        await cluster.run(1000);
+      }
+      await sql("FLUSH");
+      await cluster.run(300_000);
+      return cluster.node(0).machine.disk.usedBytes;
+    };
+    const [without, away] = [await usedBytes(false), await usedBytes(true)];
+    console.log(`after ${HOURS} hours of rows a node has ${without} bytes, and ${away} with a task that waits`);
+    expect(away).toBeLessThan(1.05 * without);
   });
 });
 

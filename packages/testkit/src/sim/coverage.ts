@@ -98,13 +98,13 @@ export const SYNC_FLOORS: Floors = {
 
 /** The same for seeds whose rows are exported. */
 export const EXPORT_FLOORS: Floors = {
-  commit: 1,
-  "file replaced": 1,
-  "answer of the store lost": 1,
-  "collector killed": 1,
-  "SyncTool killed": 1,
-  "SyncTool paused": 1,
-  "group that has split": 1,
+  commit: 2500,
+  "file replaced": 950,
+  "answer of the store lost": 270,
+  "collector killed": 320,
+  "SyncTool killed": 330,
+  "SyncTool paused": 220,
+  "group that has split": 110,
 };
 
 /** With fewer seeds, chance decides what happens at all. */

@@ -6,7 +6,8 @@ public class MiniHdfs {
     Configuration conf = new Configuration();
     conf.set("hdfs.minidfs.basedir", args[0]);
     conf.set("dfs.permissions.enabled", "false");
-    MiniDFSCluster cluster = new MiniDFSCluster.Builder(conf).numDataNodes(1).build();
+    int port = Integer.parseInt(args[1]);
+    MiniDFSCluster cluster = new MiniDFSCluster.Builder(conf).numDataNodes(1).nameNodeHttpPort(port).format(port == 0).build();
     cluster.waitActive();
     System.out.println("http://" + cluster.getNameNode().getHttpAddress().getHostName() + ":" + cluster.getNameNode().getHttpAddress().getPort());
     System.out.flush();

@@ -1,0 +1,105 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { createDisk, holdingClock, systemRandom } from "@ringtide/common/node";
+import { DeltaTable } from "@ringtide/delta";
+import { openStore } from "@ringtide/object-store";
+import { RowReader } from "@ringtide/parquet";
+import { portsFor } from "../ports.ts";
+import { type Finished, runScript, Script, type ScriptOptions } from "../scripts.ts";
+
+export const STORE_PORTS = { disk: createDisk(), clock: holdingClock, random: systemRandom };
+
+/** Collectors and SyncTools of a cluster, as processes. Their home is the directory of the cluster. */
+export class ExportPrograms {
+  /** A folder that tasks may write to. */
+  readonly lake: string;
+  readonly #home: string;
+  readonly #nodes: readonly string[];
+  readonly #ports: number[];
+  readonly #started: Script[] = [];
+
+  private constructor(home: string, nodes: readonly string[], ports: number[]) {
+    this.lake = join(home, "lake");
+    this.#home = home;
+    this.#nodes = nodes;
+    this.#ports = ports;
+  }
+
+  static async of({
+    directory,
+    nodes,
+  }: {
+    directory: string;
+    nodes: readonly Pick<LocalClusterState["nodes"][number], "rpc">[];
+  }) {
+    const ports = (await portsFor(2)).flatMap(({ meta, data, rpc }) =>
+      [meta, data, rpc].flatMap((one) => [one, one + 1]),
+    );
+    return new ExportPrograms(
+      directory,
+      nodes.map(({ rpc }) => rpc),
+      ports,
+    );
+  }
+
+  /** Each position has a port of its own. */
+  port(position: number): number {
+    const port = this.#ports[position];
+    if (port === undefined) throw new Error(`there is no port for program ${position}`);
+    return port;
+  }
+
+  collector(position: number, ...flags: readonly string[]): Script {
+    return this.#start("start-data-collector.sh", ["--endpoint", `127.0.0.1:${this.port(position)}`, ...flags]);
+  }
+
+  /** Flags that are given hold in place of those for the lake and a short interval. */
+  tool(position: number, flags: Readonly<Record<string, string>> = {}, options: ScriptOptions = {}): Script {
+    const all = {
+      ...{ nodes: this.#nodes.join(), "server.port": String(this.port(position)) },
+      ...{ destinations: `file://${encodeURI(this.lake)}`, commit_interval_ms: "500", ...flags },
+    };
+    return this.#start(
+      "start-synctool.sh",
+      Object.entries(all).flatMap(([key, value]) => [`--${key}`, value]),
+      options,
+    );
+  }
+
+  #start(name: string, flags: readonly string[], options: ScriptOptions = {}): Script {
+    const script = new Script(name, ["--home", this.#home, ...flags], options);
+    this.#started.push(script);
+    return script;
+  }
+
+  helper(...words: readonly string[]): Promise<Finished> {
+    const hosts = this.#nodes.map((node) => `${addressOf(node).host}:${addressOf(node).port}`);
+    return runScript("synctool-helper.sh", ["-h", hosts.join(), ...words]);
+  }
+
+  /** For when this process ends. */
+  kill(): void {
+    for (const { child } of this.#started) child.kill("SIGKILL");
+  }
+
+  async end(): Promise<void> {
+    for (const script of this.#started.splice(0)) await script.end();
+  }
+}
+
+/** The values of a column in a table on the disk, in no certain order. */
+export async function columnOf(lake: string, folder: string, column: string): Promise<readonly unknown[]> {
+  const store = await openStore(lake, { ...STORE_PORTS, environment: {} });
+  const { state } = await DeltaTable.open({ store, folder, clock: holdingClock });
+  const values: unknown[] = [];
+  for (const { path } of state.files.values()) {
+    const bytes = readFileSync(join(lake, folder, path));
+    const read = async (offset: number, length: number) => bytes.subarray(offset, offset + length);
+    const reader = await RowReader.open({ sizeBytes: bytes.length, read }, path);
+    if (reader.columns.has(column))
+      for (const { from, to } of reader.groups)
+        for (const value of await reader.read(column, from, to)) values.push(value);
+  }
+  return values;
+}

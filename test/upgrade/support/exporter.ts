@@ -1,0 +1,45 @@
+import { connect } from "@ringtide/client";
+import { expect } from "vitest";
+import { eventually } from "../../support/cluster.ts";
+import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
+import type { UpgradableNode } from "./upgradable-node.ts";
+
+const PATH = "root.iotdb";
+const PATIENCE_MS = 240_000;
+
+/** Exports rows of a cluster that is being upgraded. Its programs run from when the first node is new. */
+export class Exporter {
+  readonly #programs: ExportPrograms;
+  readonly #node: UpgradableNode;
+
+  private constructor(programs: ExportPrograms, node: UpgradableNode) {
+    this.#programs = programs;
+    this.#node = node;
+  }
+
+  static async start(directory: string, nodes: readonly UpgradableNode[]): Promise<Exporter> {
+    const programs = await ExportPrograms.of({ directory, nodes: nodes.map(({ address }) => ({ rpc: address })) });
+    programs.collector(0, "--data_dirs", nodes.map(({ dataDirectory }) => dataDirectory).join());
+    programs.tool(1, { commit_interval_ms: "5000" });
+    return new Exporter(programs, nodes[0] as UpgradableNode);
+  }
+
+  create() {
+    return this.#programs.helper("create", "-t", PATH, "-m", "2", "-d", this.#programs.lake);
+  }
+
+  /** Writes a row, and waits until the table has it, and all others once. */
+  async follows(time: number): Promise<void> {
+    const session = await connect({ addresses: [this.#node.address] });
+    await session.execute(`INSERT INTO ${PATH}.exported(time, s) VALUES (${time}, 1)`);
+    const { length } = await (await session.execute(`SELECT s FROM ${PATH}.** ALIGN BY DEVICE`)).toArray();
+    await session.close();
+    const rows = async () => (await columnOf(this.#programs.lake, PATH, "s")).length;
+    await eventually("the table has the rows", PATIENCE_MS, async () => (await rows()) >= length);
+    expect(await rows()).toBe(length);
+  }
+
+  end(): Promise<void> {
+    return this.#programs.end();
+  }
+}
