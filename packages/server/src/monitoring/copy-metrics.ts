@@ -15,7 +15,7 @@ export class CopyMetrics {
     const statuses = cluster.localStatus().replicas.flatMap(({ feeds = [] }) => feeds);
     const ticksPerSecond = Number(TICKS_PER_MS[cluster.record.precision]) * 1000;
     for (const { id, name, settings } of cluster.metaState.feeds) {
-      if (settings.kind === "ahead") continue;
+      if (settings.kind === "ahead" || settings.kind === "table") continue;
       const known = statuses.filter(({ feed }) => feed === id);
       if (known.length === 0) continue;
       const copy = { copy: name };
@@ -35,6 +35,13 @@ export class CopyMetrics {
       gauges.firstLost.set(lost.length > 0 ? Math.min(...seconds) : 0, copy);
       gauges.lastLost.set(lost.length > 0 ? Math.max(...seconds) : 0, copy);
     }
+    for (const { feed, path, destination } of cluster.metaState.exports.tasks) {
+      const known = statuses.filter((one) => one.feed === feed);
+      if (known.length === 0) continue;
+      const task = { path, destination };
+      gauges.exportBehindSeconds.set(Math.max(...known.map(({ secondsBehind = 0 }) => secondsBehind)), task);
+      gauges.exportHasLost.set(known.some(({ lost }) => lost !== undefined) ? 1 : 0, task);
+    }
   }
 }
 
@@ -45,7 +52,18 @@ function gaugesIn(metrics: Metrics) {
       help: `${help}, in the groups that the node leads`,
       labels: ["copy"],
     });
+  const ofExport = (name: string, help: string) =>
+    metrics.gauge({
+      name: `ringtide_export_${name}`,
+      help: `${help}, in the groups that the node leads`,
+      labels: ["path", "destination"],
+    });
   return {
+    exportBehindSeconds: ofExport(
+      "behind_seconds",
+      "How long ago the tables of a task had all rows, plus up to one commit interval; 0 before they have any",
+    ),
+    exportHasLost: ofExport("has_lost_rows", "1 when points expired before the tables of a task had them"),
     behindBytes: gauge("behind_bytes", "Size of the rows that another cluster has not got yet"),
     behindSeconds: gauge("behind_seconds", "How long ago another cluster had all rows; 0 also before it has any"),
     waitingSeconds: gauge(
