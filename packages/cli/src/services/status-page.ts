@@ -53,7 +53,7 @@ async function pageFor({ method, url = "", headers }: IncomingMessage, title: st
   }
 }
 
-export function htmlOf(value: unknown): string {
+function htmlOf(value: unknown): string {
   if (Array.isArray(value)) return `<ul>${value.map((item) => `<li>${htmlOf(item)}</li>`).join("")}</ul>`;
   if (typeof value !== "object" || value === null)
     return printable(String(value)).replaceAll(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
