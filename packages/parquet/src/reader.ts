@@ -1,7 +1,7 @@
 import { zstdDecompressSync } from "node:zlib";
 import { RingtideError } from "@ringtide/common";
+import type { Value } from "@ringtide/tsfile";
 import { type ParquetScan, parquetScan } from "hyparquet";
-import type { Values } from "./writer.ts";
 
 /** The bytes of a file, wherever it is. */
 export interface FileBytes {
@@ -53,7 +53,7 @@ export class RowReader {
   }
 
   /** The values of some rows. */
-  async read(column: string, from: number, to: number): Promise<Values> {
+  async read(column: string, from: number, to: number): Promise<readonly (Value | null)[]> {
     return Array.from(await this.#scan.readColumn({ column, rowStart: from, rowEnd: to }), (value) => value ?? null);
   }
 }

@@ -1,8 +1,8 @@
 import { zstdCompressSync } from "node:zlib";
 import { VERSION } from "@ringtide/common";
-import type { Value } from "@ringtide/tsfile";
 import { ByteWriter, ParquetWriter } from "hyparquet-writer";
 import type { ParquetColumn } from "./columns.ts";
+import { joined, textLengthOf, type Values } from "./values.ts";
 
 /** Rows that readers look at, or skip, as one. */
 const GROUP_ROWS = 120_000;
@@ -10,16 +10,15 @@ const GROUP_ROWS = 120_000;
 const GROUP_VALUES = 2_000_000;
 const GROUP_TEXT_LENGTH = 32 * 1024 * 1024;
 
-/** The values of some rows for one column. */
-export type Values = readonly (Value | null)[];
-
 /** Writes rows to a Parquet file, a group at a time. */
 export class RowWriter {
   readonly #columns: readonly ParquetColumn[];
   readonly #bytes: GroupWriter;
   readonly #parquet: ParquetWriter;
   readonly #groupValues: number;
-  #values: (Value | null)[][];
+  /** For each column, the pieces of the group that is not written yet. */
+  #values: Values[][];
+  #waitingRows = 0;
   #textLength = 0;
   rows = 0;
 
@@ -47,17 +46,15 @@ export class RowWriter {
     return this.#bytes.offset;
   }
 
-  /** Adds rows, which have values for each column. */
+  /** Adds rows, which have values for each column. The caller does not change them afterwards. */
   async add(rows: number, columns: readonly Values[]): Promise<void> {
     for (const [i, values] of columns.entries()) {
-      const all = this.#values[i];
-      for (const value of values) {
-        all?.push(value);
-        if (typeof value === "string") this.#textLength += value.length;
-      }
+      this.#values[i]?.push(values);
+      if (this.#columns[i]?.type === "BYTE_ARRAY") this.#textLength += textLengthOf(values);
     }
     this.rows += rows;
-    const waiting = this.#values[0]?.length ?? 0;
+    this.#waitingRows += rows;
+    const waiting = this.#waitingRows;
     const isFull = waiting >= GROUP_ROWS || waiting * this.#columns.length >= this.#groupValues;
     if (isFull || this.#textLength >= GROUP_TEXT_LENGTH) await this.#writeGroup();
   }
@@ -69,20 +66,20 @@ export class RowWriter {
   }
 
   async #writeGroup(): Promise<void> {
-    const rowGroupSize = this.#values[0]?.length ?? 0;
+    const rowGroupSize = this.#waitingRows;
     if (rowGroupSize === 0) return;
-    const columnData = this.#columns.map(({ name }, i) => {
-      const data = this.#values[i] ?? [];
-      // Least and greatest value leave NaN out, and readers would skip the group when they look for it.
-      const statistics = !data.some(Number.isNaN);
-      // The library's dictionaries take −0 for 0.
+    const columnData = this.#columns.map(({ name, type }, i) => {
+      const { data, hasNaN, hasMinusZero } = joined(this.#values[i] ?? [], rowGroupSize, type);
       return {
         name,
         data,
-        statistics,
-        ...(data.some((value) => Object.is(value, -0)) && { encoding: "PLAIN" as const }),
+        // Least and greatest value leave NaN out, and readers would skip the group when they look for it.
+        statistics: !hasNaN,
+        // The library's dictionaries take −0 for 0.
+        ...(hasMinusZero && { encoding: "PLAIN" as const }),
       };
     });
+    this.#waitingRows = 0;
     this.#values = this.#columns.map(() => []);
     this.#textLength = 0;
     await this.#parquet.write({ columnData, rowGroupSize });

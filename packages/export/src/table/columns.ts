@@ -1,7 +1,7 @@
 import { nameOfNode, type Precision, RingtideError } from "@ringtide/common";
 import type { MetaData } from "@ringtide/delta";
-import { type ParquetColumn, timeColumn, valueColumn } from "@ringtide/parquet";
-import { canWiden, type DataTypeName, type Value } from "@ringtide/tsfile";
+import { type ParquetColumn, timeColumn, type Values, valueColumn } from "@ringtide/parquet";
+import { type Column, canWiden, DataType, type DataTypeName, typeName, valuesIn } from "@ringtide/tsfile";
 import type { Siblings } from "./rows.ts";
 
 /** A column with values of series. */
@@ -100,9 +100,13 @@ export class TableColumns {
     return this.#columns[column]?.name ?? "";
   }
 
-  /** The value as the column has it. */
-  valueIn(column: number, value: Value | null): Value | null {
-    return typeof value === "number" && this.#columns[column]?.type === "INT64" ? BigInt(value) : value;
+  /** The values of a block as the column has them. */
+  valuesFor(column: number, from: Column): Values {
+    const type = this.#columns[column]?.type;
+    const isFloat = from.type === DataType.DOUBLE || from.type === DataType.FLOAT;
+    if (isFloat && from.present === undefined && typeName(from.type) === type) return from.values;
+    const values = valuesIn(from);
+    return type === "INT64" ? values.map((value) => (typeof value === "number" ? BigInt(value) : value)) : values;
   }
 
   /** Those of the Parquet files. The month is in their paths. */

@@ -1,3 +1,4 @@
+import type { Values } from "@ringtide/parquet";
 import type { Value } from "@ringtide/tsfile";
 import { earlier } from "./times.ts";
 
@@ -6,7 +7,7 @@ export interface Rows {
   /** In ticks of the cluster's precision. */
   readonly times: readonly bigint[];
   /** By number of the column. Others have no values. */
-  readonly columns: ReadonlyMap<number, readonly (Value | null)[]>;
+  readonly columns: ReadonlyMap<number, Values>;
 }
 
 /** The rows [from, to). */

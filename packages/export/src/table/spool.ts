@@ -1,5 +1,5 @@
 import type { Disk, DiskFile, Precision } from "@ringtide/common";
-import { blockBatch, type ColumnBatch, readAt, timeAt, typeName, valuesIn } from "@ringtide/tsfile";
+import { blockBatch, type ColumnBatch, readAt, timeAt, typeName } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
 import { type Rows, rowAt, sliceRows, withoutEmptyRows } from "./rows.ts";
 import { type Month, monthOf } from "./times.ts";
@@ -138,13 +138,11 @@ export class Spool {
       const { times } = batch;
       if (times === undefined) continue;
       const ticks = Array.from({ length: batch.rows }, (_, row) => timeAt(times, row));
-      const values = batch.columns.map(valuesIn);
-      const rows = {
-        times: ticks,
-        columns: new Map(
-          columns.map((column, i) => [column, (values[i] ?? []).map((value) => this.#columns.valueIn(column, value))]),
-        ),
-      };
+      const values = batch.columns.map((one, i) => {
+        const column = columns[i] ?? 0;
+        return [column, this.#columns.valuesFor(column, one)] as const;
+      });
+      const rows = { times: ticks, columns: new Map(values) };
       const within = sliceRows(rows, rowAt(ticks, from), rowAt(ticks, to));
       // The task may take only some series of the block.
       yield batch.columns.some(({ present }) => present === undefined) ? within : withoutEmptyRows(within);
