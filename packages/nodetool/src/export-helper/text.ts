@@ -26,7 +26,7 @@ export function modeText({ mode, from }: ExportOrder): string {
 
 function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): string {
   const range = totalBytes === undefined ? "" : `, ${bytesText(doneBytes)}/${bytesText(totalBytes)}`;
-  return `${rows.toLocaleString("en")} rows${range}`;
+  return `${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}${range}`;
 }
 
 export function statusText({ tasks }: ExportsReport): string {
