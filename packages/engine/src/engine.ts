@@ -248,14 +248,8 @@ export class Engine implements ReplicaStorage {
     const isNew = (request: RequestId) => this.isNew(request);
     // A replica that lacks entries may lack the range that came last.
     const checkOrigin = (command: ImportCommand) => isCurrent && missingOf(command, this.#state.origins);
-    return checkPayload(payload, this.#state.schema, {
-      maxEntryBytes,
-      timeLimit,
-      isCurrent,
-      rules,
-      isNew,
-      checkOrigin,
-    });
+    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, isNew, checkOrigin };
+    return checkPayload(payload, this.#state.schema, checks);
   }
 
   isNew(request: RequestId): boolean {

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { openStore } from "@ringtide/object-store";
-import { Hdfs } from "../../../packages/object-store/test/hdfs.ts";
-import { Minio } from "../../../packages/object-store/test/minio.ts";
+import { Hdfs } from "@ringtide/object-store/test/hdfs";
+import { Minio } from "@ringtide/object-store/test/minio";
 import { STORE_PORTS } from "../../support/export/programs.ts";
 
 export const STORES = ["disk", "s3", "hdfs"] as const;
