@@ -12,7 +12,7 @@ it("tells in seconds which times a copy has lost, of all groups together", async
   const feeds = ["hq", "whole"].map((name, i) => ({ id: 7 + i, name, settings: { kind: "sync" } }));
   const cluster = {
     record: { precision: "us" },
-    metaState: { feeds },
+    metaState: { feeds, exports: { tasks: [] } },
     localStatus: () => ({ replicas: groups.map((some) => ({ feeds: some })) }),
   };
   const metrics = createMetrics();
