@@ -13,7 +13,7 @@ import type { Selection } from "./range-transfer.ts";
 
 /** Chooses the rows of some series and times, with the series, and what was deleted of them. */
 export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersion: number): Selection {
-  const prefix = pattern.exactPrefix.join(".");
+  const prefix = pattern.exactPrefix.join(".") || "root";
   const matches = (device: string, name: string) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`));
   return {
     takes: (device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix),

@@ -31,6 +31,14 @@ describe("modes", SLOW, () => {
     expect(await table("root.a")).toEqual(["root.a.d 20000 s=2", "root.a.d 21000 s=3", "root.a.d 30000 s=5"]);
   });
 
+  it.each(["**", "*.a"])("takes a path that begins with a wildcard: %s", async (path) => {
+    const { sql, create, tasks, until, table } = await exporting();
+    await sql(insert("root.a.d", 1, 5));
+    await create({ path, mode: "FULL" });
+    await until("it ends", async () => (await tasks()).length === 0);
+    expect(await table("root.a")).toEqual(["root.a.d 1000 s=5"]);
+  });
+
   it("takes only the series of its path, each storage group into a table of its own", async () => {
     const { sql, create, until, table } = await exporting();
     await sql("INSERT INTO root.a.d(time, s, t) VALUES (1, 1, 2), (2, null, 3)", insert("root.b.d", 1, 4));
