@@ -21,6 +21,21 @@ describe("modes", SLOW, () => {
     expect(cluster.node(0).node?.cluster.metaState.feeds).toEqual([]);
   });
 
+  it("FULL that was deleted on its way, and is created again, also has the rows of the time between", async () => {
+    const { site, cluster, store, sql, create, tasks, until, table, ask } = await exporting();
+    await sql(insert("root.a.d", 1, 1));
+    await create({ mode: "FULL" });
+    await cluster.runUntil(() => site.sentBytes > 0, 10_000, "its range has begun");
+    store.refusal = "NET_UNREACHABLE";
+    await ask({ do: "deleteExport", path: "root.a" });
+    await cluster.run(3000);
+    store.refusal = undefined;
+    await sql(insert("root.a.d", 2, 2));
+    expect(await create({ mode: "FULL" })).toMatchObject({ start: "exact" });
+    await until("it ends", async () => (await tasks()).length === 0);
+    expect(await table("root.a")).toEqual(["root.a.d 1000 s=1", "root.a.d 2000 s=2"]);
+  });
+
   it.each(["20", "1970-01-01T00:00:00.020Z"])("INCREMENTAL_BY_TIMESTAMP has the rows from %s on", async (from) => {
     const { sql, create, until, table } = await exporting();
     await sql("INSERT INTO root.a.d(time, s) VALUES (19, 1), (20, 2), (21, 3)");

@@ -101,13 +101,15 @@ export class Round {
 
   async #takeGroup(subtask: Subtask, group: ExportGroup, calls: CollectorCalls): Promise<void> {
     const { ports, task, tables } = this.#parts;
-    const isOnce = task.mode === "FULL";
-    const state = isOnce ? "SUCCESS" : "RUNNING";
+    const isFull = task.mode === "FULL";
+    // The first range of a task that goes on where a deleted one was may have ended days ago.
+    const isOnce = isFull && task.start !== "exact";
+    const state = isFull ? "SUCCESS" : "RUNNING";
     const { finished } = subtask;
     const askedMs = ports.clock.monotonicMs();
     // A leader that was replaced may not know yet, and say that there is nothing. A note proves that it leads.
     const news = finished && { finished: finished.border, note: finished.note };
-    const next = await this.#next(calls, group, news ?? (isOnce ? { note: this.#noteOf({}) } : {}));
+    const next = await this.#next(calls, group, news ?? (isFull ? { note: this.#noteOf({}) } : {}));
     subtask.finished = undefined;
     const { end } = next;
     if (end === undefined) {
@@ -119,7 +121,7 @@ export class Round {
     this.#batch.afterCommit(() => {
       const note = this.#noteOf({ ...versionsIn(next.note), ...tables.versions(group.slots) });
       if (!isOnce) subtask.finished = { border: end, note };
-      subtask.succeeded(isFresh ? askedMs : undefined, this.#nextMs, state);
+      subtask.succeeded(isFresh ? askedMs : undefined, this.#nextMs, isFresh ? state : "RUNNING");
     });
   }
 
