@@ -41,6 +41,9 @@ export class HdfsStore implements ObjectStore {
 
   constructor({ name, nameNodes, folder }: HdfsPlace, options: HdfsOptions) {
     this.url = `${name}${folder}`;
+    // The folder is a part of each URL. There, `%2e%2e` leads out of it, and `?` ends it.
+    if (/[%?#]/.test(folder))
+      throw new RingtideError("PATH_INVALID", `${this.url} has one of % ? # in the name of a folder: take another one`);
     this.#folder = folder === "/" ? "" : folder;
     this.#nameNodes = nameNodes;
     this.#options = options;

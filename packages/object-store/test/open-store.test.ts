@@ -29,6 +29,8 @@ it("refuses other places, and never repeats a password", async () => {
     "ftp://host/x": "is none of file:///folder",
     "file://host/x": "names a machine",
     "hdfs:///plant": "names no machine",
+    "hdfs://host/lake/%252e%252e/other": "has one of % ? #",
+    "hdfs://host/lake/a%3Fb": "has one of % ? #",
     "s3://bucket/a b/../c%2f..": "no name for an object",
   };
   for (const [place, message] of Object.entries(wrong)) {
