@@ -22,9 +22,15 @@ function plainText(text: string): string {
   });
 }
 
+/** They come with any status: a slow upload gets 400, and the end of one in parts says 200 before it knows. */
+const PASSING = [
+  ...["ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody"],
+  ...["InternalError", "ServiceUnavailable", "SlowDown"],
+];
+
 /** True for answers that may be others in a moment. */
 function mayPass(status: number, code: string): boolean {
-  return status >= 500 || status === 429 || status === 408 || code === "ConditionalRequestConflict";
+  return status >= 500 || status === 429 || status === 408 || PASSING.includes(code);
 }
 
 /** The error for an answer that is none. It says what the store said, and what to do. */
@@ -33,6 +39,7 @@ export function refusal(what: string, status: number, xml: string): RingtideErro
   const said = [code, elementIn(xml, "Message")].filter((text) => (text ?? "") !== "").join(": ");
   const text = `${what}: ${said}`;
   if (mayPass(status, code)) return new RingtideError("OVERLOADED", text);
+  if (code.endsWith("QuotaExceeded")) return new RingtideError("DISK_FULL", text);
   if (code === "NoSuchBucket") return new RingtideError("DISK_NOT_FOUND", `${text}. Create the bucket first`);
   if (code === "InvalidAccessKeyId" || code === "SignatureDoesNotMatch" || code === "ExpiredToken")
     return new RingtideError("UNAUTHENTICATED", `${text}. Check the credentials in the environment or the profile`);
