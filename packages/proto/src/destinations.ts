@@ -1,6 +1,8 @@
 import { RingtideError } from "@ringtide/common";
 
 const SCHEMES = ["file:", "s3:", "hdfs:"];
+/** The meta group takes no longer texts. */
+const MAX_LENGTH = 2000;
 
 /** A bare `/path` is in the default store, such as `file://`. So is `hdfs:///path`, if that is HDFS. */
 export function withStore(place: string, defaultStore: string): string {
@@ -23,7 +25,9 @@ export function destinationUrl(text: string): string {
   if (url.protocol === "file:" && url.host !== "") throw refused(`${text} names a machine: write file:///folder`);
   if (url.protocol === "s3:" && url.host === "") throw refused(`${text} names no bucket`);
   const names = url.pathname.split("/").filter((name) => name !== "");
-  return `${url.protocol}//${url.host}${names.map((name) => `/${encodeURIComponent(nameOf(name, text))}`).join("")}`;
+  const whole = `${url.protocol}//${url.host}${names.map((name) => `/${encodeURIComponent(nameOf(name, text))}`).join("")}`;
+  if (whole.length > MAX_LENGTH) throw refused(`the URL of the destination has more than ${MAX_LENGTH} characters`);
+  return whole;
 }
 
 function nameOf(encoded: string, text: string): string {

@@ -18,6 +18,7 @@ describe("a task is refused", SLOW, () => {
       [{ destination: "s3://key:secret@lake/x" }, "EXPORT_REFUSED", "user, password"],
       [{ destination: "s3://lake2" }, "EXPORT_REFUSED", "outside of the places"],
       [{ destination: "file:///etc" }, "EXPORT_REFUSED", "outside of the places"],
+      [{ destination: `${LAKE}/${"a".repeat(3000)}` }, "EXPORT_REFUSED", "more than 2000 characters"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP" }, "CONFIG_INVALID_VALUE", "needs -ts"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP", from: "soon" }, "SQL_SYNTAX", "is no time"],
       [{ from: "5" }, "CONFIG_INVALID_VALUE", "belongs to mode 1"],
