@@ -120,7 +120,12 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     const goesOn = before?.mode === order.mode && before.from === order.from;
     if (!goesOn) {
       this.#forget(before);
-      const created = this.#createFeed(id, order);
+      let created = this.#createFeed(id, order);
+      if (!created.ok && this.#lists.deleted.length > 0) {
+        // Nobody can end the feed of a task that is deleted already.
+        this.#forget(this.#lists.deleted[0]);
+        created = this.#createFeed(id, order);
+      }
       if (!created.ok) return created;
     }
     const { tasks, deleted, history } = this.#lists;

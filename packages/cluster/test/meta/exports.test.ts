@@ -57,3 +57,14 @@ it("takes each command once, keeps the last 1,000 tasks, and has the same after 
   restored.restore(JSON.parse(JSON.stringify(exports.store())));
   expect(restored.lists).toEqual(exports.lists);
 });
+
+it("gives up the feed of the task that was deleted first when there is no room for that of a new one", () => {
+  const { feeds, exports } = deletedTask();
+  const create = (id: number) =>
+    exports.execute({ kind: "createExport", id, order: { ...order, destination: `s3://${id}` } });
+  create(2);
+  exports.execute({ kind: "endExport", id: 2, outcome: "DELETED", endedMs: 20 });
+  for (let id = 3; id <= 65; id++) expect(create(id).ok).toBe(true);
+  expect([feeds.list.length, exports.lists.deleted]).toMatchObject([64, [{ id: 2 }]]);
+  expect([create(66), create(67)]).toMatchObject([{ ok: true }, { ok: false, code: "UNSUPPORTED" }]);
+});
