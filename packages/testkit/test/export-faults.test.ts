@@ -204,6 +204,18 @@ describe("a task goes on", SLOW, () => {
     await ask({ do: "retryExport", path: "root.a" });
     expect((await tasks())[0]?.lost).toBeUndefined();
   });
+
+  it("without a word of rows that have expired outside of its path, or before its first time", async () => {
+    const { cluster, store, sql, create, tasks, problems } = await exporting({ flags: { expiry_interval_ms: "2000" } });
+    store.refusal = "NET_UNREACHABLE";
+    await create();
+    await create({ path: "root.b", mode: "INCREMENTAL_BY_TIMESTAMP", from: "2100-01-01" });
+    await create({ path: "root.*.d" });
+    await sql(insert("root.b.d", 1, 1), "FLUSH", "SET TTL TO root.b 1000000");
+    await cluster.run(20_000);
+    expect((await tasks()).map(({ lost }) => lost !== undefined)).toEqual([false, false, true]);
+    expect(await problems()).toMatchObject([{ problem: "export-lost" }]);
+  });
 });
 
 describe("a collector", SLOW, () => {

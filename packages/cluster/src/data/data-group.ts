@@ -30,6 +30,7 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { DataMachine } from "./data-machine.ts";
+import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
 import { LeaderWrites } from "./leader-writes.ts";
@@ -41,6 +42,7 @@ interface Agreed {
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: number;
   readonly writeRules: WriteRules;
+  readonly exports: AgreedExports;
   /** The log index of a group's last split; 0 when it has never split. */
   epochOf(group: GroupNumber): number;
   /** True while any group is to split. */

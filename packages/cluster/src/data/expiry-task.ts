@@ -1,7 +1,18 @@
-import { type Clock, type GroupNumber, groupName, knows, type Logger } from "@ringtide/common";
+import {
+  type Clock,
+  type GroupNumber,
+  groupName,
+  isPrefixPath,
+  knows,
+  type Logger,
+  PathPattern,
+} from "@ringtide/common";
 import { type Command, type Expired, type ExpiredDevices, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import type { CopyFeed, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
+
+/** The tasks that have a feed. */
+export type AgreedExports = Readonly<Record<"tasks" | "deleted", readonly ExportTask[]>>;
 
 interface ExpiryTaskParts {
   readonly group: GroupNumber;
@@ -12,6 +23,7 @@ interface ExpiryTaskParts {
   readonly agreed: {
     readonly clusterVersion: number;
     readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
+    readonly exports: AgreedExports;
   };
   /** True while the disk has plenty of room. Then points stay until all clusters that get a copy of them have them. */
   readonly hasRoom: () => boolean;
@@ -72,7 +84,7 @@ export class ExpiryTask {
   async #round(): Promise<void> {
     const { storage, expired, write, agreed } = this.#parts;
     for (const { devices, to } of await this.#find(await expired())) {
-      const lacked = this.#lackedBefore(to);
+      const lacked = this.#lackedBefore({ devices, to });
       for (let at = 0; at < devices.length; at += DEVICES_A_COMMAND) {
         const some = devices.slice(at, at + DEVICES_A_COMMAND);
         const command: Command = knows(agreed, "feeds")
@@ -103,10 +115,13 @@ export class ExpiryTask {
     return [];
   }
 
-  /** The feeds whose copies lack points up to a time, and the time of the oldest of these. */
-  #lackedBefore(to: bigint): { readonly lackedBy: readonly number[]; readonly from: bigint } {
+  /** The feeds whose copies lack some of these points, and the time of the oldest of them. */
+  #lackedBefore(expired: ExpiredDevices): { readonly lackedBy: readonly number[]; readonly from: bigint } {
     const { storage, agreed, group, logger } = this.#parts;
+    const { to } = expired;
+    const tasks = [...agreed.exports.tasks, ...agreed.exports.deleted];
     const lacking = agreed.feeds.flatMap(({ id, settings }) => {
+      if (tasks.some((task) => task.feed === id && !mayWant(task, expired))) return [];
       // What goes ahead is a part of another copy, which is told of the loss.
       const from = settings.kind === "ahead" ? undefined : lackedFrom(storage(), id);
       return from !== undefined && from <= to ? [{ id, from }] : [];
@@ -119,6 +134,12 @@ export class ExpiryTask {
       });
     return { lackedBy, from };
   }
+}
+
+function mayWant({ path, from }: ExportTask, { devices, to }: ExpiredDevices): boolean {
+  if (from !== undefined && BigInt(from) > to) return false;
+  const prefix = new PathPattern(path).exactPrefix.join(".") || "root";
+  return devices.some((device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix));
 }
 
 function isSync({ settings }: Pick<CopyFeed, "settings">): boolean {

@@ -29,7 +29,7 @@ import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
 import { Cleaning } from "./cleaning.ts";
 import { agreedDigestVersion, encodeClose } from "./close-entry.ts";
-import { ExpiryTask } from "./expiry-task.ts";
+import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
 import { type CompactionPolicy, filesToCompact, runsOfAll, stretchesOf } from "./files-to-compact.ts";
 
 /** Says when the leader closes the memtable, compacts files, and deletes expired points. */
@@ -53,6 +53,7 @@ export interface FileUpkeepParts {
     readonly clusterVersion: number;
     readonly isSplitting: boolean;
     readonly feeds: readonly CopyFeed[];
+    readonly exports: AgreedExports;
     partsOf(group: GroupNumber): readonly unknown[] | undefined;
   };
   readonly clock: Clock;
