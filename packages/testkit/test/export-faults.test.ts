@@ -1,4 +1,5 @@
-import { parseAddress, utf8Bytes } from "@ringtide/common";
+import { parseAddress, slotOf, utf8Bytes } from "@ringtide/common";
+import { ownsSlot } from "@ringtide/engine";
 import { COLLECTOR_SERVICE, encodeMessage, OperateRequest } from "@ringtide/proto";
 import { OwnNode } from "@ringtide/sender";
 import { describe, expect, it } from "vitest";
@@ -6,10 +7,24 @@ import { EPOCH_MS, SeededRandom } from "../src/index.ts";
 import { LAKE } from "../src/sim/export/export-site.ts";
 import { Troubles } from "../src/sim/faults/troubles.ts";
 import { writeOwnerFiles } from "../src/sim/plain-cluster.ts";
+import type { SimCluster } from "../src/sim/sim-cluster.ts";
 import { exporting, insert } from "./support/exporting.ts";
 
 const SLOW = { timeout: 120_000 };
 const failing = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+const ONE_REPLICA = { default_replica_num: "1" };
+
+/** A device whose group is on the first node, and one whose group is on the second. */
+function devicesOfTwoGroups(cluster: SimCluster): readonly [string, string] {
+  const running = cluster.node(0).node?.cluster;
+  const devices = Array.from({ length: 100 }, (_, i) => `root.a.d${i}`);
+  const on = (position: number) => {
+    const node = cluster.node(position).node?.cluster.self;
+    const { slots = [] } = running?.metaState.table.store().find(({ members }) => members[0] === node) ?? {};
+    return devices.find((device) => running && ownsSlot(slots, slotOf(device, running.record.slotStrategy))) ?? "";
+  };
+  return [on(0), on(1)];
+}
 
 describe("a task is refused", SLOW, () => {
   it("by the cluster, for what is wrong with its words", async () => {
@@ -128,6 +143,47 @@ describe("a task has FAILED, and says what to do,", SLOW, () => {
     expect(failure?.text).toContain(`${LAKE}/root.a is gone`);
     expect(Array.from(store.objects.keys()).filter((name) => name.includes("_delta_log"))).toEqual([]);
     await ask({ do: "retryExport", path: "root.a.**" });
+    await follows();
+  });
+
+  it.each(["runs on", "is restarted"])(
+    "when its table is gone, and the next rows are the first of their group, while the SyncTool %s",
+    async (what) => {
+      const { site, cluster, store, sql, create, task, follows } = await exporting({ nodes: 2, flags: ONE_REPLICA });
+      const [first, second] = devicesOfTwoGroups(cluster);
+      await sql(insert(first, 1, 1));
+      await create();
+      await follows();
+      await cluster.run(5000);
+      if (what === "is restarted") {
+        // The group that knows of the table cannot be asked.
+        for (const machine of site.toolMachines) machine.kill();
+        cluster.node(0).machine.killBeside();
+      }
+      store.objects.clear();
+      await sql(insert(second, 2, 2));
+      site.startTool(0);
+      await cluster.run(30_000);
+      site.startCollectors();
+      const { failure } = await task("it fails", ({ state }) => state === "FAILED");
+      expect(failure?.text).toContain(`${LAKE}/root.a is gone`);
+    },
+  );
+
+  it("when its table is gone a second time, after it was put back and the task retried", async () => {
+    const { cluster, store, sql, create, task, follows, ask } = await exporting();
+    await sql(insert("root.a.d", 1, 1));
+    await create();
+    for (const time of [2, 3]) {
+      await follows();
+      await cluster.run(5000);
+      const objects = Array.from(store.objects);
+      store.objects.clear();
+      await sql(insert("root.a.d", time, time));
+      await task("it fails", ({ state }) => state === "FAILED");
+      for (const [url, bytes] of objects) store.objects.set(url, bytes);
+      await ask({ do: "retryExport", path: "root.a.**" });
+    }
     await follows();
   });
 });

@@ -5,7 +5,7 @@ import { Batch } from "./batch.ts";
 import { CollectorCalls, SourceTrouble } from "./collector-calls.ts";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 import type { Subtask } from "./subtask.ts";
-import type { Tables, Versions } from "./tables.ts";
+import { FeedBroken, type Tables, type Versions } from "./tables.ts";
 
 export interface RoundParts {
   readonly ports: SyncToolPorts;
@@ -16,17 +16,6 @@ export interface RoundParts {
   readonly signal: AbortSignal;
   /** Commits need much memory, so tasks take turns. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
-}
-
-/** The tables and the feed do not belong together any more. Only all rows again, over a new feed, can mend that. */
-export class FeedBroken extends RingtideError {
-  /** A person may have removed it on purpose, or may put it back. */
-  readonly isTableLost: boolean;
-
-  constructor(message: string, isTableLost: boolean) {
-    super("EXPORT_REFUSED", message);
-    this.isTableLost = isTableLost;
-  }
 }
 
 /** What a group keeps for a task. Each note is another one, so that it goes through the group's log. */
@@ -129,12 +118,7 @@ export class Round {
   async #next(calls: CollectorCalls, group: ExportGroup, news: Parameters<CollectorCalls["next"]>[0]) {
     const { tables } = this.#parts;
     let next = requireAnswer(await calls.next(news), group);
-    const lost = await tables.findLost(versionsIn(next.note));
-    if (lost !== undefined)
-      throw new FeedBroken(
-        `${lost.url} is gone, or was set back. Put it back, or leave it so to have all rows exported again`,
-        true,
-      );
+    await tables.requireKept(versionsIn(next.note));
     if (tables.follow(group.slots, next)) return next;
     next = requireAnswer(await calls.next({ note: this.#noteOf(versionsIn(next.note)) }), group);
     if (tables.follow(group.slots, next)) return next;

@@ -21,12 +21,26 @@ export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owne
 }
 
 /** By storage group, the version that each table with rows of a group had when it had a range. The group keeps it. */
-export type Versions = Readonly<Record<string, number>>;
+export type Versions = Readonly<Record<string, Version>>;
+/** The beginning of the table's id, and the number of a commit. A table that is made again has the same numbers. */
+type Version = readonly [id: string, commit: number];
+
+/** The tables and the feed do not belong together any more. Only all rows again, over a new feed, can mend that. */
+export class FeedBroken extends RingtideError {
+  /** A person may have removed it on purpose, or may put it back. */
+  readonly isTableLost: boolean;
+
+  constructor(message: string, isTableLost: boolean) {
+    super("EXPORT_REFUSED", message);
+    this.isTableLost = isTableLost;
+  }
+}
 
 /** So many fit into the note of a group, and into memory. */
 const MAX_TABLES = 1000;
 const MAX_FOLDER_LENGTH = 200;
 const SHOWN_RENAMED = 100;
+const NOTED_ID_LENGTH = 8;
 
 /** The folder of the table of a storage group. No `..`, `/` or `%` of a user gets into a path. */
 export function folderOf(storageGroup: string): string {
@@ -44,6 +58,8 @@ export class Tables {
   readonly #open = new Map<string, TableExport>();
   /** Also those of storage groups that were dropped. */
   readonly #names = new Set<string>();
+  /** What the tables had when they were forgotten. A group knows only those with rows of its own. */
+  readonly #had = new Map<string, Version>();
 
   constructor(options: TablesOptions) {
     this.#options = options;
@@ -69,6 +85,7 @@ export class Tables {
 
   /** What is known of the tables may be old: the next `read` reads them again. */
   forget(): void {
+    for (const [name, table] of this.#existing()) this.#had.set(name, versionOf(table));
     this.#open.clear();
   }
 
@@ -90,20 +107,23 @@ export class Tables {
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });
+    const had = this.#had.get(name);
+    if (had !== undefined && !hasKept(table, had)) throw lost(table);
     this.#names.add(name);
     this.#open.set(name, table);
     return table;
   }
 
-  /** Returns a table that has less than a group was told: it was removed, or set back. */
-  async findLost(noted: Versions): Promise<TableExport | undefined> {
+  /** Throws `FeedBroken` when a table has less than a group was told: it was removed, or set back. */
+  async requireKept(noted: Versions): Promise<void> {
     for (const [name, version] of Object.entries(noted)) {
-      if ((this.#open.get(name)?.version ?? -1) >= version) continue;
+      const known = this.#open.get(name);
+      if (known !== undefined && hasKept(known, version)) continue;
       const table = await this.#read(name);
-      if (table.version >= version) throw readAgain(table);
-      return table;
+      if (hasKept(table, version)) throw readAgain(table);
+      this.#open.delete(name);
+      throw lost(table);
     }
-    return undefined;
   }
 
   /** False when a table has a border that the group does not know. */
@@ -124,7 +144,7 @@ export class Tables {
   /** Of the tables that have something of these slots. */
   versions(slots: Slots): Versions {
     const concerned = this.#existing().filter(([, table]) => this.#reached(table, slots).length > 0);
-    return Object.fromEntries(concerned.map(([name, { version }]) => [name, version]));
+    return Object.fromEntries(concerned.map(([name, table]) => [name, versionOf(table)]));
   }
 
   #existing(): readonly (readonly [string, TableExport])[] {
@@ -134,6 +154,21 @@ export class Tables {
   #reached({ transactions }: TableExport, slots: Slots): readonly Reached[] {
     return reachedIn(transactions, this.#options.task.feed, slots);
   }
+}
+
+function versionOf({ id = "", version }: TableExport): Version {
+  return [id.slice(0, NOTED_ID_LENGTH), version];
+}
+
+function hasKept(table: TableExport, [id, commit]: Version): boolean {
+  return table.version >= commit && versionOf(table)[0] === id;
+}
+
+function lost({ url }: TableExport): FeedBroken {
+  return new FeedBroken(
+    `${url} is gone, or was set back. Put it back, or leave it so to have all rows exported again`,
+    true,
+  );
 }
 
 function readAgain({ url }: TableExport): RingtideError {

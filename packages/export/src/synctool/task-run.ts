@@ -12,9 +12,9 @@ import {
 import { requireConditions } from "@ringtide/object-store";
 import { type ExportPlan, requireAllowedDestination, type TaskProgress } from "@ringtide/proto";
 import type { ClusterCalls } from "./cluster-calls.ts";
-import { FeedBroken, Round, type RoundParts } from "./round.ts";
+import { Round, type RoundParts } from "./round.ts";
 import { Subtask } from "./subtask.ts";
-import { Tables } from "./tables.ts";
+import { FeedBroken, Tables } from "./tables.ts";
 
 export type PlannedTask = ExportPlan["tasks"][number];
 
@@ -123,6 +123,7 @@ export class TaskRun {
     const tables = this.#tables ?? (await this.#accept());
     await tables.read(this.#storageGroups);
     await new Round({ ...this.#parts, task: this.#task, tables, signal: this.#ending.signal }).run(due);
+    this.#mayBeginAnew = false;
     for (const table of tables.all)
       for (let step = 0; step < TIDY_STEPS; step++) {
         this.#ending.signal.throwIfAborted();

@@ -80,6 +80,11 @@ export class TableExport {
     return this.#table.version;
   }
 
+  /** A table that is made again in the same folder has another one. */
+  get id(): string | undefined {
+    return this.#table.state.metaData?.id;
+  }
+
   get renamed(): TableColumns["renamed"] {
     return this.#columns.renamed;
   }
