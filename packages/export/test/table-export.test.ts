@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Precision } from "@ringtide/common";
+import { type Precision, RingtideError } from "@ringtide/common";
 import { createDisk, holdingClock, systemRandom } from "@ringtide/common/node";
 import { DeltaTable } from "@ringtide/delta";
 import { openStore } from "@ringtide/object-store";
@@ -161,6 +161,49 @@ it("lets a new writer take over, and removes what the old one has left", async (
   expect(filesOf()).toHaveLength(2);
   expect(await second.tidy()).toBe(false);
   expect(readdirSync(options.workDirectory)).toEqual([]);
+});
+
+const filesIn = (folder: string) => readdirSync(join(directory, "store", folder));
+const oneRow = (time: bigint) => (changes: Changes) => add(changes, "root.x.d", [time], [["s", "DOUBLE", [1]]]);
+
+it("leaves alone the files of a table that lies in its folder", async () => {
+  const options = await optionsOf("root.outer");
+  await commit(await TableExport.open(options), 1, oneRow(1n));
+  await commit(await TableExport.open(await optionsOf("root.outer/copy")), 1, oneRow(2n));
+  const next = await TableExport.open(options);
+  await commit(next, 2, oneRow(3n));
+  await next.tidy();
+  expect(await rowsIn("root.outer/copy")).toEqual(["root.x.d 2 s=1"]);
+});
+
+it("removes the files of writers that have never committed", async () => {
+  const options = await optionsOf("root.never");
+  const [loser, winner] = [await TableExport.open(options), await TableExport.open(options)];
+  await commit(winner, 1, oneRow(1n));
+  await expect(commit(loser, 1, oneRow(2n))).rejects.toMatchObject({ code: "NOT_LEADER" });
+  await winner.tidy();
+  expect([filesIn("root.never/month=1970-01").length, await rowsIn("root.never")]).toEqual([1, ["root.x.d 1 s=1"]]);
+});
+
+it("gives back the room of its files when the store has none for all of a commit", async () => {
+  const options = await optionsOf("root.full");
+  const { store } = options;
+  const put = store.put.bind(store);
+  store.put = (name, content) =>
+    name.includes("month=1970") ? put(name, content) : Promise.reject(new RingtideError("DISK_FULL", "no room"));
+  const twoMonths = (changes: Changes) => add(changes, "root.x.d", [1n, DEC], [["s", "DOUBLE", [1, 2]]]);
+  await expect(commit(await TableExport.open(options), 1, twoMonths)).rejects.toMatchObject({ code: "DISK_FULL" });
+  expect(filesIn("root.full/month=1970-01")).toEqual([]);
+});
+
+it("removes replaced files after their time, also when it has nothing to commit", async () => {
+  const options = await optionsOf("root.idle");
+  const table = await TableExport.open(options);
+  for (const version of [1, 2]) await commit(table, version, oneRow(1n));
+  const later = await TableExport.open({ ...options, keepRemovedMs: -1000 });
+  expect([await later.tidy(false), await later.tidy(), await later.tidy()]).toEqual([false, true, false]);
+  expect([filesIn("root.idle/month=1970-01").length, later.version]).toEqual([1, 1]);
+  expect(await rowsIn("root.idle")).toEqual(["root.x.d 1 s=1"]);
 });
 
 it("joins small files, so that a month has few of them after many commits", async () => {

@@ -74,6 +74,16 @@ describe("a task is refused", SLOW, () => {
     expect(store.objects.size).toBe(Object.keys(objects).length);
   });
 
+  it("by the SyncTool, when the destination is a table itself", async () => {
+    const { sql, create, follows, until, tasks } = await exporting();
+    await sql(insert("root.a.d", 1, 1));
+    await create();
+    await follows();
+    await create({ destination: `${LAKE}/root.a` });
+    await until("it is judged", async () => (await tasks())[1]?.isAccepted !== undefined);
+    expect((await tasks())[1]?.failure?.text).toContain(`${LAKE}/root.a is a table itself`);
+  });
+
   it("by the SyncTool, when the table is that of another task", async () => {
     const { sql, create, follows, until, tasks } = await exporting();
     await sql(insert("root.a.d", 1, 1));

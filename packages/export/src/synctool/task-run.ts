@@ -11,6 +11,7 @@ import {
 } from "@ringtide/common";
 import { requireConditions } from "@ringtide/object-store";
 import { type ExportPlan, requireAllowedDestination, type TaskProgress } from "@ringtide/proto";
+import { requireNoTable } from "../table/owner.ts";
 import type { ClusterCalls } from "./cluster-calls.ts";
 import { Round, type RoundParts } from "./round.ts";
 import { Subtask } from "./subtask.ts";
@@ -143,6 +144,7 @@ export class TaskRun {
     const task = this.#task;
     requireAllowedDestination(task.destination, settings.destinations);
     const store = await ports.openStore(task.destination);
+    await requireNoTable(store);
     const { clusterUuid, precision } = this.#plan;
     const tables = new Tables({ ...ports, ...settings, clock: clusterClock, store, task, clusterUuid, precision });
     await tables.read(this.#storageGroups);

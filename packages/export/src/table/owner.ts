@@ -11,9 +11,14 @@ export interface TableOwner {
   readonly storageGroup: string;
 }
 
-/** The name of a data file has the number of its writer. */
-export const DATA_FILE = /\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
+const DATA_FILE = /^month=[\d-]+\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
 const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
+
+/** The number of the writer of a data file, by its path in the table. Undefined for all else, also in folders of others. */
+export function writerOf(path: string): number | undefined {
+  const number = DATA_FILE.exec(path)?.[1];
+  return number === undefined ? undefined : Number(number);
+}
 
 export function propertiesOf({ cluster, path, storageGroup }: TableOwner): Readonly<Record<string, string>> {
   return { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": storageGroup };
@@ -28,7 +33,8 @@ export async function requireOwn(
     new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: take another destination`);
   if (metaData === undefined) {
     for await (const { name } of store.list(folder))
-      if (!DATA_FILE.test(name) && !UNFINISHED_COMMIT.test(name)) throw refused(`has other files, such as ${name}`);
+      if (writerOf(name.slice(folder.length + 1)) === undefined && !UNFINISHED_COMMIT.test(name))
+        throw refused(`has other files, such as ${name}`);
     return;
   }
   const { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": of } = metaData.configuration;
@@ -36,4 +42,10 @@ export async function requireOwn(
   if (cluster !== owner.cluster) throw refused(`has the table of another cluster, ${cluster}`);
   if (path !== owner.path) throw refused(`has the table of another task, which exports ${path}`);
   if (of !== owner.storageGroup) throw refused(`has the table of ${of}, and not of ${owner.storageGroup}`);
+}
+
+/** EXPORT_REFUSED when the destination is the folder of a table: who cleans that one would remove the files of those in it. */
+export async function requireNoTable(store: ObjectStore): Promise<void> {
+  for await (const _ of store.list("_delta_log"))
+    throw new RingtideError("EXPORT_REFUSED", `${store.url} is a table itself: take a destination outside of it`);
 }

@@ -14,7 +14,7 @@ import { MONTH, TableColumns } from "./columns.ts";
 import type { Deletion } from "./deletions.ts";
 import { MonthWriter } from "./file-writer.ts";
 import { joinFiles, writeMonth } from "./month.ts";
-import { DATA_FILE, propertiesOf, requireOwn, type TableOwner } from "./owner.ts";
+import { propertiesOf, requireOwn, type TableOwner, writerOf } from "./owner.ts";
 import { Spool } from "./spool.ts";
 import { spanOf } from "./table-file.ts";
 import { filesToJoin } from "./tidying.ts";
@@ -111,8 +111,17 @@ export class TableExport {
   async commit(changes: Changes, progress: readonly Transaction[]): Promise<void> {
     const { spool, deletions } = changes;
     const files: Action[] = [];
-    for (const month of this.#monthsOf(spool, deletions))
-      files.push(...(await this.#writeMonth(month, spool, deletions)));
+    const writers: MonthWriter[] = [];
+    try {
+      for (const month of this.#monthsOf(spool, deletions)) {
+        const writer = this.#writerOf(month.name, true);
+        writers.push(writer);
+        files.push(...(await this.#writeMonth(month, spool, deletions, writer)));
+      }
+    } catch (error) {
+      await this.#takeBack(writers);
+      throw error;
+    }
     const leftOut = spool.rowsLeftOut === 0 ? [] : [{ appId: LEFT_OUT, version: this.rowsLeftOut + spool.rowsLeftOut }];
     const transactions = [...progress, ...leftOut].map((txn) => ({ txn }));
     await this.#commit([...transactions, ...files], this.version < 0 ? "CREATE TABLE" : "WRITE");
@@ -146,7 +155,7 @@ export class TableExport {
    * between commits. Returns false when there was nothing to do. Without `isTimeSure`, nothing goes for its age.
    */
   async tidy(isTimeSure = true): Promise<boolean> {
-    if (!this.#hasCommitted) return false;
+    if (!this.#hasCommitted) return this.#removeFiles(isTimeSure);
     const hasJoined = await this.#joinFiles();
     const hasRemoved = await this.#removeFiles(isTimeSure);
     const hasCheckpoint = await this.#table.checkpointIfDue();
@@ -175,13 +184,15 @@ export class TableExport {
     const old = Array.from(removed.values()).flatMap(({ path, deletionTimestamp }) =>
       isTimeSure && deletionTimestamp < untilMs ? [path] : [],
     );
-    if (this.#hasLeftovers)
+    if (this.#hasLeftovers && this.#hasCommitted) {
       for await (const { name } of store.list(folder)) {
         const path = name.slice(folder.length + 1);
-        const writer = Number(DATA_FILE.exec(name)?.[1] ?? this.#writer);
-        if (writer < this.#writer && !files.has(path) && !removed.has(path)) old.push(path);
+        // One that has never committed had the same number.
+        const isOver = (writerOf(path) ?? Number.POSITIVE_INFINITY) <= this.#writer;
+        if (isOver && !files.has(path) && !removed.has(path)) old.push(path);
       }
-    this.#hasLeftovers = false;
+      this.#hasLeftovers = false;
+    }
     for (const path of old) {
       await store.remove(`${folder}/${path}`);
       removed.delete(path);
@@ -202,16 +213,26 @@ export class TableExport {
     return Array.from(months.values());
   }
 
-  async #writeMonth(month: Month, spool: Spool, deletions: Deletions): Promise<readonly Action[]> {
+  async #writeMonth(month: Month, spool: Spool, deletions: Deletions, writer: MonthWriter): Promise<readonly Action[]> {
     const ofMonth = ({ partitionValues }: AddedFile) => partitionValues[MONTH] === month.name;
     const files = Array.from(this.#table.state.files.values()).filter(ofMonth);
     const columns = this.#columns;
-    const writer = this.#writerOf(month.name, true);
     try {
       const replaced = await writeMonth({ ...this.#options, month, files, spool, deletions, columns }, writer);
       return this.#replace(replaced, await writer.finish(), true);
     } finally {
       await writer.drop();
+    }
+  }
+
+  /** Removes the files of a commit that was never tried. Else each attempt would take more of a store that is nearly full. */
+  async #takeBack(writers: readonly MonthWriter[]): Promise<void> {
+    const { store, folder } = this.#options;
+    try {
+      for (const writer of writers)
+        for (const { path } of await writer.finish()) await store.remove(`${folder}/${path}`);
+    } catch {
+      // The first error says more, and the files go after the next commit.
     }
   }
 
