@@ -206,6 +206,33 @@ it("removes replaced files after their time, also when it has nothing to commit"
   expect(await rowsIn("root.idle")).toEqual(["root.x.d 1 s=1"]);
 });
 
+it("has one file in memory at a time when a deletion hits many", async () => {
+  const options = await optionsOf("root.many");
+  const table = await TableExport.open(options);
+  for (const time of [1n, 2n, 3n])
+    await commit(table, Number(time), async (changes) => {
+      await oneRow(time)(changes);
+      await add(changes, "root.x.gone", [time], [["s", "DOUBLE", [1]]]);
+    });
+  const { store } = options;
+  const [read, put] = [store.read.bind(store), store.put.bind(store)];
+  const readBeforePut = [new Set<string>()];
+  store.read = (name, ...part) => {
+    if (name.endsWith(".parquet")) readBeforePut.at(-1)?.add(name);
+    return read(name, ...part);
+  };
+  store.put = (name, content) => {
+    readBeforePut.push(new Set());
+    return put(name, content);
+  };
+  await commit(table, 4, async (changes) => {
+    changes.addDeletion({ device: "root.x.gone", measurements: ["s"], from: 0n, to: 9n });
+    await add(changes, "root.x.gone", [3n], [["s", "DOUBLE", [2]]]);
+  });
+  expect(readBeforePut.map(({ size }) => size)).toEqual([1, 1, 1, 0]);
+  expect(await rowsIn("root.many")).toEqual([...[1, 2, 3].map((time) => `root.x.d ${time} s=1`), "root.x.gone 3 s=2"]);
+});
+
 it("joins small files, so that a month has few of them after many commits", async () => {
   const options = { ...(await optionsOf("root.d")), keepRemovedMs: -1 };
   const table = await TableExport.open(options);

@@ -29,18 +29,29 @@ export interface MonthChange {
  */
 export async function writeMonth(change: MonthChange, writer: MonthWriter): Promise<readonly AddedFile[]> {
   const { month, spool, columns, deletions } = change;
-  const replaced: TableFile[] = [];
+  const keptOf = (file: TableFile, device: string) =>
+    kept(file.rowsOf(device, columns), deletions.get(device), columns);
+  const replaced: AddedFile[] = [];
+  const changed: TableFile[] = [];
   for (const file of change.files) {
-    const opened = isConcerned(file, change) ? await openFile(file, change) : undefined;
-    if (opened !== undefined && (await hasChanges(opened, change))) replaced.push(opened);
+    if (!isConcerned(file, change)) continue;
+    const opened = await openFile(file, change);
+    const fate = await fateOf(opened, change);
+    if (fate !== "stays") replaced.push(file);
+    if (fate === "changes") changed.push(opened);
+    if (fate !== "shrinks") continue;
+    // By itself: the deletion of one device may hit all files of the month, and each that is open takes memory.
+    for (const device of opened.devices)
+      for await (const rows of keptOf(opened, device)) await writer.add(device, rows);
+    await writer.finish();
   }
-  const devices = new Set([...spool.devicesIn(month), ...replaced.flatMap((file) => file.devices)]);
+  const devices = new Set([...spool.devicesIn(month), ...changed.flatMap((file) => file.devices)]);
   for (const device of Array.from(devices).sort(byCodeUnits)) {
-    const older = replaced.map((file) => kept(file.rowsOf(device, columns), deletions.get(device), columns));
+    const older = changed.map((file) => keptOf(file, device));
     for await (const rows of mergeSources([...older, ...spool.sourcesOf(device, month)], columns.siblings))
       await writer.add(device, rows);
   }
-  return replaced.map(({ file }) => file);
+  return replaced;
 }
 
 /** Joins files of a month. The table has the same rows as before. */
@@ -82,19 +93,21 @@ function openFile(
   return TableFile.open(file, { sizeBytes: file.size, read }, precision);
 }
 
-async function hasChanges(file: TableFile, { spool, deletions }: MonthChange): Promise<boolean> {
+/** `changes`: it has the device and time of a new row. `shrinks`: it has none of these, but rows that were deleted. */
+async function fateOf(file: TableFile, { spool, deletions }: MonthChange): Promise<"stays" | "shrinks" | "changes"> {
+  let hasDeleted = false;
   for (const device of file.devices)
     for await (const times of file.timesOf(device)) {
       const [first, last] = [times[0], times.at(-1)];
       if (first === undefined || last === undefined) continue;
       const isDeleted = (time: bigint) => deletions.get(device)?.some(({ from, to }) => time >= from && time <= to);
-      if (times.some(isDeleted)) return true;
+      hasDeleted ||= times.some(isDeleted);
       const sources = spool.sourcesOf(device, { from: first, to: last + 1n });
       const there = sources.length === 0 ? new Set<bigint>() : new Set(times);
       for (const source of sources)
-        for await (const rows of source) if (rows.times.some((time) => there.has(time))) return true;
+        for await (const rows of source) if (rows.times.some((time) => there.has(time))) return "changes";
     }
-  return false;
+  return hasDeleted ? "shrinks" : "stays";
 }
 
 async function* kept(
