@@ -4,7 +4,8 @@ import { eventually } from "../../support/cluster.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
-const PATH = "root.iotdb";
+const TABLE = "root.iotdb";
+const PATH = `${TABLE}.exported`;
 const PATIENCE_MS = 240_000;
 
 /** Exports rows of a cluster that is being upgraded. Its programs run from when the first node is new. */
@@ -31,10 +32,10 @@ export class Exporter {
   /** Writes a row, and waits until the table has it, and all others once. */
   async follows(time: number): Promise<void> {
     const session = await connect({ addresses: [this.#node.address] });
-    await session.execute(`INSERT INTO ${PATH}.exported(time, s) VALUES (${time}, 1)`);
-    const { length } = await (await session.execute(`SELECT s FROM ${PATH}.** ALIGN BY DEVICE`)).toArray();
+    await session.execute(`INSERT INTO ${PATH}(time, s) VALUES (${time}, 1)`);
+    const { length } = await (await session.execute(`SELECT s FROM ${PATH}`)).toArray();
     await session.close();
-    const rows = async () => (await columnOf(this.#programs.lake, PATH, "s")).length;
+    const rows = async () => (await columnOf(this.#programs.lake, TABLE, "s")).length;
     await eventually("the table has the rows", PATIENCE_MS, async () => (await rows()) >= length);
     expect(await rows()).toBe(length);
   }
