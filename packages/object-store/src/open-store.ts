@@ -6,6 +6,7 @@ import { DiskStore } from "./disk-store.ts";
 import { hdfsIdentityIn, hdfsPlaceIn } from "./hadoop-conf.ts";
 import { HdfsStore } from "./hdfs-store.ts";
 import { credentialsIn, type Environment, placeIn } from "./s3-environment.ts";
+import { MachineRole } from "./s3-role.ts";
 import { S3Store } from "./s3-store.ts";
 
 export interface StorePorts {
@@ -26,11 +27,11 @@ export async function openStore(place: string, ports: StorePorts): Promise<Objec
     throw refused(`${url.protocol}//…@${url.host}${url.pathname}`, "has a user or password: others could read them");
   if (url.search !== "" || url.hash !== "") throw refused(place, "has more than a place");
   const folder = decodeURIComponent(url.pathname).replaceAll(/^\/+|\/+$/g, "");
-  if (url.protocol === "s3:")
-    return new S3Store(await placeIn(url.host, folder, environment), {
-      ...ports,
-      credentials: () => credentialsIn(environment),
-    });
+  if (url.protocol === "s3:") {
+    const role = new MachineRole(environment, ports.clock);
+    const credentials = () => credentialsIn(environment, role);
+    return new S3Store(await placeIn(url.host, folder, environment), { ...ports, credentials });
+  }
   if (url.protocol === "hdfs:")
     return new HdfsStore(await hdfsPlaceIn(url.host, `/${folder}`, environment), {
       ...ports,

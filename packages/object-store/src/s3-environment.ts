@@ -25,18 +25,23 @@ export async function placeIn(bucket: string, folder: string, environment: Envir
 }
 
 /** Credentials never come from a command line: others on the machine could see them. */
-export async function credentialsIn(environment: Environment): Promise<S3Credentials> {
+export async function credentialsIn(
+  environment: Environment,
+  role?: { credentials(): Promise<S3Credentials | undefined> },
+): Promise<S3Credentials> {
   const profile = await profileOf(environment);
   const read = (name: string) => environment[name.toUpperCase()] ?? profile[name];
   const accessKeyId = read("aws_access_key_id");
   const secretAccessKey = read("aws_secret_access_key");
   const sessionToken = read("aws_session_token");
-  if (accessKeyId === undefined || secretAccessKey === undefined)
-    throw new RingtideError(
-      "UNAUTHENTICATED",
-      "no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE with a profile in ~/.aws/credentials",
-    );
-  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+  if (accessKeyId !== undefined && secretAccessKey !== undefined)
+    return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+  const ofRole = await role?.credentials();
+  if (ofRole !== undefined) return ofRole;
+  throw new RingtideError(
+    "UNAUTHENTICATED",
+    "no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE with a profile in ~/.aws/credentials, or AWS_EC2_METADATA_SERVICE_ENDPOINT for the role of an instance",
+  );
 }
 
 /** What the two files say of the chosen profile. */
