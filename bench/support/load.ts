@@ -112,6 +112,8 @@ export class Loader {
   measure(): void {
     this.latenciesMs = [];
     this.longestPauseMs = 0;
+    // A pause before is no backlog.
+    this.#dueMs = 0;
     this.#acknowledgedMs = performance.now();
   }
 
