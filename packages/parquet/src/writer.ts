@@ -82,7 +82,8 @@ export class RowWriter {
     this.#waitingRows = 0;
     this.#values = this.#columns.map(() => []);
     this.#textLength = 0;
-    await this.#parquet.write({ columnData, rowGroupSize });
+    // One page for each column of a group: to find the ends of smaller ones, the library looks at each value.
+    await this.#parquet.write({ columnData, rowGroupSize, pageSize: 0 });
   }
 }
 
