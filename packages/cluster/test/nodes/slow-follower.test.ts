@@ -65,10 +65,13 @@ async function fillFollower() {
   await eventually("node 1 leads its group", () => replicaOf(one, GROUP).raft.status().leaderReady, 15_000);
 
   for (let time = 1; time <= WRITES; time++) await writeText(one, time);
-  await write(one, WRITES);
   const { raft, storage } = replicaOf(three, GROUP);
+  // A node that was behind gets them all at once, and can refuse only what comes after them.
+  const { lastIndex } = replicaOf(one, GROUP).raft.status();
+  const hasAll = () => raft.status().lastIndex >= lastIndex || raft.status().ignored.overloaded > 0;
+  await eventually("node 3 has filled its memory", () => storage.memtableBytes > LIMIT_BYTES && hasAll());
+  await write(one, WRITES);
   await eventually("node 3 takes no more entries", () => raft.status().ignored.overloaded > 0);
-  expect(storage.memtableBytes).toBeGreaterThan(LIMIT_BYTES);
   expect(storage.memtableBytes).toBeLessThan(LIMIT_BYTES + 2 * TEXT_BYTES);
   return { one, three, optionsOf };
 }
