@@ -41,8 +41,8 @@ export const differingReplica: StartFault = (scene: Scene) => {
   storage.apply = (index, payload) => {
     if (!hasRowsOf(payload, device)) return apply(index, payload);
     storage.apply = apply;
-    // After an earlier attempt whose entry was late, another replica may wait for the same entry.
-    if (differences.open?.group === group && differences.open.index === index) return apply(index, payload);
+    // An attempt whose entry was late may meet the next one. The checks know of one difference at a time.
+    if (differences.open !== undefined) return apply(index, payload);
     say(`${node.name} applies entry ${index} of ${groupName(group)} in another way`);
     const difference = { node: cluster.self, group, index };
     differences.plant(difference);
