@@ -4,7 +4,7 @@ import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { caughtUp, endTestCluster, eventually, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import { caughtUp, endTestCluster, eventually, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { dataFilesIn, flip, partsOf } from "./support/damage.ts";
 import { Writer } from "./support/writers.ts";
 
@@ -101,9 +101,7 @@ it("fails no query and no write, loses no row, and has whole files again after a
   const addresses = rpcAddresses(state);
   const session = await connect({ addresses });
   await writeBase(session);
-  await eventually("all nodes have the same files", 30_000, async () =>
-    [2, 3].every((node) => filesOf(node).join() === filesOf(1).join()),
-  );
+  await filesEverywhere(addresses);
   const sound = new Map(filesOf(1).map((name) => [name, readFileSync(pathAt(1, name))]));
   expect(sound.size).toBe(6);
   const [a, b, c, d, e, f] = [...sound.keys()] as [string, string, string, string, string, string];

@@ -1,9 +1,10 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type JobReport, tabletFromArrays, type VerifyReport } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, eventually, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import { endTestCluster, eventually, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import { dataFilesIn, flip } from "./support/damage.ts";
 import { type Finished, runScript, Script } from "./support/scripts.ts";
 
 /** The tests go on with the cluster as the one before left it. */
@@ -25,6 +26,7 @@ beforeAll(async () => {
     await session.execute("FLUSH");
   }
   await session.close();
+  await filesEverywhere(rpcAddresses(state));
 });
 afterAll(() => endTestCluster(state));
 
@@ -38,13 +40,9 @@ const nodetool = (node: number, ...args: readonly string[]): Promise<Finished> =
 
 /** Flips a bit in the middle of the last data file of a node. Returns its name. */
 function rot(node: number): string {
-  const groups = join(state.nodes[node - 1]?.dataDirectory ?? "", "groups");
-  const names = readdirSync(groups, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".tsfile"));
-  const path = join(groups, names.sort().at(-1) ?? "");
-  const bytes = readFileSync(path);
-  const middle = bytes.length >> 1;
-  bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
-  writeFileSync(path, bytes);
+  const directory = state.nodes[node - 1]?.dataDirectory ?? "";
+  const path = join(directory, "groups", dataFilesIn(directory).sort().at(-1) ?? "");
+  flip(path, statSync(path).size >> 1);
   return basename(path);
 }
 

@@ -75,3 +75,17 @@ export async function caughtUp(addresses: readonly string[], timeoutMs = 60_000)
     return now.groups.every((g) => g.replicas.every((r) => (r.appliedIndex ?? -1) >= (commits.get(g.group) ?? 0)));
   });
 }
+
+/** FLUSH answers when the leaders have their files. Waits until the other replicas have them too. */
+export async function filesEverywhere(addresses: readonly string[], timeoutMs = 60_000): Promise<void> {
+  const newest = ({ replicas }: StatusReport["groups"][number]) =>
+    Math.max(...replicas.map(({ checkpointIndex = 0 }) => checkpointIndex));
+  const checkpoints = new Map((await statusOf(addresses)).groups.map((one) => [one.group, newest(one)]));
+  await eventually("all replicas have closed their files", timeoutMs, async () =>
+    (await statusOf(addresses)).groups.every(
+      ({ group, replicas }) =>
+        group === "meta" ||
+        replicas.every(({ checkpointIndex = -1 }) => checkpointIndex >= (checkpoints.get(group) ?? 0)),
+    ),
+  );
+}
