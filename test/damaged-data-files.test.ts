@@ -4,7 +4,15 @@ import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { caughtUp, endTestCluster, eventually, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import {
+  caughtUp,
+  endTestCluster,
+  eventually,
+  filesEverywhere,
+  ledAtHome,
+  rpcAddresses,
+  startTestCluster,
+} from "./support/cluster.ts";
 import { dataFilesIn, flip, partsOf } from "./support/damage.ts";
 import { Writer } from "./support/writers.ts";
 

@@ -4,7 +4,7 @@ import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringt
 import { connect, type LossReport, operate, tabletFromArrays } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { expect, it, onTestFinished } from "vitest";
-import { endTestCluster, filesEverywhere, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import { endTestCluster, eventually, filesEverywhere, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { runScript } from "./support/scripts.ts";
 
 const DEVICES = Array.from({ length: 20 }, (_, i) => `root.line.m${i}`);

@@ -24,7 +24,14 @@ import {
 } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { SHORT_LOGS, SMALL_FILES } from "./robustness/support/settings.ts";
-import { endTestCluster, eventually, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import {
+  endTestCluster,
+  eventually,
+  filesEverywhere,
+  ledAtHome,
+  rpcAddresses,
+  startTestCluster,
+} from "./support/cluster.ts";
 import { type Finished, runScript, Script } from "./support/scripts.ts";
 
 /** The tests go on with the cluster as the one before left it. */

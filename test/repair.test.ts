@@ -3,7 +3,14 @@ import { basename, join } from "node:path";
 import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type JobReport, tabletFromArrays, type VerifyReport } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, eventually, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import {
+  endTestCluster,
+  eventually,
+  filesEverywhere,
+  ledAtHome,
+  rpcAddresses,
+  startTestCluster,
+} from "./support/cluster.ts";
 import { dataFilesIn, flip } from "./support/damage.ts";
 import { type Finished, runScript, Script } from "./support/scripts.ts";
 

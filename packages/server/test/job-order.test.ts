@@ -17,6 +17,11 @@ it.each([
   ["is down", { 3: undefined }, "node 3 does not answer"],
   ["is damaged", { 3: { replicas: { damagedFiles: 1 } } }, "data(1,0) on node 3 is damaged itself"],
   ["has another state than the majority", { 1: a, 2: a, 3: b }, "data(1,0) on node 3 differs from the majority"],
+  [
+    "needs a snapshot",
+    { 1: { replicas: { role: "leader", firstIndex: 3000 } }, 3: { replicas: { lastIndex: 2000 } } },
+    "data(1,0) on node 3 is so far behind",
+  ],
   ["is out of service", { 3: { replicas: { differs: "out" } } }, "data(1,0) on node 3 differs from the majority"],
 ] as const)("refuses to call a node good that %s", async (_, changed, text) => {
   await expect(order(changed)).rejects.toMatchObject({

@@ -31,3 +31,18 @@ it("takes a replica for mended when it agrees with the others behind the entry, 
   expect(differences.differs(3, GROUP, digestsOf(8, 12), known)).toBe(false);
   expect(differences.open).toBeUndefined();
 });
+
+it("lets a difference spread only by a snapshot of which its node has said that nobody could compare it", () => {
+  const differences = new DifferenceCheck();
+  differences.plant({ node: 3, group: GROUP, index: 10 });
+  const has = (node: number, digest: string) =>
+    differences.differs(node, GROUP, [{ index: 12, digest }], () => "right");
+  expect([has(3, "wrong"), has(2, "wrong")]).toEqual([true, false]);
+  differences.look(line("a snapshot goes out that no majority could compare"), 3);
+  expect([has(2, "wrong"), has(1, "a third one")]).toEqual([true, false]);
+  differences.look(REPLACED, 2);
+  expect(() => differences.look(REPLACED, 1)).toThrow("only a minority replaces itself");
+  differences.endIfEverywhere([1, 2, 3]);
+  expect([has(3, "right"), differences.open?.index]).toEqual([false, 10]);
+  expect([has(2, "right"), differences.open]).toEqual([false, undefined]);
+});

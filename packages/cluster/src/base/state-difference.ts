@@ -3,14 +3,23 @@ import type { ReplicaStatus } from "./status.ts";
 
 /** What a node tells of the states of its replicas. Its status has that too. */
 export interface ReportedStates {
-  readonly replicas: readonly Pick<ReplicaStatus, "group" | "stateDigests">[];
+  readonly replicas: readonly Pick<ReplicaStatus, "group" | "stateDigests" | "gaveUncompared">[];
 }
 
 /** Undefined for a node that did not answer. */
 export type States = ReadonlyMap<NodeId, ReportedStates | undefined>;
 
+function reportIn(reported: ReportedStates | undefined, group: GroupNumber) {
+  return reported?.replicas.find((replica) => replica.group === group);
+}
+
 function digestsIn(reported: ReportedStates | undefined, group: GroupNumber) {
-  return reported?.replicas.find((replica) => replica.group === group)?.stateDigests ?? [];
+  return reportIn(reported, group)?.stateDigests ?? [];
+}
+
+/** Some of these nodes may agree only because one has copied the other. So they outvote nobody. */
+function mayBeCopies(nodes: readonly NodeId[], states: States, group: GroupNumber): boolean {
+  return nodes.some((node) => reportIn(states.get(node), group)?.gaveUncompared === true);
 }
 
 /** Nodes whose replicas have the same state at a checkpoint. */
@@ -58,8 +67,9 @@ export function stateDifference(
   if (first === undefined) return undefined;
   // The checkpoint that most replicas have says most.
   const [{ parties } = first] = differing.toSorted((a, b) => b.parties.flat().length - a.parties.flat().length);
-  const votes = voters.filter((id) => parties[0]?.includes(id)).length;
-  return { since: first.index, parties, hasMajority: votes > voters.length / 2 };
+  const votes = voters.filter((id) => parties[0]?.includes(id));
+  const hasMajority = votes.length > voters.length / 2 && !mayBeCopies(votes, states, group);
+  return { since: first.index, parties, hasMajority };
 }
 
 /** How the state of one replica compares with that of a majority. */
@@ -72,17 +82,24 @@ export type Standing =
 
 export function standingOf(node: NodeId, states: States, group: GroupNumber, voters: readonly NodeId[]): Standing {
   for (const { index, digest } of digestsIn(states.get(node), group).toReversed()) {
-    const [largest] = partiesAt(index, states, group, voters);
+    const [largest, rival] = partiesAt(index, states, group, voters);
+    if (rival !== undefined && mayBeCopies(largest?.nodes ?? [], states, group)) return { is: "unknown" };
     if (largest !== undefined && largest.nodes.length > voters.length / 2)
       return largest.digest === digest ? { is: "agrees" } : { is: "differs", from: largest.nodes };
   }
   return { is: "unknown" };
 }
 
-/** The first log index at which another node has another state than this one. */
-export function firstContradiction(node: NodeId, states: States, group: GroupNumber): number | undefined {
-  const own = digestsIn(states.get(node), group);
-  return own.find(({ index }) => partiesAt(index, states, group, states.keys()).length > 1)?.index;
+/** The first log index at which two nodes have different states. */
+export function firstContradiction(nodes: readonly [NodeId, NodeId], states: States, group: GroupNumber) {
+  const own = digestsIn(states.get(nodes[0]), group);
+  return own.find(({ index }) => partiesAt(index, states, group, nodes).length > 1)?.index;
+}
+
+/** The last log index at which all of these nodes have the same state. */
+export function lastAgreement(nodes: readonly NodeId[], states: States, group: GroupNumber): number | undefined {
+  const first = digestsIn(states.get(nodes[0] ?? 0), group);
+  return first.findLast(({ index }) => partiesAt(index, states, group, nodes)[0]?.nodes.length === nodes.length)?.index;
 }
 
 /** For log messages and people: "node 3 differs from nodes 1, 2". */

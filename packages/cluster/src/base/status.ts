@@ -33,6 +33,8 @@ export interface ReplicaStatus {
   readonly droppedEntries?: number;
   /** The digests of its state at its last checkpoints. Missing while no checkpoint has one. */
   readonly stateDigests?: readonly StateDigest[];
+  /** It gave a snapshot that no majority could compare, and not all voters have agreed with it since. */
+  readonly gaveUncompared?: boolean;
   /** The snapshot that it receives at the moment. */
   readonly incoming?: IncomingSnapshot;
   /** The term of its last entry. */

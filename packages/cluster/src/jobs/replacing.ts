@@ -1,6 +1,13 @@
 import { type Clock, Deadline, type GroupNumber, groupName, META_GROUP, type NodeId, sleep } from "@ringtide/common";
 import { Flaw } from "../base/flaw.ts";
-import { type ReportedStates, type States, standingOf, stateDifference } from "../base/state-difference.ts";
+import {
+  firstContradiction,
+  lastAgreement,
+  type ReportedStates,
+  type States,
+  standingOf,
+  stateDifference,
+} from "../base/state-difference.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -157,10 +164,14 @@ async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplic
     work.waitsFor(`${groupName(group)} gets the state of the majority`);
     return false;
   }
-  const isGood = (id: NodeId) => difference.parties.find((party) => party.includes(id))?.includes(from ?? 0) !== false;
-  if (from === undefined || isGood(self)) return true;
+  if (from === undefined || from === self) return true;
+  const isWrong = (id: NodeId) => firstContradiction([id, from], reported, group) !== undefined;
+  if (!isWrong(self)) {
+    work.waitsFor(`${groupName(group)} has no checkpoint yet at which it can be compared with node ${from}`);
+    return (lastAgreement([self, from], reported, group) ?? 0) >= difference.since;
+  }
   // One after the other: with the first one, there may be a majority.
-  const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && !isGood(id));
+  const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && isWrong(id));
   if (earlier !== undefined) {
     work.waitsFor(`node ${earlier} gets ${groupName(group)} from node ${from} first`);
     return false;

@@ -4,11 +4,9 @@ import {
   Exclusive,
   type GroupNumber,
   type Logger,
-  type NodeId,
   readSealedJson,
   sealedJson,
 } from "@ringtide/common";
-import { firstContradiction, type ReportedStates, type States } from "../base/state-difference.ts";
 
 interface DoubtsParts {
   readonly disk: Disk;
@@ -16,39 +14,56 @@ interface DoubtsParts {
   readonly path: string;
 }
 
+/** A log index for each of some groups. */
+type Indexes = readonly (readonly [GroupNumber, number])[];
+
 /**
- * Remembers since which log index this node's replicas have another state than some other one. Whoever tells may be away at
- * the next comparison. Then the rest of the nodes may still agree at an earlier checkpoint, which proves nothing. It is on
- * the disk: after a restart the replica would else give its state to a third one, and so be the majority.
+ * Remembers what speaks against this node's replicas, until others clear them. It is on the disk: after a restart a wrong
+ * replica would else give its state to a third one, and so be the majority.
  */
 export class Doubts {
   readonly #parts: DoubtsParts;
+  /**
+   * From here on, another replica has another state. That one may be away at the next comparison. The rest of the nodes may
+   * still agree at an earlier checkpoint, which proves nothing.
+   */
   readonly #since = new Map<GroupNumber, number>();
+  /** The state up to here went to another node, and no majority could compare it. */
+  readonly #given = new Map<GroupNumber, number>();
   readonly #saving = new Exclusive();
   /** What the file has. */
-  #saved = "[]";
-  /** Await it before all else. Never rejects. */
-  readonly loaded: Promise<void>;
+  #saved = "";
 
-  constructor(parts: DoubtsParts) {
+  private constructor(parts: DoubtsParts) {
     this.#parts = parts;
-    this.loaded = this.#load().catch((error: unknown) => this.#warn("cannot be read", error));
   }
 
-  async #load(): Promise<void> {
-    const { since = [] } = (await readSealedJson(this.#parts.disk, this.#parts.path)) ?? {};
-    for (const [group, index] of since as [GroupNumber, number][]) this.#since.set(group, index);
-    this.#saved = JSON.stringify(since);
+  /** A file that cannot be read is taken for an empty one: the next comparisons find what still holds. */
+  static async load(parts: DoubtsParts): Promise<Doubts> {
+    const doubts = new Doubts(parts);
+    try {
+      const { since = [], given = [] } = (await readSealedJson(parts.disk, parts.path)) ?? {};
+      for (const [group, index] of since as Indexes) doubts.#since.set(group, index);
+      for (const [group, index] of given as Indexes) doubts.#given.set(group, index);
+    } catch (error) {
+      doubts.#warn("cannot be read", error);
+    }
+    doubts.#saved = JSON.stringify(doubts.#stored);
+    return doubts;
+  }
+
+  get #stored() {
+    return { since: Array.from(this.#since), given: Array.from(this.#given) };
   }
 
   /** Writes what has changed. On a full disk, the doubts hold until the node ends, and the next call tries again. */
   save(): Promise<void> {
     return this.#saving.run(async () => {
-      const since = Array.from(this.#since);
-      if (JSON.stringify(since) === this.#saved) return;
+      const stored = this.#stored;
+      if (JSON.stringify(stored) === this.#saved) return;
       try {
-        await this.#parts.disk.replaceFile(this.#parts.path, sealedJson({ since }));
-        this.#saved = JSON.stringify(since);
+        await this.#parts.disk.replaceFile(this.#parts.path, sealedJson(stored));
+        this.#saved = JSON.stringify(stored);
       } catch (error) {
         this.#warn("cannot be written", error);
       }
@@ -61,11 +76,18 @@ export class Doubts {
 
   /** Forgets the groups of which this node has no replica any more. */
   forgetOthers(groups: ReadonlySet<GroupNumber>): void {
-    for (const group of this.#since.keys()) if (!groups.has(group)) this.#since.delete(group);
+    for (const known of [this.#since, this.#given])
+      for (const group of known.keys()) if (!groups.has(group)) known.delete(group);
   }
 
-  has(group: GroupNumber): boolean {
-    return this.#since.has(group);
+  /** Undefined while the replica is not in doubt. */
+  since(group: GroupNumber): number | undefined {
+    return this.#since.get(group);
+  }
+
+  /** Only a majority that agrees at this log index or later clears the replica. */
+  raise(group: GroupNumber, index: number): void {
+    this.#since.set(group, Math.max(index, this.#since.get(group) ?? 0));
   }
 
   /** A majority agrees with the replica behind the doubt. */
@@ -73,20 +95,16 @@ export class Doubts {
     this.#since.delete(group);
   }
 
-  /**
-   * The states without what the replica had before the doubt began. `isOut`: it was out of service already, as after a
-   * restart.
-   */
-  telling(self: NodeId, states: States, group: GroupNumber, isOut: boolean): States {
-    const own = states.get(self)?.replicas.find((replica) => replica.group === group);
-    const stateDigests = own?.stateDigests ?? [];
-    const newest = isOut ? stateDigests.at(-1)?.index : undefined;
-    const since = this.#since.get(group) ?? firstContradiction(self, states, group) ?? newest;
-    if (since === undefined) return states;
-    this.#since.set(group, since);
-    const telling: ReportedStates = {
-      replicas: [{ group, stateDigests: stateDigests.filter(({ index }) => index >= since) }],
-    };
-    return new Map([...states, [self, telling]]);
+  gaveUncompared(group: GroupNumber): boolean {
+    return this.#given.has(group);
+  }
+
+  giveUncompared(group: GroupNumber, index: number): void {
+    this.#given.set(group, index);
+  }
+
+  /** All voters have the same state at this log index. So it does not matter who had copied whom before. */
+  allAgreed(group: GroupNumber, index: number): void {
+    if (index >= (this.#given.get(group) ?? 0)) this.#given.delete(group);
   }
 }

@@ -3,6 +3,7 @@ import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeSettings, NodeStatus } from "../base/status.ts";
 import type { Transport } from "../links/transport.ts";
+import type { Doubts } from "./doubts.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
 import type { Scrub } from "./scrub.ts";
 
@@ -13,11 +14,18 @@ export class NodeStatuses {
   readonly #start: ClusterStart;
   readonly #links: Links;
   readonly #scrub: Pick<Scrub, "behindMs">;
+  readonly #doubts: Pick<Doubts, "gaveUncompared">;
 
-  constructor(start: ClusterStart, links: Links, scrub: Pick<Scrub, "behindMs">) {
+  constructor(
+    start: ClusterStart,
+    links: Links,
+    scrub: Pick<Scrub, "behindMs">,
+    doubts: Pick<Doubts, "gaveUncompared">,
+  ) {
     this.#start = start;
     this.#links = links;
     this.#scrub = scrub;
+    this.#doubts = doubts;
   }
 
   own(): NodeStatus {
@@ -51,6 +59,7 @@ export class NodeStatuses {
         return {
           ...replica.status(),
           ...(stateDigests.length > 0 && { stateDigests }),
+          ...(this.#doubts.gaveUncompared(group) && { gaveUncompared: true }),
           ...(incoming !== undefined && { incoming }),
           ...(fitness.differs(group) && { differs: snapshots.aside.isOut(group) ? "out" : "mending" }),
         };

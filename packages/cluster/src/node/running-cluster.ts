@@ -27,6 +27,7 @@ import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { Comparison } from "./comparison.ts";
+import { Doubts } from "./doubts.ts";
 import { Examination } from "./examination.ts";
 import { GroupTicker } from "./group-ticker.ts";
 import { Losses } from "./losses.ts";
@@ -83,7 +84,7 @@ export class RunningCluster implements ClusterFront {
   readonly #replaced: ReplacedDirectory;
   #nextQuietMs = 0;
 
-  private constructor(start: ClusterStart, links: Links, meta: MetaGroup) {
+  private constructor(start: ClusterStart, links: Links, meta: MetaGroup, doubts: Doubts) {
     const { options, record, self } = start;
     const { time, peers, transport, snapshots, replicas } = links;
     this.#start = start;
@@ -103,7 +104,7 @@ export class RunningCluster implements ClusterFront {
     links.membership.follow(meta.state);
     this.coordinator = new Coordinator({ ...start, ...links, metaState: this.metaState });
     const { metaState, coordinator } = this;
-    const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator };
+    const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, doubts };
     this.expiry = new Expiry(parts);
     this.data = new DataRouter({ ...parts, reader: coordinator.reader, expiry: this.expiry });
     this.whereabouts = new Whereabouts({ ...parts, nodeUuid: start.identity.now.nodeUuid });
@@ -131,7 +132,7 @@ export class RunningCluster implements ClusterFront {
       isMember: (uuid) => memberOf(links.membership.list, uuid) !== undefined,
     });
     this.#scrub = new Scrub({ ...options, ...parts });
-    this.#statuses = new NodeStatuses(start, links, this.#scrub);
+    this.#statuses = new NodeStatuses(start, links, this.#scrub, doubts);
     this.examination = new Examination(start, links);
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
@@ -139,8 +140,7 @@ export class RunningCluster implements ClusterFront {
     const compareSoon = () => this.#states.compareSoon();
     this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports, compareSoon });
     this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
-    links.snapshots.confirmState = async (group, timeoutMs) =>
-      (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
+    this.#guardStates();
     const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));
     for (const task of leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }))
       this.whileLeading(task);
@@ -153,6 +153,15 @@ export class RunningCluster implements ClusterFront {
     });
   }
 
+  /** A state is compared before it leaves the node, unless a person has called it good. */
+  #guardStates(): void {
+    this.snapshots.confirmState = async (group, timeoutMs) =>
+      (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
+    this.snapshots.beforeGiving = async (group) => {
+      if (!(await this.jobs.isCalledGood(group))) await this.#states.beforeSnapshot(group);
+    };
+  }
+
   /** Opens the replicas of this node from its disk and connects to the other members. `start` begins the tick. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
     const links = linkUp(start);
@@ -160,7 +169,8 @@ export class RunningCluster implements ClusterFront {
     await links.snapshots.start();
     const meta = await MetaGroup.open({ ...start, ...links });
     links.replicas.add(meta);
-    const cluster = new RunningCluster(start, links, meta);
+    const doubts = await Doubts.load({ ...start.options.ports, path: `${start.options.dataDirectory}/doubts.json` });
+    const cluster = new RunningCluster(start, links, meta, doubts);
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
     return cluster;

@@ -13,10 +13,12 @@ import { decodeMessage, encodeMessage, StatesRequest, StatesResponse } from "@ri
 import type { ReportedStates, States } from "../base/state-difference.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Transport } from "../links/transport.ts";
+import type { Doubts } from "./doubts.ts";
 
 interface StateReportsParts {
   readonly replicas: Replicas;
   readonly transport: Pick<Transport, "readConnection">;
+  readonly doubts: Pick<Doubts, "gaveUncompared">;
   readonly logger: Logger;
 }
 
@@ -39,7 +41,7 @@ export class StateReports {
     const replicas = Array.from(groups).flatMap((group) => {
       const { raft, storage } = this.#parts.replicas.get(group) ?? {};
       if (raft === undefined || storage === undefined || raft.stopped !== undefined || raft.isSuspended) return [];
-      return [{ group, stateDigests: storage.stateDigests }];
+      return [{ group, stateDigests: storage.stateDigests, gaveUncompared: this.#parts.doubts.gaveUncompared(group) }];
     });
     return { replicas };
   }
@@ -48,8 +50,9 @@ export class StateReports {
   answer(bytes: Uint8Array): Uint8Array {
     const { groups } = decodeMessage(StatesRequest, bytes, "request for state digests");
     return encodeMessage(StatesResponse, {
-      groups: this.own(groups).replicas.map(({ group, stateDigests = [] }) => ({
+      groups: this.own(groups).replicas.map(({ group, stateDigests = [], gaveUncompared = false }) => ({
         group,
+        gaveUncompared,
         indexes: stateDigests.map(({ index }) => index),
         digests: hexBytes(stateDigests.map(({ digest }) => digest).join("")),
       })),
@@ -68,7 +71,13 @@ export class StateReports {
       const request = encodeMessage(StatesRequest, { groups });
       const reply = await transport.readConnection(node).unary("States", request, { timeoutMs: TIMEOUT_MS });
       const { groups: found } = decodeMessage(StatesResponse, reply, `state digests of node ${node}`);
-      return { replicas: found.map((one) => ({ group: one.group, stateDigests: digestsIn(one, node) })) };
+      return {
+        replicas: found.map((one) => ({
+          group: one.group,
+          stateDigests: digestsIn(one, node),
+          gaveUncompared: one.gaveUncompared,
+        })),
+      };
     } catch (error) {
       if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
         logger.warn("a member does not tell its state digests", { node, reason: asRingtideError(error).message });

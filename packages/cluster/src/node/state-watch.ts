@@ -1,7 +1,6 @@
 import {
   asRingtideError,
   type Clock,
-  type Disk,
   type GroupNumber,
   groupName,
   type Logger,
@@ -12,6 +11,8 @@ import {
 import { Flaw } from "../base/flaw.ts";
 import {
   differenceText,
+  firstContradiction,
+  lastAgreement,
   type ReportedStates,
   type Standing,
   type States,
@@ -24,7 +25,7 @@ import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
-import { Doubts } from "./doubts.ts";
+import type { Doubts } from "./doubts.ts";
 import type { StateReports } from "./state-reports.ts";
 
 interface StateWatchParts {
@@ -35,8 +36,7 @@ interface StateWatchParts {
   readonly peers: Pick<Peers, "isAlive">;
   readonly fitness: Fitness;
   readonly snapshots: Pick<Snapshots, "replaceState" | "aside">;
-  readonly dataDirectory: string;
-  readonly disk: Disk;
+  readonly doubts: Doubts;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -73,7 +73,7 @@ export class StateWatch {
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
-    this.#doubts = new Doubts({ ...parts, path: `${parts.dataDirectory}/doubts.json` });
+    this.#doubts = parts.doubts;
     this.#nextMs = parts.clock.monotonicMs() + SOON_MS;
     for (const group of parts.snapshots.aside.unusable) parts.fitness.note(group, Flaw.DIFFERS, true);
   }
@@ -113,7 +113,6 @@ export class StateWatch {
 
   async #compare(): Promise<void> {
     const { replicas, snapshots, logger } = this.#parts;
-    await this.#doubts.loaded;
     const differing = new Set<GroupNumber>();
     const groups = new Set(Array.from(replicas, ({ raft }) => raft.group));
     const comparable = Array.from(replicas).flatMap((replica) => {
@@ -181,8 +180,8 @@ export class StateWatch {
     { raft: { group }, snapshot }: Pick<GroupReplica, "raft" | "snapshot">,
     voters: readonly NodeId[],
   ): Promise<void> {
-    const { self, fitness, snapshots, clock } = this.#parts;
-    const telling = this.#doubts.telling(self, states, group, fitness.differs(group));
+    const { fitness, snapshots, clock } = this.#parts;
+    const telling = this.#weigh(states, group, voters);
     await this.#doubts.save();
     const standing = await this.#standing(telling, group, voters);
     const { aside } = snapshots;
@@ -200,6 +199,27 @@ export class StateWatch {
     snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length] ?? 0);
   }
 
+  /** Notes what these states say for and against this node's replica. Returns them without what it had before a doubt. */
+  #weigh(states: States, group: GroupNumber, voters: readonly NodeId[]): States {
+    const { self, fitness } = this.#parts;
+    const doubts = this.#doubts;
+    for (const node of states.keys()) {
+      // One that a majority has found wrong says nothing about others.
+      const isOut = (fitness.flawsOf(node, group) & Flaw.DIFFERS) !== 0;
+      if (node === self || isOut || standingOf(node, states, group, voters).is === "differs") continue;
+      const index = firstContradiction([self, node], states, group);
+      if (index !== undefined) doubts.raise(group, index);
+    }
+    const own = states.get(self)?.replicas.find((replica) => replica.group === group);
+    const { stateDigests: all = [] } = own ?? {};
+    // It was out of service before a restart.
+    if (fitness.differs(group) && doubts.since(group) === undefined) doubts.raise(group, all.at(-1)?.index ?? 0);
+    doubts.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
+    // A majority that contradicts it once does so for ever.
+    if (standingOf(self, states, group, voters).is === "differs") return states;
+    return ownFrom(doubts.since(group) ?? 0, self, states);
+  }
+
   /**
    * A replica that has applied all as the others may still have lost or changed something later. An advanced verification
    * finds that: then what this replica had at that log position is compared, too. After a restart that is forgotten, so a
@@ -209,6 +229,8 @@ export class StateWatch {
     const { self, snapshots, logger } = this.#parts;
     const standing = standingOf(self, states, group, voters);
     if (standing.is === "differs") return standing;
+    // Copies of one state have the same content too.
+    if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
     const wasOut = snapshots.aside.unusable.includes(group);
     const content = await this.#content(group, voters, wasOut);
     if (content === undefined) return standing;
@@ -234,38 +256,61 @@ export class StateWatch {
   }
 
   /**
-   * Compares a replica before its state leaves the node: another node could make it that of the majority, and a copy
-   * outside would keep it. Waits for a majority to have its newest checkpoint. False when one runs and has not got there
-   * within `timeoutMs`. True without a majority that runs, because nobody can tell then. DISK_CORRUPT when another replica
-   * has another state there, or had one before it went away, and no majority has this one.
+   * Compares a replica before a program gets its files: a copy outside would keep what is wrong. False when a majority runs
+   * and has not got to its newest checkpoint within `timeoutMs`. True without a majority that runs, because nobody can tell
+   * then. DISK_CORRUPT while the replica is in doubt.
    */
-  async confirm(group: GroupNumber, timeoutMs = CONFIRM_MS): Promise<boolean> {
+  async confirm(group: GroupNumber, timeoutMs: number): Promise<boolean> {
+    return (await this.#await(group, timeoutMs)) !== "late";
+  }
+
+  /**
+   * Compares a replica before another node gets its snapshot. The group may stand still until then, so the snapshot also
+   * goes when no majority can tell. The two replicas then count as no majority against a third one. DISK_CORRUPT while the
+   * replica is in doubt.
+   */
+  async beforeSnapshot(group: GroupNumber): Promise<void> {
+    const { replicas, logger } = this.#parts;
+    if ((await this.#await(group, CONFIRM_MS)) === "agrees") return;
+    logger.warn("a snapshot goes out that no majority could compare", { group: groupName(group) });
+    this.#doubts.giveUncompared(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
+    await this.#doubts.save();
+  }
+
+  /** Waits for a majority to have the newest checkpoint of this node's replica. `alone`: no majority runs. */
+  async #await(group: GroupNumber, timeoutMs: number): Promise<"agrees" | "alone" | "late"> {
     const { self, replicas, reports, peers, clock, fitness } = this.#parts;
-    const first = replicas.require(group).storage?.stateDigests.at(-1)?.index;
+    const newest = replicas.require(group).storage?.stateDigests.at(-1)?.index;
     // The meta group, and a state of an older cluster.
-    if (first === undefined) return true;
-    await this.#doubts.loaded;
+    if (newest === undefined) return "agrees";
     const beganMs = clock.monotonicMs();
     for (let stepMs = CONFIRM_STEPS_MS.first; ; stepMs = Math.min(stepMs * 2, CONFIRM_STEPS_MS.last)) {
-      fitness.requireTrue(group);
-      const { raft, storage } = replicas.require(group);
-      const { voters } = raft.status().configuration;
+      const { voters } = replicas.require(group).raft.status().configuration;
       const asked = voters.filter((node) => node !== self && peers.isAlive(node));
       const others = await reports.ask(new Map(asked.map((node) => [node, [group]])));
-      // A digest includes the ones before it, so a later checkpoint says as much.
-      const stateDigests = storage?.stateDigests.filter(({ index }) => index >= first) ?? [];
-      const states = new Map([...others, [self, { replicas: [{ group, stateDigests }] }]]);
-      if (standingOf(self, states, group, voters).is === "agrees") return true;
-      this.#doubts.telling(self, states, group, false);
-      if (this.#doubts.has(group)) {
-        await this.#doubts.save();
+      fitness.requireTrue(group);
+      const states: States = new Map([...others, [self, reports.own([group])]]);
+      const isCleared = standingOf(self, this.#weigh(states, group, voters), group, voters).is === "agrees";
+      if (isCleared) this.#doubts.forget(group);
+      await this.#doubts.save();
+      if (this.#doubts.since(group) !== undefined)
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
-      }
+      // A digest includes the ones before it, so a later checkpoint says as much.
+      if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees") return "agrees";
       const running = voters.filter((node) => (states.get(node)?.replicas.length ?? 0) > 0).length;
       const waitedMs = clock.monotonicMs() - beganMs;
-      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return true;
-      if (waitedMs >= timeoutMs) return false;
+      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return "alone";
+      if (waitedMs >= timeoutMs) return "late";
       await sleep(clock, stepMs);
     }
   }
+}
+
+/** The states without what this node had before a log index. */
+function ownFrom(first: number, self: NodeId, states: States): States {
+  const replicas = (states.get(self)?.replicas ?? []).map((replica) => ({
+    ...replica,
+    stateDigests: (replica.stateDigests ?? []).filter(({ index }) => index >= first),
+  }));
+  return new Map([...states, [self, { replicas }]]);
 }

@@ -81,8 +81,10 @@ export class Snapshots {
   readonly ranges: RangeLinks;
   readonly lost: LostFiles;
   readonly aside: SetAside;
-  /** Called before the state of a replica leaves the node; see `StateWatch.confirm`. */
-  confirmState: (group: GroupNumber, timeoutMs?: number) => Promise<boolean> = async () => true;
+  /** Called before a program gets files of a replica; see `StateWatch.confirm`. */
+  confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean> = async () => true;
+  /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
+  beforeGiving: (group: GroupNumber) => Promise<void> = async () => undefined;
   readonly #options: SnapshotsOptions;
   readonly #source: SnapshotSource;
   readonly #smallPuller: SnapshotPuller;
@@ -218,7 +220,7 @@ export class Snapshots {
       firstIndex: raft.status().firstIndex,
     });
     // Not before: the snapshot may have a newer checkpoint.
-    await this.confirmState(group);
+    await this.beforeGiving(group);
     return manifest;
   }
 

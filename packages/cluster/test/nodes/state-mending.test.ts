@@ -1,4 +1,4 @@
-import type { ClusterNode } from "@ringtide/cluster";
+import { type ClusterNode, type ClusterOptions, stateDifference } from "@ringtide/cluster";
 import { dataGroup } from "@ringtide/common";
 import { encodeCommand } from "@ringtide/engine";
 import { expect, it } from "vitest";
@@ -10,6 +10,8 @@ const GROUP = dataGroup(1, 0);
 /** Moments after the difference was found, in ms of virtual time. The replica is whole again after some 100 ms. */
 const MOMENTS = [0, 3, 8, 15, 25, 40, 60, 90, 130, 200].filter((_, i) => i % amount(3, 1) === 0);
 
+const SHORT_LOGS = { segmentBytes: 4096, memoryEntriesMin: 4, memoryEntriesMax: 8, logRetainEntries: 20 };
+
 function insert(time: number) {
   const values = [{ kind: "integer", value: BigInt(time) } as const];
   return {
@@ -19,8 +21,8 @@ function insert(time: number) {
 }
 
 /** Three nodes. `spoil` has node 3 apply an entry in another way, as a bug or a flipped bit would. */
-async function startThree() {
-  const nodes = new VirtualNodes({});
+async function startThree(changes: Partial<ClusterOptions> = {}) {
+  const nodes = new VirtualNodes(changes);
   const all = [1, 2, 3];
   await nodes.during(Promise.all(all.map((id) => nodes.start(id))));
   const node = (id: number) => nodes.running.get(id) as ClusterNode;
@@ -52,7 +54,16 @@ async function startThree() {
   const states = () => new Set(storages().map(({ stateDigests }) => stateDigests.at(-1)?.digest)).size;
   const isOut = () => node(1).cluster.peers.proofOf(3)?.flaws?.has(GROUP) === true;
   const isMended = () => nodes.until("it has the state of the others", () => states() === 1 && !isOut(), 120_000);
-  return { nodes, node, write, close, spoil, restart, states, isOut, isMended };
+  /** Node 2 is away until the others have cut what it lacks from their logs. */
+  const leaveBehind = async () => {
+    const { lastIndex } = replicaOf(node(2), GROUP).raft.status();
+    nodes.kill(2);
+    for (let row = 0; row < 100; row++) await write();
+    await close();
+    const isCut = (id: number) => replicaOf(node(id), GROUP).raft.status().firstIndex > lastIndex + 1;
+    await nodes.until("the logs are cut", () => isCut(1) && isCut(3));
+  };
+  return { nodes, node, write, close, spoil, restart, states, isOut, isMended, leaveBehind };
 }
 
 it.each(MOMENTS)("goes on to mend a replica that differs after kill -9, %i ms after that was found", async (ms) => {
@@ -139,3 +150,66 @@ it.each(["the regular comparison", "a snapshot that was asked for"])(
     await refusesSnapshot();
   },
 );
+
+it("gives its state to one that is far behind, when both agreed where the third one differed", async () => {
+  const { nodes, node, spoil, isMended, leaveBehind } = await startThree(SHORT_LOGS);
+  await nodes.pass(5000);
+  await spoil();
+  await leaveBehind();
+  await nodes.pass(70_000);
+  const right = replicaOf(node(1), GROUP).storage;
+  await nodes.during(nodes.start(2));
+  await isMended();
+  expect(replicaOf(node(1), GROUP).storage).toBe(right);
+});
+
+it.each([1, 3])(
+  "is mended from node %i, which is called good, when the third one is too far behind to tell",
+  async (good) => {
+    const { nodes, node, write, close, spoil, states, leaveBehind } = await startThree(SHORT_LOGS);
+    await nodes.pass(5000);
+    await leaveBehind();
+    await spoil();
+    await nodes.pass(70_000);
+    await nodes.during(nodes.start(2));
+    await write();
+    await nodes.pass(70_000);
+    expect(states()).toBe(3);
+    const digest = replicaOf(node(good), GROUP).storage.stateDigests.at(-1);
+    await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: good }));
+    await nodes.until("all have one state", () => states() === 1, 120_000);
+    await close();
+    expect(replicaOf(node(good), GROUP).storage.stateDigests).toContainEqual(digest);
+  },
+);
+
+it("makes no majority with a replica that got its state while nobody could compare it", async () => {
+  const { nodes, node, write, close, spoil, restart, states, leaveBehind } = await startThree(SHORT_LOGS);
+  await leaveBehind();
+  await nodes.pass(5000);
+  await spoil();
+  const right = replicaOf(node(1), GROUP).storage.stateDigests.at(-1);
+  nodes.kill(1);
+  await nodes.during(nodes.start(2));
+  await nodes.until("node 2 has the state of node 3", () => states() === 1);
+  await restart();
+  await nodes.during(nodes.start(1));
+  await nodes.pass(130_000);
+  const difference = stateDifference(await nodes.during(node(1).cluster.clusterStatus()), GROUP, [1, 2, 3]);
+  expect(difference).toMatchObject({ parties: [[2, 3], [1]], hasMajority: false });
+  await nodes.during(node(1).cluster.comparison.all((group) => group === GROUP, 10_000));
+  await nodes.pass(70_000);
+  expect(node(1).cluster.localStatus().statesAside).toBeUndefined();
+
+  await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: 1 }));
+  await nodes.until("all have one state", () => states() === 1, 120_000);
+  expect(replicaOf(node(1), GROUP).storage.stateDigests).toContainEqual(right);
+  await write();
+  await close();
+  await nodes.pass(70_000);
+  expect(
+    node(3)
+      .cluster.localStatus()
+      .replicas.filter(({ gaveUncompared }) => gaveUncompared),
+  ).toEqual([]);
+});

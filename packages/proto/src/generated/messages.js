@@ -5463,6 +5463,7 @@ export const ringtide = $root.ringtide = (() => {
             GroupStates.prototype.group = 0;
             GroupStates.prototype.indexes = $util.emptyArray;
             GroupStates.prototype.digests = $util.newBuffer([]);
+            GroupStates.prototype.gaveUncompared = false;
 
             GroupStates.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5477,6 +5478,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(18).uint64s(message.indexes);
                 if (message.digests != null && $Object.hasOwnProperty.call(message, "digests") && message.digests.length)
                     writer.uint32(26).bytes(message.digests);
+                if (message.gaveUncompared != null && $Object.hasOwnProperty.call(message, "gaveUncompared") && message.gaveUncompared !== false)
+                    writer.uint32(32).bool(message.gaveUncompared);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5540,6 +5543,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.digests = value;
                             else
                                 delete message.digests;
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.gaveUncompared = value;
+                            else
+                                delete message.gaveUncompared;
                             continue;
                         }
                     }

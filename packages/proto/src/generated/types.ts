@@ -467,6 +467,8 @@ export interface GroupStates {
   readonly indexes: readonly number[];
   /** The digest of each, 8 bytes. */
   readonly digests: Uint8Array;
+  /** The replica gave a snapshot that no majority could compare. Others may agree with it because they are its copies. */
+  readonly gaveUncompared: boolean;
 }
 export const GroupStates: MessageType<GroupStates> = messageType("GroupStates", ringtide.v1["GroupStates"] as never);
 

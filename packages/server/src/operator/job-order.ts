@@ -97,10 +97,16 @@ function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefi
 }
 
 function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId): void {
-  const { damagedFiles = 0, serves = false } = replicaOf(facts, group, node) ?? {};
-  if (damagedFiles === 0 && serves) return;
-  const state = damagedFiles > 0 ? "is damaged itself" : "does not serve";
-  throw new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
+  const { damagedFiles = 0, serves = false, lastIndex = 0 } = replicaOf(facts, group, node) ?? {};
+  const unfit = (state: string) =>
+    new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
+  if (damagedFiles > 0) throw unfit("is damaged itself");
+  if (!serves) throw unfit("does not serve");
+  const leader = Array.from(facts.statuses.keys(), (id) => replicaOf(facts, group, id)).find(
+    (one) => one?.role === "leader",
+  );
+  if (lastIndex + 1 < (leader?.firstIndex ?? 0))
+    throw unfit("is so far behind that it needs a snapshot itself: name another node");
 }
 
 /** With one more replica of its kind, a minority would be the majority, and the rest would get its state too. */

@@ -1,4 +1,5 @@
-import { stateDifference } from "@ringtide/cluster";
+import { replicaIn, stateDifference } from "@ringtide/cluster";
+import type { NodeId } from "@ringtide/common";
 import type { DifferenceCheck } from "./checks/difference-check.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 
@@ -15,11 +16,13 @@ export function callGood(cluster: SimCluster, differences: DifferenceCheck, say:
     const { open } = differences;
     const found = cluster.nodes.find(({ node }) => node !== undefined)?.node?.cluster;
     if (open === undefined || found === undefined) return;
-    const { node, group } = open;
+    const { group } = open;
     const nodes = found.metaState.membersOf(group);
-    const difference = stateDifference(await found.clusterStatus(), group, nodes);
-    const from = difference?.parties.find((party) => !party.includes(node))?.[0];
-    if (difference?.hasMajority !== false || from === undefined) return;
+    const statuses = await found.clusterStatus();
+    const appliedAt = (id: NodeId) => replicaIn(statuses.get(id), group)?.appliedIndex ?? 0;
+    // One that is far behind has no state to give.
+    const [from] = nodes.filter((id) => !differences.carries(id)).sort((a, b) => appliedAt(b) - appliedAt(a));
+    if (stateDifference(statuses, group, nodes)?.hasMajority !== false || from === undefined) return;
     say(`node ${from} is called good, because nobody else can tell`);
     await found.jobs.begin({ kind: "partial", nodes, groups: [group], from });
   };

@@ -75,6 +75,8 @@ export async function findDifferences(cluster: SimCluster, differences: Differen
     const closed = cluster.node(0).node?.cluster.coordinator.flush(open.group);
     closed?.catch(() => undefined); // the next one may succeed
     await cluster.run(CLOSE_EVERY_MS);
+    const members = cluster.node(0).node?.cluster.metaState.membersOf(open.group);
+    if (members !== undefined) differences.endIfEverywhere(members);
   }
 }
 
