@@ -16,7 +16,7 @@ export const RequestKind = {
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 
-/** A busy group is compared at most once within this time. Who asks again waits. */
+/** A busy group closes a file early for a comparison at most once within this time. Who asks again waits. */
 export const COMPARE_INTERVAL_MS = 15_000;
 
 const KNOWN: readonly number[] = Object.values(RequestKind);

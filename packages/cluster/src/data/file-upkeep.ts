@@ -66,8 +66,8 @@ export interface FileUpkeepParts {
 /** How often the files are searched for one that consists mostly of deleted points. */
 const GARBAGE_INTERVAL_MS = 60_000;
 /**
- * Files that are closed early have to be merged once more. So a group with more rows in memory than this is compared seldom,
- * however often somebody asks.
+ * Files that are closed early have to be merged once more. So a group with more rows in memory than this seldom closes one
+ * for a comparison, however often somebody asks.
  */
 const CHEAP_BYTES = 1024 * 1024;
 const COMPARE_STEP_MS = 100;
@@ -88,6 +88,10 @@ export class FileUpkeep {
   readonly #cleaning: Cleaning;
   #closeProposed = false;
   #nextComparisonMs = 0;
+  /** How many wait for a comparison. The next file that is closed anyway brings it. */
+  #waitingToCompare = 0;
+  /** The last CLOSE_FILE at which replicas are compared. */
+  #comparing: Promise<Applied> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
   /** Index of a file that consists mostly of deleted points. */
   #garbage: number | undefined;
@@ -150,7 +154,7 @@ export class FileUpkeep {
     this.#closeLimit.closing();
     const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged
-      .then(() => this.#close(writeTimeoutMs))
+      .then(() => (this.#waitingToCompare > 0 ? this.#closeComparing(writeTimeoutMs) : this.#close(writeTimeoutMs)))
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         logger.warn("could not close a file", { code, group: groupName(raft.group), reason: message });
@@ -209,11 +213,24 @@ export class FileUpkeep {
     if (!knows(agreed, "contentDigests"))
       throw new RingtideError("UNSUPPORTED", "replicas can be compared during writes once all nodes have this version");
     const isDear = () => storage().memtableBytes > CHEAP_BYTES && clock.monotonicMs() < this.#nextComparisonMs;
-    while (raft.status().role === "leader" && isDear()) await sleep(clock, COMPARE_STEP_MS);
+    const before = this.#comparing;
+    this.#waitingToCompare++;
+    try {
+      while (raft.status().role === "leader" && this.#comparing === before && isDear())
+        await sleep(clock, COMPARE_STEP_MS);
+    } finally {
+      this.#waitingToCompare--;
+    }
+    if (this.#comparing !== undefined && this.#comparing !== before) return this.#comparing;
     const pending = storage().contentDigests.find(({ content }) => content === undefined);
     if (pending !== undefined && raft.status().role === "leader") return { index: pending.index, affected: 0 };
-    this.#nextComparisonMs = clock.monotonicMs() + COMPARE_INTERVAL_MS;
-    return this.#close(timeoutMs, { contentVersion: 1 });
+    return this.#closeComparing(timeoutMs);
+  }
+
+  #closeComparing(timeoutMs: number): Promise<Applied> {
+    this.#nextComparisonMs = this.#parts.clock.monotonicMs() + COMPARE_INTERVAL_MS;
+    this.#comparing = this.#close(timeoutMs, { contentVersion: 1 });
+    return this.#comparing;
   }
 
   #close(timeoutMs: number, news: Pick<CloseOrder, "feeds" | "contentVersion"> = {}): Promise<Applied> {

@@ -166,3 +166,27 @@ async function renameSeries(nodes: VirtualNodes, id: number): Promise<void> {
   await kv.close();
   nodes.machine(id).kill();
 }
+
+it("closes no file early to compare a busy group again and again", async () => {
+  const memtableCloseBytes = 3_000_000;
+  const nodes = new VirtualNodes({ memtableCloseBytes, logCloseBytes: 100_000_000, compactionFiles: 1000 });
+  await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
+  const node = nodes.running.get(1) as ClusterNode;
+  const compare = async () => (await node.cluster.comparison.all((group) => group === GROUP, 30_000)).get(GROUP);
+  await nodes.during(compare());
+  let time = 0;
+  const write = async () => {
+    // The block has the text twice, because it is also its first value: 1.1 MB in all.
+    const values = [{ kind: "text", value: String(time).padEnd(560_000, "x") } as const];
+    const rows = [{ device: "root.a.d", time: BigInt(time++), measurements: ["note"], values }];
+    await nodes.during(writeCommand(node, GROUP, { kind: "insertRows", rows }));
+    await nodes.pass(2000);
+  };
+  for (let round = 1; round <= 4; round++) {
+    await write();
+    const compared = compare();
+    for (let row = 1; row < 3; row++) await write();
+    expect(Array.from((await nodes.during(compared, 1000))?.replicas.values() ?? [])).toEqual([agrees, agrees, agrees]);
+    expect(replicaOf(node, GROUP).storage.files()).toHaveLength(round);
+  }
+});
