@@ -2,6 +2,7 @@ import { CATALOGUE, type Occasion } from "@ringtide/testkit";
 import { afterAll, describe, expect, it } from "vitest";
 import { isFull as isFullRun } from "../support/amount.ts";
 import { type Kill, killDuringFormation, killUnderLoad, type RunResult, type Target } from "./support/kills.ts";
+import { killInRepairs } from "./support/repair-kills.ts";
 import { killInSnapshots } from "./support/snapshot-kills.ts";
 
 /** The whole catalogue takes several minutes. Without it, the pattern in FAILPOINTS or a selection decides. */
@@ -32,8 +33,9 @@ const SELECTION = {
     "answer.insert.before load",
   ],
   snapshot: ["kv.install.write.after snapshot"],
+  repair: ["install.link.after repair"],
 } as const satisfies Record<string, readonly string[]>;
-/** The failpoints under load for which `npm test` has time. `npm run test:full` has the others, and snapshots. */
+/** The failpoints under load for which `npm test` has time. `npm run test:full` has the others, snapshots and repairs. */
 const SHORT: readonly string[] = [
   "log.segment.write.partial load",
   "log.segment.sync.before start",
@@ -141,6 +143,14 @@ describe("a node that dies between two durable steps, and is started again", () 
     "catches up by a snapshot that its sender or its receiver died over",
     async () => {
       await killAtAll(snapshotTargets(), killInSnapshots);
+    },
+    isFull || pattern !== undefined ? FULL_MS : SHORT_MS,
+  );
+
+  it.runIf(isLong)(
+    "ends a repair that either side died over, without a new order",
+    async () => {
+      await killAtAll(chosen(targetsOf("repair"), SELECTION.repair), killInRepairs);
     },
     isFull || pattern !== undefined ? FULL_MS : SHORT_MS,
   );

@@ -129,6 +129,21 @@ describe("a disk with failpoints", () => {
     ]);
   });
 
+  it("tells the job and the copy that a repair makes from other notes and data files", async () => {
+    const { failpoints, disk } = create();
+    await disk.mkdir(`${directory}/repair`);
+    await disk.replaceFile(`${directory}/job.json`, utf8Bytes("{}"));
+    await disk.replaceFile(`${directory}/scrub.json`, utf8Bytes("{}"));
+    await (await disk.open(`${directory}/repair/16-1.tsfile`, "create")).close();
+    const passed = [...failpoints.hits.keys()].filter((name) => name.endsWith(".after"));
+    expect(passed).toEqual([
+      "repair.dir.make.after",
+      "job.replace.after",
+      "notes.replace.after",
+      "repair.create.after",
+    ]);
+  });
+
   it("holds the calls of a place back until it is released", async () => {
     const { failpoints, disk } = create();
     const file = await disk.open(path(), "create");

@@ -28,6 +28,7 @@ const DEATH_MS: Readonly<Record<Occasion, number>> = {
   balance: 20_000,
   torn: 20_000,
   snapshot: 60_000,
+  repair: 60_000,
 };
 const ATTEMPTS = 5;
 const TORN_WRITE: Target = { name: "log.segment.write.partial", occasion: "load", hit: 1 };

@@ -6,9 +6,10 @@
  * - `election`: while a group elects a leader;
  * - `balance`: when leadership goes back to the header;
  * - `torn`: a start after a crash in the middle of a write to the log;
- * - `snapshot`: when a replica is too far behind and gets a snapshot, at the sender or the receiver.
+ * - `snapshot`: when a replica is too far behind and gets a snapshot, at the sender or the receiver;
+ * - `repair`: during `nodetool repair`, at the node that is mended or at one that gives.
  */
-export type Occasion = "formation" | "start" | "load" | "election" | "balance" | "torn" | "snapshot";
+export type Occasion = "formation" | "start" | "load" | "election" | "balance" | "torn" | "snapshot" | "repair";
 
 export interface Failpoint {
   /** The part of the node, the call and the moment: `log.segment.sync.before`. */
@@ -87,8 +88,16 @@ const ROWS: readonly Row[] = [
   ["file.sync.after", "load", "a durable data file under a temporary name"],
   ["file.rename.before", "load", "a durable data file under a temporary name"],
   ["file.rename.after", "load", "a data file whose name was not synced, and not in the manifest"],
-  ["group.dir.sync.before", "load snapshot", "a data file whose name was not synced, and not in the manifest"],
-  ["group.dir.sync.after", "load snapshot", "a durable data file that is not in the manifest"],
+  [
+    "group.dir.sync.before",
+    "load snapshot repair",
+    "a data file whose name was not synced; a new one is not in the manifest",
+  ],
+  [
+    "group.dir.sync.after",
+    "load snapshot repair",
+    "a durable data file that is not in the manifest, or is mended and not in use",
+  ],
   ["kv.checkpoint.write.before", "load", "a durable data file that is not in the manifest"],
   ["kv.checkpoint.write.after", "load", "a checkpoint behind which the log was not cut"],
   ["kv.merge.write.before", "load", "a merged data file that is not in the manifest"],
@@ -121,10 +130,10 @@ const ROWS: readonly Row[] = [
   ["snapshots.dir.remove.after", "start", "no directory of snapshots"],
   ["snapshots.dir.make.before", "start", "no directory of snapshots"],
   ["snapshots.dir.make.after", "start", "an empty directory of snapshots"],
-  ["repair.dir.remove.before", "start", "copies of data files that a repair had fetched"],
-  ["repair.dir.remove.after", "start", "no directory of repairs"],
-  ["repair.dir.make.before", "start", "no directory of repairs"],
-  ["repair.dir.make.after", "start", "an empty directory of repairs"],
+  ["repair.dir.remove.before", "start repair", "copies of data files that a repair had fetched"],
+  ["repair.dir.remove.after", "start repair", "no directory of repairs"],
+  ["repair.dir.make.before", "start repair", "no directory of repairs"],
+  ["repair.dir.make.after", "start repair", "an empty directory of repairs"],
 
   ["send.snapshot.before", "snapshot", "a replica that is too far behind, and was not told that there is a snapshot"],
   ["send.snapshot.after", "snapshot", "an offered snapshot, of a leader that is gone"],
@@ -161,22 +170,44 @@ const ROWS: readonly Row[] = [
   ["incoming.create.before", "snapshot", "an incoming snapshot that lacks a file"],
   ["incoming.create.after", "snapshot", "an incoming file without bytes"],
   ["incoming.write.before", "snapshot", "an incoming file that lacks its end"],
-  ["incoming.write.partial", "snapshot", "an incoming file that ends within a piece"],
+  ["incoming.write.partial", "snapshot repair", "an incoming file that ends within a piece"],
   ["incoming.write.after", "snapshot", "an incoming file that was not synced"],
   ["incoming.sync.before", "snapshot", "a whole incoming file that was not synced"],
   ["incoming.sync.after", "snapshot", "a durable incoming file"],
   ["incoming.dir.sync.before", "snapshot", "all incoming files, their names not synced"],
   ["incoming.dir.sync.after", "snapshot", "a whole incoming snapshot, and the replica as it was"],
-  ["install.unlink.before", "snapshot", "a checked snapshot, the group's directory as it was"],
-  ["install.unlink.after", "snapshot", "a checked snapshot, the group's directory as it was"],
-  ["install.link.before", "snapshot", "a checked snapshot whose file is not in the group's directory"],
-  ["install.link.after", "snapshot", "an incoming file beside those of the old manifest"],
-  ["kv.install.write.before", "snapshot", "all incoming files in the group's directory, and the old manifest"],
-  ["kv.install.write.after", "snapshot", "the new manifest, its files under their incoming names"],
-  ["install.rename.before", "snapshot", "the new manifest, some of its files under their incoming names"],
-  ["install.rename.after", "snapshot", "the new manifest, a file with its name, which was not synced"],
-  ["incoming.dir.remove.before", "snapshot", "a replica that is its snapshot, and the incoming files still"],
+  ["install.unlink.before", "snapshot repair", "a checked file that is not linked yet, or has its name already"],
+  ["install.unlink.after", "snapshot repair", "the same, and nothing under its incoming name"],
+  ["install.link.before", "snapshot repair", "a checked file that is not in the group's directory"],
+  ["install.link.after", "snapshot repair", "an incoming file beside those of the old manifest, or the damaged one"],
+  ["kv.install.write.before", "snapshot repair", "all incoming files in the group's directory, and the old manifest"],
+  ["kv.install.write.after", "snapshot repair", "the new manifest, its files under their incoming names"],
+  ["install.rename.before", "snapshot repair", "a manifest with some of its files under their incoming names"],
+  ["install.rename.after", "snapshot repair", "a file of the manifest with its name, which was not synced"],
+  ["incoming.dir.remove.before", "snapshot repair", "a replica that is its snapshot, and the incoming files still"],
   ["incoming.dir.remove.after", "snapshot", "a replica that is its snapshot, and has nothing of the log behind it"],
+
+  ["job.replace.before", "repair", "an order, a finding, progress or the end of a job that is in memory only"],
+  ["job.replace.partial", "repair", "the job as it was, and half of its next state under a temporary name"],
+  ["job.replace.written", "repair", "the job as it was, and its whole next state under a temporary name"],
+  ["job.replace.after", "repair", "a state of the job that no other node has heard of"],
+  ["repair.unlink.before", "repair", "a damaged file without a copy, or a mended one with a second name"],
+  ["repair.unlink.after", "repair", "a damaged or a mended file, and an empty directory of repairs"],
+  ["repair.create.before", "repair", "a damaged file whose bad blocks were known in memory only"],
+  ["repair.create.after", "repair", "a damaged file, and an empty copy"],
+  ["repair.write.before", "repair", "a copy that lacks its last blocks"],
+  ["repair.write.partial", "repair", "a copy that ends within a block"],
+  ["repair.write.after", "repair", "a copy with some or all blocks, not synced"],
+  ["repair.sync.before", "repair", "a whole copy that was not synced"],
+  ["repair.sync.after", "repair", "a durable copy whose digest was not checked"],
+  ["answer.blockDigests.before", "repair", "a node that has asked for the digests of blocks, and gets none"],
+  ["answer.blockDigests.partial", "repair", "a node that has half of the digests"],
+  ["answer.blockDigests.after", "repair", "a node that knows which blocks it needs, from a node that is gone"],
+  ["answer.filePart.before", "repair", "a node that has asked for a block or a file, and gets nothing"],
+  ["answer.filePart.partial", "repair", "a node that has the beginning of a block or a file"],
+  ["answer.filePart.after", "repair", "a node that has a block or a file, from a node that is gone"],
+  ["answer.job.before", "repair", "a member that seems to have no part in a job, though it may have begun it"],
+  ["answer.job.after", "repair", "a member that is gone right after it told of its part, or took the order"],
 ];
 
 /** All failpoints. */

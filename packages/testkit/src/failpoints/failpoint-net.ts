@@ -20,6 +20,13 @@ const MESSAGE_PLACES: Readonly<Record<number, string>> = {
 /** The place of the answers on each stream that this node serves, by method. */
 const ANSWER_PLACES: Readonly<Record<string, string>> = { Insert: "answer.insert", Forward: "answer.forward" };
 
+/** The same for calls with one answer, and for those that are answered with a stream of bytes. */
+const UNARY_PLACES: Readonly<Record<string, string>> = { Job: "answer.job" };
+const BYTES_PLACES: Readonly<Record<string, string>> = {
+  BlockDigests: "answer.blockDigests",
+  FilePart: "answer.filePart",
+};
+
 /** The places that a message passes on a stream that this node has opened. */
 function placesSent(method: string, message: Uint8Array): readonly string[] {
   if (method === "Forward") return ["send.forward"];
@@ -33,7 +40,10 @@ function placesSent(method: string, message: Uint8Array): readonly string[] {
   return [...places];
 }
 
-/** A net with a failpoint before and after each message of a stream. `dial` redirects connections to other nodes. */
+/**
+ * A net with a failpoint before and after each message of a stream, and around the answers of a repair. `dial`
+ * redirects connections to other nodes.
+ */
 export function failpointNet(inner: Net, clock: Clock, failpoints: Failpoints, dial: DialMap): Net {
   const wrapStream = (stream: MessageStream, placesOf: (message: Uint8Array) => readonly string[]): MessageStream =>
     new FailpointStream(stream, clock, failpoints, placesOf);
@@ -48,7 +58,10 @@ export function failpointNet(inner: Net, clock: Clock, failpoints: Failpoints, d
     listen: (address, options) =>
       inner.listen(address, {
         ...options,
-        handlers: wrapHandlers(options.handlers, (stream, place) => wrapStream(stream, () => [place])),
+        handlers: {
+          ...wrapHandlers(options.handlers, (stream, place) => wrapStream(stream, () => [place])),
+          ...wrapAnswers(options.handlers, clock, failpoints),
+        },
       }),
   };
 }
@@ -90,6 +103,56 @@ function wrapHandlers(
   return { ...handlers, duplex: Object.fromEntries(duplex) };
 }
 
+function wrapAnswers(handlers: ServiceHandlers, clock: Clock, failpoints: Failpoints): ServiceHandlers {
+  const unary = Object.entries(handlers.unary ?? {}).map(([method, handle]): [string, typeof handle] => {
+    const place = UNARY_PLACES[method];
+    if (place === undefined) return [method, handle];
+    return [
+      method,
+      async (...call) => {
+        const answer = await handle(...call);
+        failpoints.reach(`${place}.before`);
+        reachOnceSent(`${place}.after`, clock, failpoints);
+        return answer;
+      },
+    ];
+  });
+  const streams = Object.entries(handlers.serverStream ?? {}).map(([method, handle]): [string, typeof handle] => {
+    const place = BYTES_PLACES[method];
+    return [method, place === undefined ? handle : (...call) => answerBytes(handle(...call), place, clock, failpoints)];
+  });
+  return { unary: Object.fromEntries(unary), serverStream: Object.fromEntries(streams) };
+}
+
+/** `before` and `after` are those of the whole answer. `partial` is passed with each piece of it. */
+async function* answerBytes(
+  pieces: AsyncIterable<Uint8Array>,
+  place: string,
+  clock: Clock,
+  failpoints: Failpoints,
+): AsyncGenerator<Uint8Array> {
+  failpoints.reach(`${place}.before`);
+  for await (const piece of pieces) {
+    if (reachOnceSent(`${place}.partial`, clock, failpoints)) {
+      yield piece.subarray(0, piece.length >>> 1);
+      // Neither the rest nor the end of the stream may follow.
+      await Promise.withResolvers<never>().promise;
+    }
+    yield piece;
+  }
+  reachOnceSent(`${place}.after`, clock, failpoints);
+}
+
+/**
+ * True when the process is to die here. It does two turns of the main loop later. The kernel has the bytes by then, so
+ * the other side still receives them.
+ */
+function reachOnceSent(name: string, clock: Clock, failpoints: Failpoints): boolean {
+  const isDue = failpoints.isDue(name);
+  if (isDue) clock.nextTurn(() => clock.nextTurn(() => failpoints.die(name)));
+  return isDue;
+}
+
 class FailpointStream implements MessageStream {
   readonly #inner: MessageStream;
   readonly #clock: Clock;
@@ -112,13 +175,8 @@ class FailpointStream implements MessageStream {
     const places = this.#placesOf(message);
     for (const place of places) this.#failpoints.reach(`${place}.before`);
     const goesOn = this.#inner.write(message);
-    for (const place of places) if (this.#failpoints.isDue(`${place}.after`)) this.#dieOnceSent(`${place}.after`);
+    for (const place of places) reachOnceSent(`${place}.after`, this.#clock, this.#failpoints);
     return goesOn;
-  }
-
-  /** Dies two turns of the main loop later. The kernel has the bytes by then, so the other side still receives them. */
-  #dieOnceSent(name: string): void {
-    this.#clock.nextTurn(() => this.#clock.nextTurn(() => this.#failpoints.die(name)));
   }
 
   get queuedBytes(): number {

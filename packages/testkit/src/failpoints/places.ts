@@ -10,9 +10,11 @@ const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/groups\/\d+\/.*\.incoming$/, "install"],
   [/\/incoming\//, "incoming"],
   [/\/snapshots\//, "snapshot"],
+  [/\/repair\/[^/]+$/, "repair"],
   [/\/identity\.json$/, "identity"],
+  [/\/job\.json$/, "job"],
   // What a node remembers of its own work, and of the other nodes.
-  [/\/(ages|ages-copy|scrub|job)\.json$/, "notes"],
+  [/\/(ages|ages-copy|scrub)\.json$/, "notes"],
   [/\/segment-\d+\.log$/, "log.segment"],
   [/\/hardstate$/, "log.hardstate"],
   [/\/cuts$/, "log.cuts"],

@@ -1,0 +1,217 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { addressOf } from "@ringtide/cli";
+import { connect, type JobReport, operate } from "@ringtide/client";
+import { groupName, META_GROUP } from "@ringtide/common";
+import { mendingBlockBytes } from "@ringtide/tsfile";
+import { eventually } from "../../support/cluster.ts";
+import { dataFilesIn, flip } from "../../support/damage.ts";
+import { Script } from "../../support/scripts.ts";
+import { Cluster } from "./cluster.ts";
+import { died, endsWithin, type Kill, type RunResult, SETTINGS, type Target, verifyAfter } from "./kills.ts";
+import { Load } from "./load.ts";
+import type { NodeProcess } from "./node-process.ts";
+import { casesOf, type RepairCase } from "./repair-cases.ts";
+import { lossOf } from "./verify.ts";
+
+/** No merge takes the damaged file away, and no scrub finds it: only the job can have it mended. */
+const ONLY_JOBS_MEND = { compaction_files: "1000", scrub_days: "0" };
+const FILE_ROWS = 900;
+const LEAST_BLOCKS = 3;
+const SLOW_BYTES_PER_SECOND = 1_000_000;
+const STEP_MS = 60_000;
+/** When the node dies that hands out the order, the others may hear of the job only a minute later. */
+const END_MS = 120_000;
+/** nodetool says this when the order is acknowledged. */
+const ACKNOWLEDGED = "It goes on if you end this program";
+
+/**
+ * Runs one cluster under load in which a data file is damaged and repaired again and again. A node dies in each repair,
+ * at one target after the other.
+ */
+export async function killInRepairs(targets: readonly Target[]): Promise<RunResult> {
+  const cluster = await Cluster.start({ program: "failpoints", settings: { ...SETTINGS, ...ONLY_JOBS_MEND } });
+  try {
+    const filled = await fill(cluster);
+    const run = new RepairRun(cluster, filled);
+    const load = await Load.start({ addresses: cluster.addresses, writers: 3, rows: 5, paceMs: 100 });
+    const missed: Target[] = [];
+    try {
+      for (const target of targets)
+        for (const how of casesOf(target.name)) {
+          if (!(await run.kill(target, how))) missed.push(target);
+          await load.goesOn(target.name);
+        }
+    } catch (error) {
+      await load.stop();
+      throw error;
+    }
+    const acknowledgedRows = filled.acknowledgedRows + (await verifyAfter(run.kills, cluster, load));
+    return { kills: run.kills, missed, acknowledgedRows, hits: cluster.hits() };
+  } finally {
+    await cluster.end();
+  }
+}
+
+/** Gives each group a data file of several blocks. Returns the record of its rows. */
+async function fill(cluster: Cluster): Promise<Load> {
+  const { addresses } = cluster;
+  const load = await Load.start({ addresses, storageGroup: "root.old", writers: 3, textBytes: 500, paceMs: 30 });
+  await eventually("there are rows for a file", STEP_MS, async () =>
+    load.writers.every((writer) => writer.acknowledgedRows >= FILE_ROWS),
+  ).finally(() => load.stop());
+  const session = await connect({ addresses });
+  await session.execute("FLUSH").finally(() => session.close());
+  // FLUSH waits only for the file of the leader.
+  await eventually("each replica has the checkpoint", STEP_MS, async () => {
+    const groups = (await cluster.status()).groups.filter(({ group }) => group !== groupName(META_GROUP));
+    const indexes = groups.map(({ replicas }) => new Set(replicas.map(({ checkpointIndex = 0 }) => checkpointIndex)));
+    return indexes.every((ofGroup) => ofGroup.size === 1 && !ofGroup.has(0));
+  });
+  return load;
+}
+
+/** The parts that the nodes play in one repair. */
+interface Roles {
+  readonly mended: NodeProcess;
+  /** It takes the order. */
+  readonly asked: NodeProcess;
+  readonly victims: readonly NodeProcess[];
+  /** It does not die, and tells how far the job is. */
+  readonly witness: NodeProcess;
+}
+
+class RepairRun {
+  readonly kills: Kill[] = [];
+  readonly #cluster: Cluster;
+  readonly #filled: Load;
+  /** The file that is damaged, by its path below `groups`, and what it has to contain. */
+  readonly #file: string;
+  readonly #bytes: Buffer;
+  #turn = 0;
+
+  constructor(cluster: Cluster, filled: Load) {
+    this.#cluster = cluster;
+    this.#filled = filled;
+    [this.#file = ""] = dataFilesIn(cluster.node(1).spec.dataDirectory);
+    this.#bytes = readFileSync(this.#pathAt(cluster.node(1)));
+    if (Math.ceil(this.#bytes.length / mendingBlockBytes(this.#bytes.length)) < LEAST_BLOCKS)
+      throw new Error(`${this.#file} has only ${this.#bytes.length} bytes`);
+  }
+
+  #pathAt(node: NodeProcess): string {
+    return `${node.spec.dataDirectory}/groups/${this.#file}`;
+  }
+
+  /** False when no node passed the target. */
+  async kill(target: Target, how: RepairCase): Promise<boolean> {
+    for (let hit = 1; ; hit++) {
+      const roles = await this.#nextRoles(how);
+      const hasDied = await this.#repair({ ...target, hit }, how, roles).catch((error: unknown) => {
+        const logs = this.#cluster.nodes.map((node) => `node ${node.number}:\n${node.logTail()}`);
+        const story = `${target.name} (${hit}), node ${roles.mended.number} is mended, ${JSON.stringify(how)}`;
+        throw new Error([String(error), story, ...logs].join("\n"), { cause: error });
+      });
+      if (!hasDied || how.isAtEachPass !== true) return hasDied || hit > 1;
+    }
+  }
+
+  /** The nodes are mended in turn, so leaders and followers are. */
+  async #nextRoles({ dies }: RepairCase): Promise<Roles> {
+    const cluster = this.#cluster;
+    const mended = cluster.node((this.#turn++ % cluster.nodes.length) + 1);
+    const name = groupName(Number(dirname(this.#file)));
+    const { replicas = [] } = (await cluster.status()).groups.find(({ group }) => group === name) ?? {};
+    // In this order they are asked to give.
+    const [giver, other] = replicas.map(({ node }) => cluster.node(node)).filter((node) => node !== mended);
+    if (giver === undefined || other === undefined) throw new Error(`${name} has no three replicas`);
+    if (dies === "mended" || dies === "asked")
+      return { mended, asked: dies === "asked" ? mended : other, victims: [mended], witness: other };
+    return { mended, asked: mended, victims: dies === "giver" ? [giver] : [giver, other], witness: mended };
+  }
+
+  /** Damages the file, and has it repaired. False when the job ended before the victims came to the target. */
+  async #repair(target: Target, how: RepairCase, roles: Roles): Promise<boolean> {
+    const { mended, victims, witness } = roles;
+    const { since: last } = await jobAt(witness);
+    const { name, hit } = how.first === undefined ? target : { name: how.first, hit: 1 };
+    const die = { name, hit, ...(how.behind !== undefined && { behind: how.behind }) };
+    flip(this.#pathAt(mended), this.#bytes.length >>> 1);
+    for (const node of victims) await node.order({ die });
+    const isAcknowledged = await order(how, roles);
+    const isOver = async () => isDone(await jobAt(witness), last);
+    await eventually(
+      "a node dies, or the job ends",
+      STEP_MS,
+      async () => victims.every((node) => !node.isRunning) || (await isOver()),
+    );
+    for (const node of victims) if (node.isRunning) await node.order({});
+    const dead = victims.filter((node) => !node.isRunning);
+    for (const node of dead) await this.#startAgain(node, { ...target, name, hit }, target);
+    await this.#cluster.ready();
+    // Only an order that was not acknowledged, and that no node has, may be lost.
+    if (!isAcknowledged && (await jobAt(witness)).since === last) await order(how, roles);
+    await eventually("the job ends by itself", END_MS, isOver).catch(async (error: unknown) => {
+      throw new Error(`${String(error)}: ${JSON.stringify(await jobAt(witness))}`);
+    });
+    await this.#requireWhole(mended);
+    return dead.length === victims.length;
+  }
+
+  /** A node that has died on the way to the target comes to it during its start. */
+  async #startAgain(node: NodeProcess, diedAt: Target, target: Target): Promise<void> {
+    this.kills.push(await died(node, diedAt));
+    if (diedAt.name !== target.name) {
+      node.start(target);
+      if (!(await endsWithin(node, STEP_MS))) throw new Error(`node ${node.number} has started without dying`);
+      this.kills.push(await died(node, target));
+    }
+    node.start();
+  }
+
+  /** The file comes first: a query would have it mended too. */
+  async #requireWhole(mended: NodeProcess): Promise<void> {
+    const path = this.#pathAt(mended);
+    if (!readFileSync(path).equals(this.#bytes)) throw new Error(`the job is done, and ${path} is still damaged`);
+    // After a start, a node calls a file mended only when it has read it again.
+    await eventually("the job calls the file mended", STEP_MS, async () =>
+      (await jobAt(mended)).damages.every(({ isMended }) => isMended),
+    );
+    await eventually("no copy is left behind", STEP_MS, async () => {
+      const incoming = readdirSync(dirname(path)).filter((name) => name.endsWith(".incoming"));
+      return incoming.length + readdirSync(`${mended.spec.dataDirectory}/repair`).length === 0;
+    });
+    await this.#cluster.ready();
+    await this.#cluster.caughtUp();
+    const { lostRows, wrongRows, examples } = await lossOf(this.#cluster, this.#filled);
+    if (lostRows + wrongRows > 0) throw new Error(`${lostRows} rows lost, ${wrongRows} wrong:\n${examples.join("\n")}`);
+  }
+}
+
+function jobAt(node: NodeProcess): Promise<JobReport> {
+  return operate<JobReport>(addressOf(node.rpc), { do: "job" });
+}
+
+/** The whole job is also called done while a node is away, so each node has to say so. */
+function isDone({ state, since, nodes }: JobReport, sinceOfLast: string | undefined): boolean {
+  return since !== sinceOfLast && state === "done" && nodes.every((node) => node.state === "done");
+}
+
+/** Orders the repair, and ends the program. False when the node died before it had acknowledged the order. */
+async function order({ repair }: RepairCase, { asked, mended }: Roles): Promise<boolean> {
+  const { host, port } = addressOf(asked.rpc);
+  const options = {
+    partial: [],
+    slow: ["--limit", String(SLOW_BYTES_PER_SECOND)],
+    full: ["--full", "--node", String(mended.number)],
+  }[repair];
+  const program = new Script("nodetool.sh", ["-h", host, "-p", String(port), "repair", ...options]);
+  await eventually(
+    "the order is answered",
+    STEP_MS,
+    async () => program.err.includes(ACKNOWLEDGED) || program.child.exitCode !== null,
+  ).finally(() => program.end());
+  if (program.err.includes(ACKNOWLEDGED)) return true;
+  if (await endsWithin(asked, STEP_MS)) return false;
+  throw new Error(`node ${asked.number} lives, and has not taken the order: ${program.err}`);
+}
