@@ -186,7 +186,8 @@ it("closes no file early to compare a busy group again and again", async () => {
     await write();
     const compared = compare();
     for (let row = 1; row < 3; row++) await write();
-    expect(Array.from((await nodes.during(compared, 1000))?.replicas.values() ?? [])).toEqual([agrees, agrees, agrees]);
-    expect(replicaOf(node, GROUP).storage.files()).toHaveLength(round);
+    const { index, replicas } = (await nodes.during(compared, 1000)) ?? {};
+    expect(Array.from(replicas?.values() ?? [])).toEqual([agrees, agrees, agrees]);
+    expect(replicaOf(node, GROUP).storage.files()[round - 1]).toMatchObject({ index, points: 3 });
   }
 });
