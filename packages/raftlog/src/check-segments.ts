@@ -17,8 +17,6 @@ interface CheckedRecords {
 
 /** A worker thread reads this much at a time. Other tasks get their turns in between. */
 const STEP_BYTES = 32 * 1024 * 1024;
-/** Large, because each read waits for its turn on the processor. */
-const WINDOW_BYTES = 8 * 1024 * 1024;
 
 export const CHECK_RECORDS: ComputeTask<RecordRange, CheckedRecords> = {
   module: import.meta.url,
@@ -37,7 +35,7 @@ export async function checkRecords(
       isStep = place - from >= STEP_BYTES;
       return !isStep;
     };
-    const offset = await scanRecords(file, from, to, isWithinStep, WINDOW_BYTES);
+    const offset = await scanRecords(file, from, to, isWithinStep);
     return { offset, isSound: isStep || offset === to };
   } finally {
     await file.close();

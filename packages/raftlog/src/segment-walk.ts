@@ -111,11 +111,11 @@ class Window {
   filled = 0;
   #nextOffset: number;
 
-  constructor(file: DiskFile, fromOffset: number, sizeBytes: number, windowBytes = WINDOW_BYTES) {
+  constructor(file: DiskFile, fromOffset: number, sizeBytes: number) {
     this.#file = file;
     this.#sizeBytes = sizeBytes;
     this.#nextOffset = fromOffset;
-    this.bytes = new Uint8Array(Math.max(0, Math.min(windowBytes, sizeBytes - fromOffset)));
+    this.bytes = new Uint8Array(Math.max(0, Math.min(WINDOW_BYTES, sizeBytes - fromOffset)));
     this.view = new DataView(this.bytes.buffer);
   }
 
@@ -158,14 +158,8 @@ type Visit = (view: DataView, at: number, offset: number, length: number) => boo
  * Checks the records of a file in [from, to), one after the other. Returns the offset of the first record that is
  * damaged or not whole; `to` when there is none.
  */
-export async function scanRecords(
-  file: DiskFile,
-  from: number,
-  to: number,
-  visit: Visit,
-  windowBytes?: number,
-): Promise<number> {
-  const window = new Window(file, from, to, windowBytes);
+export async function scanRecords(file: DiskFile, from: number, to: number, visit: Visit): Promise<number> {
+  const window = new Window(file, from, to);
   while (window.left >= HEADER_BYTES) {
     if (!window.has(HEADER_BYTES)) await window.fill(HEADER_BYTES);
     if (!window.has(HEADER_BYTES)) break;
