@@ -22,7 +22,7 @@ const { values: args } = parseArgs({
     turns: { type: "string", default: "3" },
     /** Of the large cluster. The small one has a hundredth. */
     points: { type: "string", default: "100e6" },
-    /** Of each ingest. A busy group is compared once in 15 s, so a shorter one has no comparison with full memtables. */
+    /** Of each ingest. A shorter one has no comparison with full memtables. */
     seconds: { type: "string", default: "20" },
     json: { type: "boolean", default: false },
   },
@@ -214,11 +214,15 @@ async function partial(cluster: Cluster) {
   return { movedToDamaged: range(ratios) };
 }
 
-/** Ingest with and without one `verify --advanced` after the other, in turns. */
-async function ingest(cluster: Cluster) {
+/**
+ * Ingest with and without one `verify --advanced` after the other, in turns. Each side has a new cluster: in one that goes on,
+ * a merge of large files would fall to one side alone.
+ */
+async function ingest(directory: string) {
   const [ratios, rates]: [number[], number[]] = [[], []];
   let comparedGroups = 0;
   const measure = async (isVerified: boolean) => {
+    const cluster = await Cluster.start(directory, points);
     const endMs = performance.now() + measureMs;
     const goOn = () => performance.now() < endMs;
     const verifying = async () => {
@@ -227,11 +231,13 @@ async function ingest(cluster: Cluster) {
     const writing = async () => {
       const before = cluster.points;
       const seconds = await secondsOf(() => cluster.write(goOn));
-      // Each side begins with empty memtables, and the last comparison need not wait for its turn.
+      // The last comparison need not wait for its turn.
       await cluster.flush();
       return (cluster.points - before) / 1e6 / seconds;
     };
-    return (await Promise.all([writing(), verifying()]))[0];
+    const [rate] = await Promise.all([writing(), verifying()]);
+    await cluster.close();
+    return rate;
   };
   for (const turn of turns) {
     const { ours, theirs } = await runBoth(turn, { ours: true, theirs: false }, measure);
@@ -249,8 +255,9 @@ async function run(directory: string): Promise<void> {
   const sizes = { largePoints: large.points, smallPoints: small.points };
   const compared = await plain(large, small);
   await small.close();
-  const all = { ...sizes, ...compared, ...(await deep(large)), ...(await partial(large)), ...(await ingest(large)) };
+  const ofLarge = { ...(await deep(large)), ...(await partial(large)) };
   await large.close();
+  const all = { ...sizes, ...compared, ...ofLarge, ...(await ingest(`${directory}/ingest`)) };
   const [many, few] = [all.largePoints, all.smallPoints].map((count) => `${short(count / 1e6)} M`);
   printTable([
     ["", "smallest / median / largest"],
