@@ -17,9 +17,9 @@ function digestsIn(reported: ReportedStates | undefined, group: GroupNumber) {
   return reportIn(reported, group)?.stateDigests ?? [];
 }
 
-/** Some of these nodes may agree only because one has copied the other. So they outvote nobody. */
-function mayBeCopies(nodes: readonly NodeId[], states: States, group: GroupNumber): boolean {
-  return nodes.some((node) => reportIn(states.get(node), group)?.gaveUncompared === true);
+/** Others may agree with these nodes only because they have copied them. A party with one of them outvotes nobody. */
+function copiedAmong(nodes: readonly NodeId[], states: States, group: GroupNumber): readonly NodeId[] {
+  return nodes.filter((node) => reportIn(states.get(node), group)?.gaveUncompared === true);
 }
 
 /** Nodes whose replicas have the same state at a checkpoint. */
@@ -47,6 +47,8 @@ export interface StateDifference {
   readonly parties: readonly (readonly NodeId[])[];
   /** The first party is a majority of the voters. Otherwise nobody can say who is right. */
   readonly hasMajority: boolean;
+  /** Nodes of the first party that gave snapshots which nobody could compare. Missing when there are none. */
+  readonly copied?: readonly NodeId[];
 }
 
 /**
@@ -68,8 +70,9 @@ export function stateDifference(
   // The checkpoint that most replicas have says most.
   const [{ parties } = first] = differing.toSorted((a, b) => b.parties.flat().length - a.parties.flat().length);
   const votes = voters.filter((id) => parties[0]?.includes(id));
-  const hasMajority = votes.length > voters.length / 2 && !mayBeCopies(votes, states, group);
-  return { since: first.index, parties, hasMajority };
+  const copied = copiedAmong(votes, states, group);
+  if (copied.length > 0) return { since: first.index, parties, hasMajority: false, copied };
+  return { since: first.index, parties, hasMajority: votes.length > voters.length / 2 };
 }
 
 /** How the state of one replica compares with that of a majority. */
@@ -80,10 +83,18 @@ export type Standing =
   /** Too few have a checkpoint in common with it, or there is no majority. */
   | { readonly is: "unknown" };
 
-export function standingOf(node: NodeId, states: States, group: GroupNumber, voters: readonly NodeId[]): Standing {
+/** `isInDoubt`: another replica has contradicted this one before, whether or not it is heard now. */
+export function standingOf(
+  node: NodeId,
+  states: States,
+  group: GroupNumber,
+  voters: readonly NodeId[],
+  isInDoubt = false,
+): Standing {
   for (const { index, digest } of digestsIn(states.get(node), group).toReversed()) {
     const [largest, rival] = partiesAt(index, states, group, voters);
-    if (rival !== undefined && mayBeCopies(largest?.nodes ?? [], states, group)) return { is: "unknown" };
+    const isContested = rival !== undefined || (isInDoubt && largest?.nodes.length !== voters.length);
+    if (isContested && copiedAmong(largest?.nodes ?? [], states, group).length > 0) return { is: "unknown" };
     if (largest !== undefined && largest.nodes.length > voters.length / 2)
       return largest.digest === digest ? { is: "agrees" } : { is: "differs", from: largest.nodes };
   }
@@ -103,6 +114,8 @@ export function lastAgreement(nodes: readonly NodeId[], states: States, group: G
 }
 
 /** For log messages and people: "node 3 differs from nodes 1, 2". */
-export function differenceText({ parties }: StateDifference): string {
-  return parties.map((nodes) => `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`).join(" against ");
+export function differenceText({ parties, copied }: StateDifference): string {
+  const named = (nodes: readonly NodeId[]) => `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`;
+  const text = parties.map(named).join(" against ");
+  return copied === undefined ? text : `${text}, but the first may only be copies of ${named(copied)}`;
 }

@@ -91,7 +91,7 @@ export class FileUpkeep {
   /** How many wait for a comparison. The next file that is closed anyway brings it. */
   #waitingToCompare = 0;
   /** The last CLOSE_FILE at which replicas are compared. */
-  #comparing: Promise<Applied> | undefined;
+  #lastComparison: Promise<Applied> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
   /** Index of a file that consists mostly of deleted points. */
   #garbage: number | undefined;
@@ -154,7 +154,12 @@ export class FileUpkeep {
     this.#closeLimit.closing();
     const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged
-      .then(() => (this.#waitingToCompare > 0 ? this.#closeComparing(writeTimeoutMs) : this.#close(writeTimeoutMs)))
+      // A comparison would have to wait for a merge that begins with this file, and for one before it.
+      .then(() =>
+        this.#waitingToCompare > 0 && !isDue && this.#pendingComparison === undefined
+          ? this.#closeComparing(writeTimeoutMs)
+          : this.#close(writeTimeoutMs),
+      )
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         logger.warn("could not close a file", { code, group: groupName(raft.group), reason: message });
@@ -213,24 +218,29 @@ export class FileUpkeep {
     if (!knows(agreed, "contentDigests"))
       throw new RingtideError("UNSUPPORTED", "replicas can be compared during writes once all nodes have this version");
     const isDear = () => storage().memtableBytes > CHEAP_BYTES && clock.monotonicMs() < this.#nextComparisonMs;
-    const before = this.#comparing;
+    const before = this.#lastComparison;
     this.#waitingToCompare++;
     try {
-      while (raft.status().role === "leader" && this.#comparing === before && isDear())
+      while (raft.status().role === "leader" && this.#lastComparison === before && isDear())
         await sleep(clock, COMPARE_STEP_MS);
     } finally {
       this.#waitingToCompare--;
     }
-    if (this.#comparing !== undefined && this.#comparing !== before) return this.#comparing;
-    const pending = storage().contentDigests.find(({ content }) => content === undefined);
-    if (pending !== undefined && raft.status().role === "leader") return { index: pending.index, affected: 0 };
+    if (this.#lastComparison !== undefined && this.#lastComparison !== before) return this.#lastComparison;
+    const pending = this.#pendingComparison;
+    if (pending !== undefined && raft.status().role === "leader") return { index: pending, affected: 0 };
     return this.#closeComparing(timeoutMs);
+  }
+
+  /** The log index at which this replica is still digesting what it has. */
+  get #pendingComparison(): number | undefined {
+    return this.#parts.storage().contentDigests.find(({ content }) => content === undefined)?.index;
   }
 
   #closeComparing(timeoutMs: number): Promise<Applied> {
     this.#nextComparisonMs = this.#parts.clock.monotonicMs() + COMPARE_INTERVAL_MS;
-    this.#comparing = this.#close(timeoutMs, { contentVersion: 1 });
-    return this.#comparing;
+    this.#lastComparison = this.#close(timeoutMs, { contentVersion: 1 });
+    return this.#lastComparison;
   }
 
   #close(timeoutMs: number, news: Pick<CloseOrder, "feeds" | "contentVersion"> = {}): Promise<Applied> {

@@ -17,7 +17,7 @@ export interface SplitHost {
   readonly divide: (split: SplitEntry, index: number) => Promise<void>;
   readonly openStorage: () => Promise<OpenedStorage>;
   /** The disk has replicas of these groups, unless they have moved away. Called again after a restart. */
-  readonly onSplit: (parts: readonly GroupNumber[]) => void;
+  readonly onSplit: (parts: readonly GroupNumber[], origin: GroupNumber, index: number) => void;
 }
 
 interface SplittingParts {
@@ -93,7 +93,12 @@ export class Splitting {
     this.#isTold = true;
     const { raft, storage, split } = this.#parts;
     const parts = lastSplit(storage())?.parts.map(({ group }) => group) ?? [];
-    if (parts.length > 0) split.onSplit(parts.filter((group) => group !== raft.group));
+    if (parts.length > 0)
+      split.onSplit(
+        parts.filter((group) => group !== raft.group),
+        raft.group,
+        storage().epoch,
+      );
   }
 
   async #carryOut(split: SplitEntry): Promise<void> {

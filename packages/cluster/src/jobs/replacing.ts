@@ -35,6 +35,8 @@ const LOOK_MS = 200;
 const COMPARE_MS = 1000;
 /** When a source gives nothing, another one is asked after this time. */
 const SOURCE_MS = 10_000;
+/** A replica that cannot be compared with the good one by then is too far behind, and gets its state too. */
+const COMPARABLE_WITHIN_MS = 20_000;
 /** Enough for some comparisons. Without a majority that runs, none of them can tell. */
 const BACK_WITHIN_MS = 30_000;
 
@@ -126,7 +128,8 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
   for (const replica of parts.replicas.all()) {
     const { group } = replica.raft;
     if (group === META_GROUP || work.job.groups?.includes(group) === false) continue;
-    while (!(await isSettled(work, parts, replica))) await sleep(parts.clock, COMPARE_MS, work.signal);
+    const patience = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
+    while (!(await isSettled(work, parts, replica, patience))) await sleep(parts.clock, COMPARE_MS, work.signal);
     if (!parts.snapshots.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
@@ -150,7 +153,12 @@ async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }:
   work.waitsFor(undefined);
 }
 
-async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplica): Promise<boolean> {
+async function isSettled(
+  work: Work,
+  parts: ReplacingParts,
+  replica: GroupReplica,
+  patience: Deadline,
+): Promise<boolean> {
   const { self, snapshots, reports } = parts;
   const { from } = work.job;
   const { group } = replica.raft;
@@ -167,8 +175,9 @@ async function isSettled(work: Work, parts: ReplacingParts, replica: GroupReplic
   if (from === undefined || from === self) return true;
   const isWrong = (id: NodeId) => firstContradiction([id, from], reported, group) !== undefined;
   if (!isWrong(self)) {
+    if ((lastAgreement([self, from], reported, group) ?? 0) >= difference.since) return true;
     work.waitsFor(`${groupName(group)} has no checkpoint yet at which it can be compared with node ${from}`);
-    return (lastAgreement([self, from], reported, group) ?? 0) >= difference.since;
+    if (!patience.isOver) return false;
   }
   // One after the other: with the first one, there may be a majority.
   const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && isWrong(id));

@@ -74,10 +74,19 @@ export class Doubts {
     this.#parts.logger.warn(`the list of replicas in doubt ${what}`, { reason: asRingtideError(error).message });
   }
 
-  /** Forgets the groups of which this node has no replica any more. */
-  forgetOthers(groups: ReadonlySet<GroupNumber>): void {
-    for (const known of [this.#since, this.#given])
-      for (const group of known.keys()) if (!groups.has(group)) known.delete(group);
+  /** This node has no replica of the group any more. */
+  drop(group: GroupNumber): void {
+    this.#since.delete(group);
+    this.#given.delete(group);
+  }
+
+  /** The parts of a group have the state that it had at the log index of its split. Never rejects. */
+  inherit(parts: readonly GroupNumber[], origin: GroupNumber, index: number): Promise<void> {
+    for (const known of [this.#since, this.#given]) {
+      const ofOrigin = known.get(origin) ?? Number.POSITIVE_INFINITY;
+      for (const part of parts) if (ofOrigin <= index && !known.has(part)) known.set(part, ofOrigin);
+    }
+    return this.save();
   }
 
   /** Undefined while the replica is not in doubt. */
@@ -99,7 +108,7 @@ export class Doubts {
     return this.#given.has(group);
   }
 
-  giveUncompared(group: GroupNumber, index: number): void {
+  noteGiven(group: GroupNumber, index: number): void {
     this.#given.set(group, index);
   }
 

@@ -121,7 +121,10 @@ export class RunningCluster implements ClusterFront {
       cleaningTurns: new CleaningTurns(),
       shares: currentShares(options, () => replicas.dataGroups),
       holds: (group) => this.#follower.held.includes(group),
-      onSplit: (parts) => this.#follower.adopt(parts),
+      onSplit: (parts, origin, index) => {
+        void doubts.inherit(parts, origin, index);
+        this.#follower.adopt(parts);
+      },
     };
     this.#own = new OwnReplicas({ ...parts, host });
     this.#follower = new PlanFollower({ ...parts, own: this.#own });

@@ -23,6 +23,7 @@ import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
 import type { Doubts } from "./doubts.ts";
@@ -37,8 +38,16 @@ interface StateWatchParts {
   readonly fitness: Fitness;
   readonly snapshots: Pick<Snapshots, "replaceState" | "aside">;
   readonly doubts: Doubts;
+  readonly metaState: Pick<MetaState, "table" | "membersOf">;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+interface Compared {
+  /** `alone`: no majority runs. `late`: it runs, and has not got to the checkpoint. */
+  readonly is: "agrees" | "alone" | "late";
+  /** How many other voters are not known to be wrong. */
+  readonly witnesses: number;
 }
 
 const INTERVAL_MS = 60_000;
@@ -131,7 +140,10 @@ export class StateWatch {
         logger.warn("a replica that differs is mended later", { group: groupName(group), code, reason: message });
       });
     }
-    this.#doubts.forgetOthers(groups);
+    // Parts that a split has just made are in neither list yet.
+    for (const { group } of this.#parts.metaState.table.groups)
+      if (replicas.get(group) === undefined && !this.#parts.metaState.membersOf(group).includes(this.#parts.self))
+        this.#doubts.drop(group);
     await this.#doubts.save();
     await snapshots.aside.forgetOthers(groups);
     this.#differing = differing;
@@ -199,20 +211,25 @@ export class StateWatch {
     snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length] ?? 0);
   }
 
+  /** The other voters, without those that a majority has found wrong: these say nothing about others. */
+  #witnesses(states: States, group: GroupNumber, voters: readonly NodeId[]): readonly NodeId[] {
+    const { self, fitness } = this.#parts;
+    const isWrong = (node: NodeId) =>
+      (fitness.flawsOf(node, group) & Flaw.DIFFERS) !== 0 || standingOf(node, states, group, voters).is === "differs";
+    return voters.filter((node) => node !== self && !isWrong(node));
+  }
+
   /** Notes what these states say for and against this node's replica. Returns them without what it had before a doubt. */
   #weigh(states: States, group: GroupNumber, voters: readonly NodeId[]): States {
     const { self, fitness } = this.#parts;
     const doubts = this.#doubts;
-    for (const node of states.keys()) {
-      // One that a majority has found wrong says nothing about others.
-      const isOut = (fitness.flawsOf(node, group) & Flaw.DIFFERS) !== 0;
-      if (node === self || isOut || standingOf(node, states, group, voters).is === "differs") continue;
+    for (const node of this.#witnesses(states, group, voters)) {
       const index = firstContradiction([self, node], states, group);
       if (index !== undefined) doubts.raise(group, index);
     }
     const own = states.get(self)?.replicas.find((replica) => replica.group === group);
     const { stateDigests: all = [] } = own ?? {};
-    // It was out of service before a restart.
+    // It is out of service, and whoever has contradicted it may not be heard now.
     if (fitness.differs(group) && doubts.since(group) === undefined) doubts.raise(group, all.at(-1)?.index ?? 0);
     doubts.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
     // A majority that contradicts it once does so for ever.
@@ -227,7 +244,7 @@ export class StateWatch {
    */
   async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
     const { self, snapshots, logger } = this.#parts;
-    const standing = standingOf(self, states, group, voters);
+    const standing = standingOf(self, states, group, voters, this.#doubts.since(group) !== undefined);
     if (standing.is === "differs") return standing;
     // Copies of one state have the same content too.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
@@ -261,7 +278,7 @@ export class StateWatch {
    * then. DISK_CORRUPT while the replica is in doubt.
    */
   async confirm(group: GroupNumber, timeoutMs: number): Promise<boolean> {
-    return (await this.#await(group, timeoutMs)) !== "late";
+    return (await this.#untilCompared(group, timeoutMs)).is !== "late";
   }
 
   /**
@@ -271,18 +288,20 @@ export class StateWatch {
    */
   async beforeSnapshot(group: GroupNumber): Promise<void> {
     const { replicas, logger } = this.#parts;
-    if ((await this.#await(group, CONFIRM_MS)) === "agrees") return;
+    const { is, witnesses } = await this.#untilCompared(group, CONFIRM_MS);
+    // With the receiver alone, there is nobody whom the two could outvote wrongly.
+    if (is === "agrees" || witnesses < 2) return;
     logger.warn("a snapshot goes out that no majority could compare", { group: groupName(group) });
-    this.#doubts.giveUncompared(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
+    this.#doubts.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#doubts.save();
   }
 
-  /** Waits for a majority to have the newest checkpoint of this node's replica. `alone`: no majority runs. */
-  async #await(group: GroupNumber, timeoutMs: number): Promise<"agrees" | "alone" | "late"> {
+  /** Waits for a majority to have the newest checkpoint of this node's replica. */
+  async #untilCompared(group: GroupNumber, timeoutMs: number): Promise<Compared> {
     const { self, replicas, reports, peers, clock, fitness } = this.#parts;
     const newest = replicas.require(group).storage?.stateDigests.at(-1)?.index;
     // The meta group, and a state of an older cluster.
-    if (newest === undefined) return "agrees";
+    if (newest === undefined) return { is: "agrees", witnesses: 0 };
     const beganMs = clock.monotonicMs();
     for (let stepMs = CONFIRM_STEPS_MS.first; ; stepMs = Math.min(stepMs * 2, CONFIRM_STEPS_MS.last)) {
       const { voters } = replicas.require(group).raft.status().configuration;
@@ -290,17 +309,19 @@ export class StateWatch {
       const others = await reports.ask(new Map(asked.map((node) => [node, [group]])));
       fitness.requireTrue(group);
       const states: States = new Map([...others, [self, reports.own([group])]]);
-      const isCleared = standingOf(self, this.#weigh(states, group, voters), group, voters).is === "agrees";
+      const isCleared = standingOf(self, this.#weigh(states, group, voters), group, voters, true).is === "agrees";
       if (isCleared) this.#doubts.forget(group);
       await this.#doubts.save();
       if (this.#doubts.since(group) !== undefined)
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
+      const witnesses = this.#witnesses(states, group, voters).length;
       // A digest includes the ones before it, so a later checkpoint says as much.
-      if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees") return "agrees";
+      if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees")
+        return { is: "agrees", witnesses };
       const running = voters.filter((node) => (states.get(node)?.replicas.length ?? 0) > 0).length;
       const waitedMs = clock.monotonicMs() - beganMs;
-      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return "alone";
-      if (waitedMs >= timeoutMs) return "late";
+      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return { is: "alone", witnesses };
+      if (waitedMs >= timeoutMs) return { is: "late", witnesses };
       await sleep(clock, stepMs);
     }
   }

@@ -1,7 +1,7 @@
 import { type ClusterNode, type ClusterOptions, stateDifference } from "@ringtide/cluster";
 import { dataGroup } from "@ringtide/common";
 import { encodeCommand } from "@ringtide/engine";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { amount } from "../../../../test/support/amount.ts";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
@@ -151,12 +151,12 @@ it.each(["the regular comparison", "a snapshot that was asked for"])(
   },
 );
 
-it("gives its state to one that is far behind, when both agreed where the third one differed", async () => {
+it.each([0, 30_000, 70_000])("mends all when one that agreed comes back far behind, after %i ms", async (ms) => {
   const { nodes, node, spoil, isMended, leaveBehind } = await startThree(SHORT_LOGS);
   await nodes.pass(5000);
   await spoil();
   await leaveBehind();
-  await nodes.pass(70_000);
+  await nodes.pass(ms);
   const right = replicaOf(node(1), GROUP).storage;
   await nodes.during(nodes.start(2));
   await isMended();
@@ -183,33 +183,95 @@ it.each([1, 3])(
   },
 );
 
-it("makes no majority with a replica that got its state while nobody could compare it", async () => {
-  const { nodes, node, write, close, spoil, restart, states, leaveBehind } = await startThree(SHORT_LOGS);
+it("ends a repair of a node that is too far behind to be compared with the good one", async () => {
+  const { nodes, node, spoil, leaveBehind } = await startThree(SHORT_LOGS);
   await leaveBehind();
-  await nodes.pass(5000);
   await spoil();
-  const right = replicaOf(node(1), GROUP).storage.stateDigests.at(-1);
-  nodes.kill(1);
-  await nodes.during(nodes.start(2));
-  await nodes.until("node 2 has the state of node 3", () => states() === 1);
-  await restart();
-  await nodes.during(nodes.start(1));
-  await nodes.pass(130_000);
-  const difference = stateDifference(await nodes.during(node(1).cluster.clusterStatus()), GROUP, [1, 2, 3]);
-  expect(difference).toMatchObject({ parties: [[2, 3], [1]], hasMajority: false });
-  await nodes.during(node(1).cluster.comparison.all((group) => group === GROUP, 10_000));
   await nodes.pass(70_000);
-  expect(node(1).cluster.localStatus().statesAside).toBeUndefined();
+  await nodes.during(nodes.start(2));
+  await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [2], from: 3 }));
+  await nodes.pass(70_000);
+  expect((await nodes.during(node(1).cluster.jobs.parts())).get(2)?.state).toBe("done");
+});
 
-  await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: 1 }));
-  await nodes.until("all have one state", () => states() === 1, 120_000);
-  expect(replicaOf(node(1), GROUP).storage.stateDigests).toContainEqual(right);
+it("goes on giving its files to programs after a snapshot for the only other replica that is right", async () => {
+  const { nodes, node, write, close, spoil, isOut, isMended, leaveBehind } = await startThree(SHORT_LOGS);
+  for (const isFirst of [true, false]) {
+    await spoil();
+    await nodes.until("node 3 says that its replica differs", isOut, 120_000);
+    if (isFirst) await isMended();
+    await nodes.pass(10_000);
+  }
+  await leaveBehind();
+  await nodes.during(nodes.start(2));
+  await nodes.pass(20_000);
   await write();
   await close();
-  await nodes.pass(70_000);
-  expect(
-    node(3)
-      .cluster.localStatus()
-      .replicas.filter(({ gaveUncompared }) => gaveUncompared),
-  ).toEqual([]);
+  expect(await nodes.during(node(1).cluster.snapshots.confirmState(GROUP, 10_000))).toBe(true);
+});
+
+describe("a wrong replica, and one that got its state while nobody could compare it", () => {
+  /** Node 3 is wrong, node 2 is its copy, and node 1 is back. */
+  async function copied() {
+    const three = await startThree(SHORT_LOGS);
+    const { nodes, node } = three;
+    await three.leaveBehind();
+    await nodes.pass(5000);
+    await three.spoil();
+    const right = replicaOf(node(1), GROUP).storage.stateDigests.at(-1);
+    nodes.kill(1);
+    await nodes.during(nodes.start(2));
+    await nodes.until("node 2 has the state of node 3", () => three.states() === 1);
+    await three.restart();
+    await nodes.during(nodes.start(1));
+    await nodes.pass(70_000);
+    return { ...three, right };
+  }
+
+  it("are no majority, and get the state of the node that is called good", async () => {
+    const { nodes, node, write, close, states, right } = await copied();
+    const difference = stateDifference(await nodes.during(node(1).cluster.clusterStatus()), GROUP, [1, 2, 3]);
+    expect(difference).toMatchObject({ parties: [[2, 3], [1]], hasMajority: false, copied: [3] });
+    await nodes.during(node(1).cluster.comparison.all((group) => group === GROUP, 10_000));
+    await nodes.pass(70_000);
+    expect(node(1).cluster.localStatus().statesAside).toBeUndefined();
+
+    await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: 1 }));
+    await nodes.until("all have one state", () => states() === 1, 120_000);
+    expect(replicaOf(node(1), GROUP).storage.stateDigests).toContainEqual(right);
+    await write();
+    await close();
+    await nodes.pass(70_000);
+    expect(
+      node(3)
+        .cluster.localStatus()
+        .replicas.filter(({ gaveUncompared }) => gaveUncompared),
+    ).toEqual([]);
+    for (const id of [1, 2, 3])
+      expect(await nodes.during(node(id).cluster.snapshots.confirmState(GROUP, 5000))).toBe(true);
+  });
+
+  it("do not clear each other while the third one is away", async () => {
+    const { nodes, node } = await copied();
+    nodes.kill(1);
+    await nodes.pass(70_000);
+    for (const id of [2, 3]) {
+      const opened = nodes.during(node(id).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
+      await expect(opened).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+    }
+  });
+
+  it("are no majority in the parts of their group either", async () => {
+    const { nodes, node } = await copied();
+    const { metaState, coordinator } = node(1).cluster;
+    await nodes.during(coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }));
+    await nodes.until(
+      "all have split",
+      () => metaState.table.groups.every(({ parts }) => parts === undefined),
+      200_000,
+    );
+    await nodes.pass(70_000);
+    expect(metaState.table.groups).toHaveLength(6);
+    expect(node(1).cluster.localStatus().statesAside).toBeUndefined();
+  });
 });

@@ -2,7 +2,7 @@ import { type DataGroupPlan, type RunningCluster, standingOf, stateDifference } 
 import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import type { JobKind } from "@ringtide/proto";
 import { type Fields, numberOf, optionalText, textOf } from "../fields.ts";
-import { type ClusterFacts, groupNamed, replicaOf } from "./facts.ts";
+import { type ClusterFacts, groupNamed, leaderOf, replicaOf } from "./facts.ts";
 import { verifyReport } from "./verify.ts";
 
 /** What an operator has ordered, with the groups and nodes that there are. */
@@ -102,9 +102,7 @@ function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId): vo
     new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
   if (damagedFiles > 0) throw unfit("is damaged itself");
   if (!serves) throw unfit("does not serve");
-  const leader = Array.from(facts.statuses.keys(), (id) => replicaOf(facts, group, id)).find(
-    (one) => one?.role === "leader",
-  );
+  const leader = replicaOf(facts, group, leaderOf(facts, group));
   if (lastIndex + 1 < (leader?.firstIndex ?? 0))
     throw unfit("is so far behind that it needs a snapshot itself: name another node");
 }

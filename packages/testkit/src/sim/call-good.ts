@@ -24,6 +24,7 @@ export function callGood(cluster: SimCluster, differences: DifferenceCheck, say:
     const [from] = nodes.filter((id) => !differences.carries(id)).sort((a, b) => appliedAt(b) - appliedAt(a));
     if (stateDifference(statuses, group, nodes)?.hasMajority !== false || from === undefined) return;
     say(`node ${from} is called good, because nobody else can tell`);
+    differences.decide(group);
     await found.jobs.begin({ kind: "partial", nodes, groups: [group], from });
   };
   const next = () =>

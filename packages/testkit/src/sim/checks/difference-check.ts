@@ -27,6 +27,8 @@ export class DifferenceCheck {
   readonly #wrongDigests = new Set<string>();
   /** A carrier has said that it gave a snapshot while nobody could compare. Only then may others get the difference. */
   #maySpread = false;
+  /** Groups for which a person has said who is right. A replica that is far behind may then give up its state too. */
+  readonly #decided = new Set<string>();
   /** Groups whose replicas all have a planted difference. */
   readonly #overrun = new Set<GroupNumber>();
 
@@ -41,6 +43,10 @@ export class DifferenceCheck {
   /** True while the replica on this node has the open difference. */
   carries(node: NodeId): boolean {
     return this.#carriers.has(node);
+  }
+
+  decide(group: GroupNumber): void {
+    this.#decided.add(groupName(group));
   }
 
   /** Ends the open difference if it has spread to all of these nodes. Nothing is left that could tell. */
@@ -98,7 +104,7 @@ export class DifferenceCheck {
       this.#maySpread ||= this.carries(node);
     if (message === FOUND && ofGroup.length === 0)
       throw new Violation("no difference that was not planted", `${process}: ${JSON.stringify(fields)}`);
-    if (REPLACED.test(message) && !ofGroup.some((one) => one.node === node))
+    if (REPLACED.test(message) && !this.#decided.has(group) && !ofGroup.some((one) => one.node === node))
       throw new Violation("only a minority replaces itself", `${process}, ${group}, agrees with the majority`);
   }
 }
