@@ -1,0 +1,8 @@
+-- Runs with compaction on. 0.12 compacts when a file closes; later releases do so by the clock.
+
+[0] WAIT
+[0] INSERT INTO root.plant.again(timestamp, v) VALUES (20, 20)
+[0] INSERT INTO root.fleet.open(timestamp, v) VALUES (100, 100)
+[0] FLUSH
+[0] WAIT
+[0] MERGE
