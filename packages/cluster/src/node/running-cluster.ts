@@ -143,7 +143,6 @@ export class RunningCluster implements ClusterFront {
     const compareSoon = () => this.#states.compareSoon();
     this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports, compareSoon });
     this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
-    this.#guardStates();
     const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));
     for (const task of leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }))
       this.whileLeading(task);
@@ -174,6 +173,7 @@ export class RunningCluster implements ClusterFront {
     links.replicas.add(meta);
     const doubts = await Doubts.load({ ...start.options.ports, path: `${start.options.dataDirectory}/doubts.json` });
     const cluster = new RunningCluster(start, links, meta, doubts);
+    cluster.#guardStates();
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
     return cluster;
