@@ -81,6 +81,11 @@ export const ERRORS = {
     411,
     "A name of a user or role, a password or a privilege is not valid, or it cannot be changed. The message says why.",
   ),
+  TSFILE_UNREADABLE: wrongInput(
+    1016,
+    400,
+    "A file of IoTDB is open, cut, damaged, too old or something else. The message says which. See docs/load-tsfile.md.",
+  ),
 
   PATH_NOT_FOUND: wrongData(2001, 304, "There is no series of that name."),
   STORAGE_GROUP_NOT_FOUND: wrongData(

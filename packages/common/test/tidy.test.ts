@@ -46,7 +46,7 @@ describe("production code", () => {
   const MACHINE =
     /\b(?:Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Buffer\.|crypto\.)/;
   const ADAPTERS =
-    /^packages\/(?:common\/src\/(?:node|conformance)|certs|object-store|parquet|rpc|server|cli|nodetool|testkit)\//;
+    /^packages\/(?:common\/src\/(?:node|conformance)|certs|iotdb-files|object-store|parquet|rpc|server|cli|nodetool|testkit)\//;
   const production = paths("packages/*/src/**/*.ts").filter((path) => !ADAPTERS.test(path));
   /** The code without comments and texts, which may mention all of this. */
   const codeOf = (path: string) => read(path).replace(/\/\*[\s\S]*?\*\/|\/\/.*|"(?:[^"\\\n]|\\.)*"/g, "");

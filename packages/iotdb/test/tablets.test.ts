@@ -85,6 +85,26 @@ describe("a compressed tablet", () => {
     expect(columns.map(valuesIn)).toEqual(pairs.map((pair) => Array.from({ length: 10 }, (_, i) => pair[i % 2])));
   });
 
+  /** One to eight times 1.5, by IoTDB's encoder. Each is a bit longer than the one before. */
+  const gorillas = [
+    "3fc00000c208",
+    "3fc000006104",
+    "3fc000003082",
+    "3fc00000184100",
+    "3fc000000c2080",
+    "3fc00000061040",
+    "3fc00000030820",
+    "3fc00000018410",
+  ];
+
+  it.each(gorillas)("finds the column behind one of fractions, at whichever bit that ends: %s", (column) => {
+    const rows = gorillas.indexOf(column) + 1;
+    const values = hex(`${column}${column}0000`);
+    const shape = { measurements: ["a", "b"], types: [3, 3], encodings: [8, 8], rows };
+    const { columns } = readTablet({ device: "root.a.d", ...shape, times: new Uint8Array(8 * rows), values });
+    expect(columns.map(valuesIn)).toEqual([0, 1].map(() => new Array(rows).fill(1.5)));
+  });
+
   it("whose bytes are damaged gives other values or an error, and nothing else", () => {
     for (let at = 0; at < COMPRESSED.values.length; at++)
       for (const change of [1, 0x55, 0xff]) {

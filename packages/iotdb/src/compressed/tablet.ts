@@ -1,9 +1,9 @@
 import { RingtideError } from "@ringtide/common";
+import { decompressLz4 } from "@ringtide/iotdb-files";
 import { bytesOf, DataType } from "@ringtide/tsfile";
 import { reversed } from "../big-endian.ts";
 import type { SentTablet } from "../tablets.ts";
 import { decodeColumn } from "./columns.ts";
-import { decompressLz4 } from "./lz4.ts";
 
 /** What clients from release 2.0 on say of a compressed tablet. */
 interface Compressed extends Omit<SentTablet, "encodings"> {

@@ -1,0 +1,67 @@
+import { Input, malformed } from "./input.ts";
+import { littleEndian, type Numbers } from "./numbers.ts";
+
+/** PLAIN for numbers as they are, but for INT32. */
+export function readPlain(input: Input, out: Numbers): void {
+  while (out.wantsMore(input)) out.pushBits(input, out.bits);
+}
+
+/** PLAIN for INT32. */
+export function readVarints(input: Input, out: Numbers): void {
+  while (out.wantsMore(input)) out.push(0, input.zigzag());
+}
+
+/** ZIGZAG: blocks of varints whose lowest bit is the sign. */
+export function readZigzag(input: Input, out: Numbers): void {
+  while (out.wantsMore(input)) {
+    const [length, count] = [input.varint(), input.varint()];
+    const block = new Input(input.bytes(length));
+    for (let i = 0; i < count; i++) {
+      if (out.isLong) out.pushBig(longZigzag(() => block.byte()));
+      else out.push(0, block.zigzag());
+    }
+  }
+}
+
+/** `next` gives seven bits, the lowest ones first. The bit above them says that more follow. */
+export function longZigzag(next: () => number): bigint {
+  let value = 0n;
+  for (let shift = 0n; shift < 70n; shift += 7n) {
+    const byte = next();
+    value |= BigInt(byte & 0x7f) << shift;
+    if (byte < 0x80) return BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n));
+  }
+  throw malformed("a number has more than 64 bits");
+}
+
+/** RLE: blocks with runs of one value, and with groups of eight values in few bits. */
+export function readRuns(input: Input, out: Numbers): void {
+  while (out.wantsMore(input)) {
+    const block = new Input(input.bytes(input.varint()));
+    const width = checkedWidth(block.byte(), out);
+    const valueBytes = (width + 7) >>> 3;
+    while (!block.isAtEnd) {
+      const head = block.varint();
+      const count = head >>> 1;
+      if ((head & 1) === 1) {
+        readGroups(block, out, count, width);
+        continue;
+      }
+      // Only numbers of 32 bits have their lowest byte first.
+      const low = out.isLong ? block.wide(8 * valueBytes) : littleEndian(block, valueBytes);
+      for (let i = 0; i < count; i++) out.push(block.high, low);
+    }
+  }
+}
+
+function readGroups(block: Input, out: Numbers, groups: number, width: number): void {
+  const inLast = block.byte();
+  if (groups === 0 || inLast > 8) throw malformed("a group of values has a wrong size");
+  const packed = new Input(block.bytes(groups * width));
+  for (let i = 8 * (groups - 1) + inLast; i > 0; i--) out.pushBits(packed, width);
+}
+
+export function checkedWidth(width: number, { bits }: Numbers): number {
+  if (width > bits) throw malformed(`values of ${bits} bits are said to have ${width}`);
+  return width;
+}

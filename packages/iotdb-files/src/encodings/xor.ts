@@ -1,0 +1,100 @@
+import type { Input } from "./input.ts";
+import { littleEndian, type Numbers } from "./numbers.ts";
+
+/*
+ * These encodings have the bits in which a value differs from an earlier one, without the zeros around them. A last value
+ * that is none ends them: NaN, or the least whole number. It may be a real value too, so it counts only for times.
+ */
+
+/** The number that a decoder has read last. */
+interface Current {
+  high: number;
+  low: number;
+}
+
+/** Takes values from `next` until there are enough, and reads the one that ends them. */
+function readUntilEnd(input: Input, out: Numbers, value: Current, next: () => void): void {
+  const isEnd = () => value.high === 1 << 31 && value.low === 0;
+  do {
+    out.push(value.high, value.low);
+    next();
+  } while (out.wanted === undefined ? !isEnd() : out.count < out.wanted);
+  // The writer adds the byte that it was filling, also when that has no bit yet.
+  if (input.bitOffset % 8 === 0 && !input.isAtEnd) input.byte();
+  input.align();
+}
+
+function firstOf(input: Input, { bits }: Numbers): Current {
+  const low = input.wide(bits);
+  return { high: input.high, low };
+}
+
+function flip(value: Current, input: Input, width: number, trailing: number): void {
+  value.low ^= input.wide(width, trailing);
+  value.high ^= input.high;
+}
+
+export function readGorilla(input: Input, out: Numbers): void {
+  const value = firstOf(input, out);
+  const countBits = out.isLong ? 6 : 5;
+  let width = 0;
+  let trailing = 0;
+  readUntilEnd(input, out, value, () => {
+    if (input.bits(1) === 0) return;
+    if (input.bits(1) === 1) {
+      const leading = input.bits(countBits);
+      width = input.bits(countBits) + 1;
+      trailing = out.bits - leading - width;
+    }
+    flip(value, input, width, trailing);
+  });
+}
+
+const trailingZeros = (word: number) => (word === 0 ? 32 : 31 - Math.clz32(word & -word));
+
+/** GORILLA_V1. Without zeros of its own, a value has those around the value before it. */
+export function readFirstGorilla(input: Input, out: Numbers): void {
+  const { isLong, bits } = out;
+  const value = { low: littleEndian(input, 4), high: isLong ? littleEndian(input, 4) : 0 };
+  readUntilEnd(input, out, value, () => {
+    if (input.bits(1) === 0) return;
+    if (input.bits(1) === 1) {
+      const leading = input.bits(isLong ? 6 : 5);
+      const width = input.bits(isLong ? 7 : 6);
+      flip(value, input, width, bits - leading - width);
+      return;
+    }
+    const { high, low } = value;
+    if (high === 0 && low === 0) return;
+    const leading = high === 0 ? bits - 32 + Math.clz32(low) : Math.clz32(high);
+    const trailing = low === 0 ? 32 + trailingZeros(high) : trailingZeros(low);
+    flip(value, input, bits - leading - trailing, trailing);
+  });
+}
+
+/** CHIMP has three bits for the zeros in front. */
+const LEADING = [0, 8, 12, 16, 18, 20, 22, 24];
+const Chimp = { EARLIER: 0, NEAR_EARLIER: 1, SAME_ZEROS: 2, OTHER_ZEROS: 3 } as const;
+
+/** CHIMP: a value may also refer to one of the last 64 or 128. */
+export function readChimp(input: Input, out: Numbers): void {
+  const value = firstOf(input, out);
+  const indexBits = out.isLong ? 7 : 6;
+  const [highs, lows] = [new Int32Array(2 ** indexBits), new Int32Array(2 ** indexBits)];
+  let leading = 0;
+  readUntilEnd(input, out, value, () => {
+    const last = (out.count - 1) % lows.length;
+    highs[last] = value.high;
+    lows[last] = value.low;
+    const kind = input.bits(2);
+    if (kind === Chimp.EARLIER || kind === Chimp.NEAR_EARLIER) {
+      const earlier = input.bits(indexBits);
+      value.high = highs[earlier] as number;
+      value.low = lows[earlier] as number;
+    }
+    if (kind === Chimp.EARLIER) return;
+    if (kind !== Chimp.SAME_ZEROS) leading = LEADING[input.bits(3)] as number;
+    const width = kind === Chimp.NEAR_EARLIER ? input.bits(indexBits - 1) || out.bits : out.bits - leading;
+    flip(value, input, width, out.bits - leading - width);
+  });
+}

@@ -1,0 +1,121 @@
+import { bytesOf, type Column, type ColumnValues, DataType, valuesOver, widthOf } from "@ringtide/tsfile";
+import { Input, malformed } from "../encodings/input.ts";
+import { decodeTimes, decodeValues } from "../encodings/values.ts";
+import { decompress } from "./compression.ts";
+import { type FileType, markOf, readStatistics, readType, type Statistics } from "./statistics.ts";
+import type { Window } from "./window.ts";
+
+/** Points of one series that were written together, in pages. Aligned series have their times in a chunk of their own. */
+export interface Chunk {
+  /** Where its header begins. */
+  readonly offset: number;
+  readonly has: "points" | "times" | "values";
+  readonly measurement: string;
+  readonly type: FileType;
+  readonly compression: number;
+  readonly encoding: number;
+  /** A single page has no statistics: those of the chunk are in the index. */
+  readonly hasOnePage: boolean;
+  readonly dataBytes: number;
+}
+
+const Marker = { PAGES: 1, ONE_PAGE: 5, TIMES: 0x80, VALUES: 0x40 } as const;
+
+/** Reads the header behind its first byte. */
+export function readChunkHeader(input: Input, marker: number, offset: number): Chunk {
+  const has = marker & Marker.TIMES ? "times" : marker & Marker.VALUES ? "values" : "points";
+  const kind = marker & ~(Marker.TIMES | Marker.VALUES);
+  if (kind !== Marker.PAGES && kind !== Marker.ONE_PAGE) throw malformed(`nothing begins with byte ${marker}`);
+  const [measurement, dataBytes, type] = [input.text(), input.varint(), readType(input)];
+  const [compression, encoding] = [input.byte(), input.byte()];
+  return { offset, has, measurement, type, compression, encoding, hasOnePage: kind === Marker.ONE_PAGE, dataBytes };
+}
+
+export interface Page {
+  /** Undefined for a page of an aligned series without any value. */
+  readonly input: Input | undefined;
+  readonly statistics: Statistics | undefined;
+}
+
+/** The pages of a chunk whose header ends at `from`. `ofChunk` is what the index says of it. */
+export async function* pagesOf(
+  window: Window,
+  chunk: Chunk,
+  from: number,
+  ofChunk: Statistics | undefined,
+): AsyncGenerator<Page> {
+  const end = from + chunk.dataBytes;
+  for (let at = from; at < end; ) {
+    const { value, end: dataAt } = await window.parse(at, (input) => {
+      const sizeBytes = input.varint();
+      if (sizeBytes === 0) return { sizeBytes, storedBytes: 0, statistics: undefined };
+      const storedBytes = input.varint();
+      return { sizeBytes, storedBytes, statistics: chunk.hasOnePage ? ofChunk : readStatistics(input, chunk.type) };
+    });
+    const { sizeBytes, storedBytes, statistics } = value;
+    at = dataAt + storedBytes;
+    if (at > end) throw malformed("a page ends behind its chunk");
+    const stored = await window.bytes(dataAt, storedBytes);
+    const input = sizeBytes === 0 ? undefined : new Input(await decompress(chunk.compression, stored, sizeBytes));
+    yield { input, statistics };
+  }
+}
+
+function checkCount(count: number, statistics: Statistics | undefined): void {
+  if (statistics !== undefined && statistics.count !== count)
+    throw malformed(`a page has ${count} points, and is said to have ${statistics.count}`);
+}
+
+/** Times that do not ascend are damaged, or have another encoding. */
+export function timesOf(input: Input, encoding: number, statistics: Statistics | undefined): BigInt64Array {
+  const times = decodeTimes(input, encoding, statistics?.count);
+  checkCount(times.length, statistics);
+  if (
+    statistics !== undefined &&
+    times.length > 0 &&
+    statistics.timesMark !== markOf(times[0] ?? 0n, times.at(-1) ?? 0n)
+  )
+    throw malformed("a page does not begin and end at the times that its statistics have");
+  const words = new Int32Array(times.buffer, times.byteOffset, 2 * times.length);
+  for (let i = 2; i < words.length; i += 2) {
+    const highStep = (words[i + 1] as number) - (words[i - 1] as number);
+    if (highStep < 0 || (highStep === 0 && (words[i] as number) >>> 0 < (words[i - 2] as number) >>> 0))
+      throw malformed("the times of a page do not ascend");
+  }
+  return times;
+}
+
+/** The values of a page of an aligned series, one for each of its times. Undefined when there is none. */
+export function alignedValues({ input, statistics }: Page, chunk: Chunk, type: DataType, rows: number) {
+  if (input === undefined) return undefined;
+  if (input.int32() !== rows) throw malformed("a page has not as many rows as the page with its times");
+  const map = input.bytes((rows + 7) >>> 3);
+  const filled = new Uint32Array(rows);
+  let count = 0;
+  // This map has the highest bit of each byte first.
+  for (let row = 0; row < rows; row++) if (((map[row >>> 3] as number) << (row & 7)) & 0x80) filled[count++] = row;
+  checkCount(count, statistics);
+  if (count === 0) return undefined;
+  const values = decodeValues(input, type, chunk.encoding, count, statistics);
+  return count === rows ? { ...values, present: undefined } : spread(values, filled.subarray(0, count), rows);
+}
+
+/** A column of `rows` rows, of which those that are `filled` have the values. */
+function spread(dense: ColumnValues, filled: Uint32Array, rows: number): Column {
+  const present = new Uint8Array((rows + 7) >>> 3);
+  for (const row of filled) present[row >>> 3] = (present[row >>> 3] as number) | (1 << (row & 7));
+  if (dense.type === DataType.TEXT) {
+    const offsets = new Uint32Array(rows + 1);
+    for (let row = 0, i = 0; row < rows; row++) {
+      if (filled[i] === row) i++;
+      offsets[row + 1] = dense.values.offsets[i] as number;
+    }
+    return { type: dense.type, values: { offsets, bytes: dense.values.bytes }, present };
+  }
+  const width = widthOf(dense.type);
+  const [from, to] = [bytesOf(dense.values), new Uint8Array(rows * width)];
+  for (let i = 0; i < filled.length; i++)
+    for (let byte = 0; byte < width; byte++)
+      to[(filled[i] as number) * width + byte] = from[i * width + byte] as number;
+  return { ...valuesOver(dense.type, to.buffer), present };
+}

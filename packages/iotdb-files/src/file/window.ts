@@ -1,0 +1,57 @@
+import type { DiskFile } from "@ringtide/common";
+import { Input, MAX_INPUT_BYTES, malformed } from "../encodings/input.ts";
+
+const WINDOW_BYTES = 1024 * 1024;
+
+/** What was read, and where the file goes on behind it. */
+export interface Parsed<T> {
+  readonly value: T;
+  readonly end: number;
+}
+
+/** Reads a file in large pieces, for a caller who wants small ones. */
+export class Window {
+  readonly sizeBytes: number;
+  readonly #file: DiskFile;
+  #from = 0;
+  #bytes = new Uint8Array(0);
+
+  constructor(file: DiskFile, sizeBytes: number) {
+    this.#file = file;
+    this.sizeBytes = sizeBytes;
+  }
+
+  /** All that is known from `at` on, and `least` bytes if the file has them. They stay as they are. */
+  async #fill(at: number, least: number): Promise<Uint8Array> {
+    if (at < 0 || at > this.sizeBytes) throw malformed("a place lies outside of the file");
+    if (least > MAX_INPUT_BYTES) throw malformed(`${least} bytes are too many for one piece`);
+    const leftBytes = this.sizeBytes - at;
+    if (at < this.#from || at + Math.min(least, leftBytes) > this.#from + this.#bytes.length) {
+      const bytes = new Uint8Array(Math.min(Math.max(least, WINDOW_BYTES), leftBytes));
+      if ((await this.#file.read(bytes, at)) < bytes.length) throw malformed("the file has become shorter");
+      this.#bytes = bytes;
+      this.#from = at;
+    }
+    return this.#bytes.subarray(at - this.#from);
+  }
+
+  async bytes(at: number, count: number): Promise<Uint8Array> {
+    if (count < 0 || at + count > this.sizeBytes) throw malformed("the bytes end too early");
+    return (await this.#fill(at, count)).subarray(0, count);
+  }
+
+  /** Reads something whose size is not known before. `read` may be called again, with more bytes. */
+  async parse<T>(at: number, read: (input: Input) => T): Promise<Parsed<T>> {
+    for (let least = 1; ; ) {
+      const bytes = await this.#fill(at, least);
+      const input = new Input(bytes);
+      try {
+        const value = read(input);
+        return { value, end: at + input.offset };
+      } catch (error) {
+        if (!input.wasShort || at + bytes.length === this.sizeBytes) throw error;
+        least = 2 * bytes.length;
+      }
+    }
+  }
+}

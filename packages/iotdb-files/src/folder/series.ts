@@ -1,0 +1,105 @@
+import { type Disk, RingtideError } from "@ringtide/common";
+import { type Column, type ColumnBatch, DataType, filterRows } from "@ringtide/tsfile";
+import type { Chunk } from "../file/chunk.ts";
+import { type ReadOptions, TsFile } from "../file/tsfile.ts";
+import { type Deleted, Deletions } from "./deletions.ts";
+import { type Device, deviceOf, isTreePath, measurementOf } from "./names.ts";
+
+/** Points of a series, by its name here. */
+export interface Points {
+  readonly is: "points";
+  readonly device: string;
+  readonly measurement: string;
+  /** They ascend. */
+  readonly times: BigInt64Array;
+  readonly column: Column;
+}
+
+export type Found =
+  /** Reading can begin again at `offset`, when all that came before is stored. */
+  | { readonly is: "place"; readonly offset: number }
+  | Points
+  /** A series whose type nothing here can hold. */
+  | { readonly is: "foreign"; readonly path: string; readonly type: string }
+  /** With `recovers`: something that is passed over. */
+  | { readonly is: "damage"; readonly error: RingtideError };
+
+export interface SeriesOptions extends ReadOptions {
+  /** For tables, and for devices whose path does not begin with `root`. */
+  readonly database: string | undefined;
+  /** Of the IoTDB that has written the file. */
+  readonly release?: string | undefined;
+  /** An earlier "place". */
+  readonly from?: number | undefined;
+}
+
+/** What is left of the points of a TsFile after its deletions, with the names that they have here. */
+export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions): AsyncGenerator<Found> {
+  const deletions = await Deletions.of(disk, path, options.release);
+  const file = await TsFile.open(disk, path, options);
+  try {
+    let device: Device | undefined;
+    let last: { readonly chunk: Chunk; readonly deleted: readonly Deleted[] } | undefined;
+    for await (const item of file.items(options.from)) {
+      if (item.is === "damage") yield item;
+      else if (item.is === "device") {
+        device = named(item.id, file, options.database);
+        yield { is: "place", offset: item.offset };
+      } else {
+        if (device === undefined) throw new RingtideError("TSFILE_UNREADABLE", "it is damaged: a chunk has no device");
+        const { chunk } = item;
+        const measurement = measurementOf(device, chunk.measurement);
+        if (last?.chunk !== chunk) last = { chunk, deleted: deletions.of(device, chunk.measurement, chunk.offset) };
+        if (item.is === "foreign")
+          yield { is: "foreign", path: `${device.path}.${measurement}`, type: chunk.type.name };
+        else {
+          const left = without(item, last.deleted);
+          if (left.times.length > 0) yield { is: "points", device: device.path, measurement, ...left };
+        }
+      }
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+function named(id: Device["id"], file: TsFile, database: string | undefined): Device {
+  const tags = file.tables.get(id[0] ?? "");
+  if (isTreePath(id)) return deviceOf(id, tags, "");
+  if (database === undefined)
+    throw new RingtideError(
+      "TSFILE_UNREADABLE",
+      `it does not say in which database ${id.join(".")} is: give --database`,
+    );
+  if (tags === undefined && id.length > 1 && !file.isClosed)
+    throw new RingtideError("TSFILE_UNREADABLE", `only its end has the names of the tags of table ${id[0]}`);
+  return deviceOf(id, tags, database);
+}
+
+type Rows = Pick<Points, "times" | "column">;
+
+function without({ times, column }: Rows, deleted: readonly Deleted[]): Rows {
+  let keep: Uint8Array | undefined;
+  for (const { from, to } of deleted)
+    for (let row = firstFrom(times, from), end = firstFrom(times, to + 1n); row < end; row++) {
+      keep ??= new Uint8Array((times.length + 7) >>> 3).fill(0xff);
+      keep[row >>> 3] = (keep[row >>> 3] as number) & ~(1 << (row & 7));
+    }
+  if (keep === undefined) return { times, column };
+  const columns: ColumnBatch["columns"] = [{ type: DataType.INT64, values: times, present: undefined }, column];
+  const [keptTimes, kept] = filterRows({ rows: times.length, times: undefined, columns }, keep).columns as [
+    Column,
+    Column,
+  ];
+  return { times: keptTimes.values as BigInt64Array, column: kept };
+}
+
+function firstFrom(times: BigInt64Array, time: bigint): number {
+  let [low, high] = [0, times.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((times[middle] as bigint) < time) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

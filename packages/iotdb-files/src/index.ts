@@ -1,0 +1,6 @@
+export { Input } from "./encodings/input.ts";
+export { decompressLz4 } from "./encodings/lz4.ts";
+export { decodeValues, Encoding } from "./encodings/values.ts";
+export { type FoundFile, findFiles } from "./folder/folder.ts";
+export { nodesOf, ownNode } from "./folder/names.ts";
+export { type Found, type Points, pointsIn, type SeriesOptions } from "./folder/series.ts";

@@ -1,0 +1,57 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { createDisk } from "@ringtide/common/node";
+import { expect, it, onTestFinished } from "vitest";
+import { findFiles } from "../src/index.ts";
+import { differences, expectedIn, FIXTURES, readAll } from "./expected.ts";
+
+const FOLDER = `${FIXTURES}/servers`;
+const RELEASES = readdirSync(FOLDER, { withFileTypes: true }).flatMap((one) => (one.isDirectory() ? [one.name] : []));
+
+it.each(RELEASES)("finds in the data folder of IoTDB %s what that server has answered", async (release) => {
+  const { series } = await readAll(`${FOLDER}/${release}/data`);
+  expect(series.size).toBeGreaterThan(0);
+  expect(differences(series, expectedIn(`${FOLDER}/${release}/expected.zst`))).toEqual([]);
+  const files = await findFiles(createDisk(), [`${FOLDER}/${release}`]);
+  expect(new Set(files.map(({ precision }) => precision))).toEqual(new Set([release.endsWith("-us") ? "us" : "ms"]));
+});
+
+/** A copy of the data folder of a server, and the answers of that. */
+function copyOf(release: string) {
+  const data = mkdtempSync(`${tmpdir()}/ringtide-test-`);
+  onTestFinished(() => rmSync(data, { recursive: true }));
+  cpSync(`${FOLDER}/${release}/data`, data, { recursive: true });
+  const named = (ending: string) =>
+    readdirSync(data, { recursive: true, encoding: "utf8" }).flatMap((name) =>
+      name.endsWith(ending) ? `${data}/${name}` : [],
+    );
+  const wrong = async (options = {}) =>
+    differences((await readAll(data, options)).series, expectedIn(`${FOLDER}/${release}/expected.zst`));
+  return { data, named, wrong };
+}
+
+it("asks for the release where a deletion depends on it, and the folder does not say it", async () => {
+  const { data, wrong } = copyOf("0.12.0");
+  rmSync(`${data}/system`, { recursive: true });
+  await expect(wrong()).rejects.toThrow(/root\.fleet\.b\..* give --release/);
+  expect(await wrong({ release: "0.12.6" })).toEqual([]);
+  expect(await wrong({ release: "0.13" })).not.toEqual([]);
+});
+
+it("takes deletions with the line ends of Windows, and leaves out those that were taken back or not finished", async () => {
+  const { named, wrong } = copyOf("0.12.0");
+  const all = "DELETION,root.*,999999,0,999999";
+  for (const path of named(".mods"))
+    writeFileSync(
+      path,
+      `\ufeff${readFileSync(path, "utf8")}${all}\naborted\n\nDELETION,root.pl`.replaceAll("\n", "\r\n"),
+    );
+  expect(await wrong()).toEqual([]);
+});
+
+it("leaves out the second names that IoTDB keeps of files, which have no deletions", async () => {
+  const { data, named, wrong } = copyOf("2.0.1-beta");
+  for (const path of named(".tsfile"))
+    cpSync(path, path.replace(`${data}/datanode/data/`, `${data}/datanode/data/snapshot/1/`));
+  expect(await wrong()).toEqual([]);
+});
