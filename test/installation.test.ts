@@ -123,6 +123,7 @@ describe("the installed command", () => {
       "set-root-password",
       "sync",
       "stop-sync",
+      "load",
       ...["export", "collector", "stop-collector", "synctool", "stop-synctool"],
     ].map((name) => ringtide(name, "--help"));
     for (const text of await Promise.all(helps)) {

@@ -22,6 +22,7 @@ const ENTRIES = {
   collector: "packages/cli/src/collector/main.ts",
   synctool: "packages/cli/src/synctool/main.ts",
   export: "packages/nodetool/src/export-helper/main.ts",
+  load: "packages/cli/src/load/main.ts",
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
@@ -65,6 +66,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "start-synctool.sh": "ringtide synctool",
   "stop-synctool.sh": "ringtide stop-synctool",
   "synctool-helper.sh": "ringtide export",
+  "load-tsfile.sh": "ringtide load",
 };
 const SCRIPT = new RegExp(`(?:sbin/)?(${Object.keys(COMMANDS).join("|").replaceAll(".", "[.]")})`, "g");
 

@@ -1,6 +1,7 @@
-import { connect, type Session } from "@ringtide/client";
-import { asRingtideError, hasCode, type Precision, printable, printableMessage, RingtideError } from "@ringtide/common";
-import { type Credentials, explainRefusal, readCredentials, readTls, type ToolTls } from "@ringtide/common/node";
+import type { Session } from "@ringtide/client";
+import { asRingtideError, type Precision, printable, printableMessage, RingtideError } from "@ringtide/common";
+import { explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
+import { openSession } from "../open-session.ts";
 import { interruption, plainAnswer } from "./answer.ts";
 import { one, takeStatements, typedStatements } from "./arguments.ts";
 import { runBatch } from "./batch.ts";
@@ -62,18 +63,6 @@ async function batch(session: Session, options: ShellOptions, { statements, enco
   else if (run > 1 || statements === undefined) say(`stopped at statement ${run}; --continue goes on after an error\n`);
 }
 
-async function open({ host, port, zone }: Flags, credentials: Credentials | undefined, tls: ToolTls): Promise<Session> {
-  try {
-    return await connect({ addresses: [{ host, port }], tls, ...credentials, ...(zone !== undefined && { zone }) });
-  } catch (error) {
-    if (!hasCode(error, "NET_UNREACHABLE")) throw explainRefusal(error, credentials);
-    throw new RingtideError(
-      "NET_UNREACHABLE",
-      `no node answers at ${host}:${port}: does it run? -h and -p name another (${asRingtideError(error).message.trim()})`,
-    );
-  }
-}
-
 async function printOf({ output }: Flags): Promise<Print> {
   if (output === undefined) return printRows;
   const { parquetPrinter } = await import("./parquet.ts"); // only then: a shell has to start at once
@@ -93,7 +82,7 @@ async function run(argv: readonly string[]): Promise<void> {
   leaveWithReader();
   const credentials = await readCredentials(args);
   const tls = readTls(args);
-  const session = await open(args, credentials, tls);
+  const session = await openSession(args, credentials, tls);
   const nodes = [`${args.host}:${args.port}`, ...session.cluster.nodes.map(({ address }) => address)];
   let hasFormulas = false;
   const options: ShellOptions = {

@@ -1,0 +1,39 @@
+import { constants, copyFile } from "node:fs/promises";
+import { basename, dirname, relative, resolve } from "node:path";
+import { type Disk, makeDirectory } from "@ringtide/common";
+import { asDiskError } from "@ringtide/common/node";
+
+/** What IoTDB's script can do with a file after it has tried to load it. */
+export const ACTIONS = ["none", "mv", "cp", "delete"] as const;
+type Action = (typeof ACTIONS)[number];
+
+/** What belongs to a TsFile. */
+const ENDINGS = [".mods", ".mods2", ".resource", ""];
+
+/** The place of a file below the folder in which it was found. Files of different folders may have one name. */
+export function shortName(path: string, sources: readonly string[]): string {
+  const source = sources.map((one) => resolve(one)).find((one) => path.startsWith(`${one}/`));
+  return source === undefined ? basename(path) : relative(source, path);
+}
+
+/** Copies, moves or deletes a TsFile with what belongs to it. Replaces no file. */
+export async function dispose(disk: Disk, path: string, action: Action, target: string): Promise<void> {
+  if (action === "none") return;
+  const endings: string[] = [];
+  for (const ending of ENDINGS) if ((await disk.stat(path + ending)) !== undefined) endings.push(ending);
+  if (action !== "delete") {
+    await makeDirectory(disk, dirname(target));
+    for (const ending of endings) await copy(disk, path + ending, target + ending);
+    await disk.syncDir(dirname(target));
+  }
+  // The TsFile first: left without its deletions, it would bring back rows.
+  if (action !== "cp") for (const ending of endings.toReversed()) await disk.unlink(path + ending);
+}
+
+async function copy(disk: Disk, from: string, to: string): Promise<void> {
+  await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE).catch((error: unknown) => {
+    throw asDiskError(error);
+  });
+  const file = await disk.open(to, "read");
+  await file.datasync().finally(() => file.close());
+}

@@ -1,0 +1,69 @@
+import { createHash } from "node:crypto";
+import { asRingtideError, type Disk, readSealedJson, sealedJson } from "@ringtide/common";
+import type { FoundFile } from "@ringtide/iotdb-files";
+
+/** All before it is in the cluster: so many files, and the next one up to `offset`. */
+export interface Place {
+  readonly files: number;
+  readonly offset?: number | undefined;
+  /** The numbers of those of which something was left out for good. */
+  readonly partly: readonly number[];
+}
+
+interface ProgressOptions {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly files: readonly FoundFile[];
+  /** The cluster, and the flags that change what is written. */
+  readonly settings: readonly unknown[];
+  readonly say: (line: string) => void;
+}
+
+/**
+ * Notes how far a load is. It is one place in the order of the files, and no list of them: an older file that was loaded
+ * after a newer one would overwrite its values.
+ */
+export class Progress {
+  readonly #options: ProgressOptions;
+  /** Of the settings and of all files. A note of another load says nothing about this one. */
+  #fingerprint = "";
+  #hasNote = false;
+  #hasFailed = false;
+
+  constructor(options: ProgressOptions) {
+    this.#options = options;
+  }
+
+  /** Where the load has to begin. */
+  async read(): Promise<Place> {
+    const { disk, path, files, settings, say } = this.#options;
+    const hash = createHash("sha256").update(JSON.stringify(settings));
+    for (const file of files) {
+      const deletions = [await disk.stat(`${file.path}.mods`), await disk.stat(`${file.path}.mods2`)];
+      hash.update(JSON.stringify([file, deletions]));
+    }
+    this.#fingerprint = hash.digest("hex");
+    // A file that is no such note is not replaced: this throws.
+    const { fingerprint, place } = (await readSealedJson(disk, path)) ?? {};
+    this.#hasNote = fingerprint !== undefined;
+    if (fingerprint === this.#fingerprint) return place as Place;
+    if (fingerprint !== undefined) say(`${path} is of other files, flags or another cluster: the load begins anew`);
+    return { files: 0, partly: [] };
+  }
+
+  async note(place: Place): Promise<void> {
+    const { disk, path, say } = this.#options;
+    try {
+      await disk.replaceFile(path, sealedJson({ fingerprint: this.#fingerprint, place }));
+      this.#hasNote = true;
+    } catch (error) {
+      if (!this.#hasFailed) say(`a stop would lose the progress; see --progress: ${asRingtideError(error).message}`);
+      this.#hasFailed = true;
+    }
+  }
+
+  /** All is loaded. */
+  async end(): Promise<void> {
+    if (this.#hasNote) await this.#options.disk.unlink(this.#options.path);
+  }
+}

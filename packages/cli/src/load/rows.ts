@@ -1,0 +1,110 @@
+import { type Precision, RingtideError } from "@ringtide/common";
+import type { Points } from "@ringtide/iotdb-files";
+import {
+  bytesOf,
+  type Column,
+  type ColumnBatch,
+  concatBatches,
+  DataType,
+  decodedBytesOf,
+  filterRows,
+  MAX_TIME,
+  MIN_TIME,
+} from "@ringtide/tsfile";
+
+/** Rows of a device. The first column of the batch has their times, which ascend: they may span several eras. */
+export interface Rows {
+  readonly device: string;
+  readonly measurements: readonly string[];
+  readonly batch: ColumnBatch;
+}
+
+export function timesOf({ batch }: Pick<Rows, "batch">): BigInt64Array {
+  return batch.columns[0]?.values as BigInt64Array;
+}
+
+function batchOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch {
+  const first: Column = { type: DataType.INT64, values: times, present: undefined };
+  return { rows: times.length, times: undefined, columns: [first, ...columns] };
+}
+
+/** Rows with other columns. Those without any value are left out. */
+export function withColumns(rows: Rows, measurements: readonly string[], columns: readonly Column[]): Rows {
+  const batch = batchOf(timesOf(rows), columns);
+  if (columns.some(({ present }) => present === undefined)) return { ...rows, measurements, batch };
+  const keep = new Uint8Array((batch.rows + 7) >>> 3);
+  for (const { present = keep } of columns)
+    for (let i = 0; i < keep.length; i++) keep[i] = (keep[i] as number) | (present[i] as number);
+  return { ...rows, measurements, batch: filterRows(batch, keep) };
+}
+
+const DIGITS: Readonly<Record<Precision, number>> = { ms: 3, us: 6, ns: 9 };
+
+/** TIME_OUT_OF_RANGE when a time would lose digits, or not fit. */
+export function inPrecision(rows: Rows, from: Precision, to: Precision): Rows {
+  if (from === to) return rows;
+  const isFiner = DIGITS[to] > DIGITS[from];
+  const factor = 10n ** BigInt(Math.abs(DIGITS[to] - DIGITS[from]));
+  const times = timesOf(rows).map((time) => {
+    const converted = isFiner ? time * factor : time / factor;
+    if (isFiner ? converted >= MIN_TIME && converted <= MAX_TIME : time % factor === 0n) return converted;
+    throw new RingtideError("TIME_OUT_OF_RANGE", `the time ${time} ${from} does not fit a cluster that keeps ${to}`);
+  });
+  return { ...rows, batch: batchOf(times, rows.batch.columns.slice(1)) };
+}
+
+const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_COLUMNS = 256;
+
+/** Files have one series after the other. This makes rows of those with the same times, so that these are stored once. */
+export class Gathering {
+  #device = "";
+  readonly #pages = new Map<string, ColumnBatch[]>();
+  #sizeBytes = 0;
+
+  /** Returns what had to make room for these points. */
+  add({ device, measurement, times, column }: Points): readonly Rows[] {
+    const last = this.#pages.get(measurement)?.at(-1);
+    const goesOn =
+      last === undefined ||
+      (last.columns[1]?.type === column.type && (timesOf({ batch: last }).at(-1) ?? 0n) < (times[0] ?? 0n));
+    const before = device === this.#device && goesOn && this.#sizeBytes < MAX_BYTES ? [] : this.take();
+    const page = batchOf(times, [column]);
+    const pages = this.#pages.get(measurement) ?? [];
+    this.#pages.set(measurement, pages);
+    pages.push(page);
+    this.#device = device;
+    this.#sizeBytes += decodedBytesOf(page);
+    return before;
+  }
+
+  /** Each series is in one of the results. */
+  take(): readonly Rows[] {
+    const alike = new Map<string, { batch: ColumnBatch; measurements: string[]; columns: Column[] }[]>();
+    for (const [measurement, pages] of this.#pages) {
+      const batch = concatBatches(pages);
+      const times = timesOf({ batch });
+      const key = `${times.length} ${times[0]} ${times[times.length >>> 1]} ${times.at(-1)}`;
+      const candidates = alike.get(key) ?? [];
+      alike.set(key, candidates);
+      let found = candidates.at(-1);
+      if (found === undefined || found.columns.length === MAX_COLUMNS || !areEqual(timesOf(found), times)) {
+        found = { batch, measurements: [], columns: [] };
+        candidates.push(found);
+      }
+      found.measurements.push(measurement);
+      found.columns.push(batch.columns[1] as Column);
+    }
+    this.#pages.clear();
+    this.#sizeBytes = 0;
+    return Array.from(alike.values())
+      .flat()
+      .map(({ batch, measurements, columns }) =>
+        withColumns({ device: this.#device, measurements, batch }, measurements, columns),
+      );
+  }
+}
+
+function areEqual(a: BigInt64Array, b: BigInt64Array): boolean {
+  return a === b || Buffer.compare(bytesOf(a), bytesOf(b)) === 0;
+}

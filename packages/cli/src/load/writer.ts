@@ -1,0 +1,175 @@
+import { type Session, Tablet } from "@ringtide/client";
+import { asRingtideError, hasCode, type RingtideError, splitSeries } from "@ringtide/common";
+import {
+  type Column,
+  canWiden,
+  DataType,
+  type DataTypeName,
+  decodedBytesOf,
+  isPresent,
+  sliceBatch,
+  tabletBatches,
+  typeName,
+  typeOf,
+} from "@ringtide/tsfile";
+import { type Rows, timesOf, withColumns } from "./rows.ts";
+
+const INSERT_BYTES = 2 * 1024 * 1024;
+const MAX_TABLETS = 500;
+const IN_FLIGHT = 4;
+/** Series of which the writer knows something. With more, the cluster has to tell it again. */
+const MAX_KNOWN = 100_000;
+
+/** Writes rows so that later ones overwrite earlier ones. What the cluster refuses of a series is left out, and named. */
+export class Writer {
+  readonly #session: Pick<Session, "insert" | "cluster">;
+  readonly #leaveOut: (path: string, reason: string) => void;
+  readonly #insertBytes: number;
+  #next: Rows[] = [];
+  #nextBytes = 0;
+  readonly #sent = new Set<Promise<void>>();
+  #failure: RingtideError | undefined;
+  /** The last time of each series that may not be acknowledged yet. Inserts that are under way have no order. */
+  readonly #lastTimes = new Map<string, bigint>();
+  /** Series that have another type in the cluster than in a file. */
+  readonly #types = new Map<string, DataType>();
+  /** Acknowledged so far. */
+  points = 0;
+
+  constructor(session: Pick<Session, "insert" | "cluster">, leaveOut: (path: string, reason: string) => void) {
+    this.#session = session;
+    this.#leaveOut = leaveOut;
+    // Texts may take three times their size in a block.
+    this.#insertBytes = Math.min(INSERT_BYTES, session.cluster.maxWriteBytes / 8);
+  }
+
+  /** Resolves when there is room for more. Rejects when the cluster could not take earlier rows. */
+  async add(rows: Rows): Promise<void> {
+    const times = timesOf(rows);
+    const [first = 0n, last = 0n] = [times[0], times.at(-1)];
+    const paths = rows.measurements.map((measurement) => `${rows.device}.${measurement}`);
+    const overlaps = paths.some((path) => (this.#lastTimes.get(path) ?? first - 1n) >= first);
+    if (overlaps || this.#lastTimes.size > MAX_KNOWN) await this.drain();
+    for (const path of paths) this.#lastTimes.set(path, last);
+    await this.#queue(rows);
+  }
+
+  async #queue(rows: Rows): Promise<void> {
+    const { batch } = rows;
+    const sizeBytes = decodedBytesOf(batch);
+    if (sizeBytes > this.#insertBytes && batch.rows > 1) {
+      await this.#queue({ ...rows, batch: sliceBatch(batch, 0, batch.rows >>> 1) });
+      await this.#queue({ ...rows, batch: sliceBatch(batch, batch.rows >>> 1, batch.rows) });
+      return;
+    }
+    this.#next.push(rows);
+    this.#nextBytes += sizeBytes;
+    if (this.#nextBytes >= this.#insertBytes || this.#next.length >= MAX_TABLETS) this.#send();
+    while (this.#sent.size >= IN_FLIGHT) await Promise.race(this.#sent);
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Resolves when all that was added is acknowledged or left out. */
+  async drain(): Promise<void> {
+    this.#send();
+    await Promise.all(this.#sent);
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#lastTimes.clear();
+  }
+
+  #send(): void {
+    if (this.#next.length === 0) return;
+    const sending: Promise<void> = this.#insert(this.#next)
+      .catch((error: unknown) => {
+        this.#failure ??= asRingtideError(error);
+      })
+      .finally(() => this.#sent.delete(sending));
+    this.#sent.add(sending);
+    this.#next = [];
+    this.#nextBytes = 0;
+  }
+
+  /** After a refusal, halves are tried until the series is found that is the reason. A repeat does no harm. */
+  async #insert(given: readonly Rows[]): Promise<void> {
+    const all = given.map((rows) => this.#fitted(rows)).filter(({ batch }) => batch.rows > 0);
+    const [first] = all;
+    if (first === undefined) return;
+    try {
+      await this.#session.insert(all.flatMap(tabletsOf));
+      this.points += all.reduce((sum, rows) => sum + pointsOf(rows), 0);
+    } catch (cause) {
+      const error = asRingtideError(cause);
+      // Of several devices, some groups may have taken theirs.
+      const isRefusal = error.spec.judges !== undefined || (all.length > 1 && hasCode(error, "OUTCOME_UNKNOWN"));
+      if (!isRefusal) throw error;
+      if (all.length === 1 && first.measurements.length === 1) return this.#refused(first, error);
+      for (const half of all.length > 1 ? halvesOf(all) : halvesOfColumns(first)) await this.#insert(half);
+    }
+  }
+
+  async #refused(rows: Rows, { code, message, details }: RingtideError): Promise<void> {
+    const path = `${rows.device}.${rows.measurements[0]}`;
+    const want = code === "TYPE_MISMATCH" && typeof details["want"] === "string" ? typeOf(details["want"]) : undefined;
+    if (want === undefined || want === rows.batch.columns[1]?.type) return this.#leaveOut(path, `${code}: ${message}`);
+    if (this.#types.size >= MAX_KNOWN) this.#types.clear();
+    this.#types.set(path, want);
+    await this.#insert([rows]);
+  }
+
+  /** With the types that the series have in the cluster, and without series to which that would do harm. */
+  #fitted(rows: Rows): Rows {
+    const kept = rows.measurements.flatMap((measurement, i) => {
+      const path = `${rows.device}.${measurement}`;
+      const column = rows.batch.columns[i + 1] as Column;
+      const [have, want] = [typeName(column.type), typeName(this.#types.get(path) ?? column.type)];
+      if (!hasValue(column, rows.batch.rows)) return [];
+      if (have === want || canWiden(have, want)) return [{ measurement, column: widened(column, want) }];
+      this.#leaveOut(path, `TYPE_MISMATCH: it is ${want} in the cluster, and ${have} in the file`);
+      return [];
+    });
+    const measurements = kept.map(({ measurement }) => measurement);
+    return withColumns(
+      rows,
+      measurements,
+      kept.map(({ column }) => column),
+    );
+  }
+}
+
+function tabletsOf(rows: Rows): readonly Tablet[] {
+  const { device, measurements, batch } = rows;
+  for (const measurement of measurements) splitSeries(`${device}.${measurement}`);
+  return Array.from(
+    tabletBatches(timesOf(rows), batch.columns.slice(1)),
+    (one) => new Tablet(device, measurements, [one]),
+  );
+}
+
+function hasValue({ present }: Column, rows: number): boolean {
+  return rows > 0 && (present === undefined || present.some((bits) => bits !== 0));
+}
+
+function pointsOf({ batch: { rows, columns } }: Rows): number {
+  let points = 0;
+  for (const column of columns.slice(1))
+    if (column.present === undefined) points += rows;
+    else for (let row = 0; row < rows; row++) if (isPresent(column, row)) points++;
+  return points;
+}
+
+function widened(column: Column, want: DataTypeName): Column {
+  if (typeName(column.type) === want || (column.type !== DataType.INT32 && column.type !== DataType.FLOAT))
+    return column;
+  const { values, present } = column;
+  if (want === "INT64") return { type: DataType.INT64, values: BigInt64Array.from(values, BigInt), present };
+  return { type: DataType.DOUBLE, values: Float64Array.from(values), present };
+}
+
+function halvesOf<T>(all: readonly T[]): readonly (readonly T[])[] {
+  return [all.slice(0, all.length >>> 1), all.slice(all.length >>> 1)];
+}
+
+function halvesOfColumns(rows: Rows): readonly (readonly Rows[])[] {
+  const columns = halvesOf(rows.batch.columns.slice(1));
+  return halvesOf(rows.measurements).map((measurements, i) => [withColumns(rows, measurements, columns[i] ?? [])]);
+}

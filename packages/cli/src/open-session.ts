@@ -1,0 +1,26 @@
+import { connect, type Session } from "@ringtide/client";
+import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
+import { type Credentials, explainRefusal, type ToolTls } from "@ringtide/common/node";
+
+interface NodeFlags {
+  readonly host: string;
+  readonly port: number;
+  readonly zone?: string | undefined;
+}
+
+/** Connects to the node of -h and -p. Its errors say what to do. */
+export async function openSession(
+  { host, port, zone }: NodeFlags,
+  credentials: Credentials | undefined,
+  tls: ToolTls,
+): Promise<Session> {
+  try {
+    return await connect({ addresses: [{ host, port }], tls, ...credentials, ...(zone !== undefined && { zone }) });
+  } catch (error) {
+    if (!hasCode(error, "NET_UNREACHABLE")) throw explainRefusal(error, credentials);
+    throw new RingtideError(
+      "NET_UNREACHABLE",
+      `no node answers at ${host}:${port}: does it run? -h and -p name another (${asRingtideError(error).message.trim()})`,
+    );
+  }
+}

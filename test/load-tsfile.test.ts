@@ -1,0 +1,184 @@
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { amount } from "./support/amount.ts";
+import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
+import { runScript, Script, temporaryDirectory } from "./support/scripts.ts";
+
+const WRITERS = `${FIXTURES}/writers`;
+const SERVERS = `${FIXTURES}/servers`;
+let state: LocalClusterState;
+let session: Session;
+let cwd: string;
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: amount(1, 3) });
+  session = await connect({ addresses: rpcAddresses(state) });
+});
+afterAll(async () => {
+  await session.close();
+  await endTestCluster(state);
+});
+beforeEach(() => {
+  cwd = temporaryDirectory();
+});
+afterEach(async () => {
+  rmSync(cwd, { recursive: true });
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+});
+
+function flags(...words: readonly string[]): readonly string[] {
+  const { host, port } = addressOf(rpcAddresses(state)[0] ?? "");
+  return ["-h", host, "-p", String(port), ...words];
+}
+
+const load = (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd });
+
+async function column(statement: string, place = 0): Promise<readonly string[]> {
+  return (await (await session.execute(statement)).toArray()).map(({ values }) => String(values[place]));
+}
+
+/** All points of the cluster. */
+async function stored(): Promise<Series> {
+  const series: Series = new Map();
+  const result = await session.execute("SELECT ** FROM root");
+  for await (const { time, values } of result)
+    for (const [i, value] of values.entries()) {
+      const path = result.columns[i]?.name ?? "";
+      if (value !== null) series.set(path, (series.get(path) ?? new Map()).set(BigInt(time ?? 0), value));
+    }
+  return series;
+}
+
+const expected = (name: string) => expectedIn(`${WRITERS}/${name}.expected.zst`);
+/** Puts a file of a writer into the folder `in`. */
+function put(name: string, as: string): string {
+  cpSync(`${WRITERS}/${name}.tsfile`, `${cwd}/in/${as}`);
+  return `${cwd}/in/${as}`;
+}
+
+it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/data`) && !name.endsWith("-us")))(
+  "gives the answers of IoTDB %s after a load of its data folder",
+  async (release) => {
+    const { code, out, err } = await load(`${SERVERS}/${release}/data`);
+    const missed = err.split("\n").filter((line) => /^(?:left out|not loaded|loaded in part)/.test(line));
+    expect(missed.filter((line) => !line.endsWith("there is no type BLOB yet"))).toEqual([]);
+    expect(code, out + err).toBe(missed.length === 0 ? 0 : 1);
+    expect(differences(await stored(), expectedIn(`${SERVERS}/${release}/expected.zst`))).toEqual([]);
+    expect(readdirSync(cwd)).toEqual([]);
+  },
+);
+
+it.each(["0.13.4-encodings", "2.5.0-aligned", "2.5.0-names", "2.5.0-table"])(
+  "stores the points of %s",
+  async (name) => {
+    const { out } = await load("--database", "db", "-s", `${WRITERS}/${name}.tsfile`);
+    const wanted = expected(name);
+    const points = Array.from(wanted.values()).reduce((sum, { size }) => sum + size, 0);
+    expect(out).toContain(`loaded ${points.toLocaleString("en-US")} points of 1 file`);
+    expect(differences(await stored(), wanted)).toEqual([]);
+  },
+);
+
+it("names each file that it cannot read with the cause, and loads the others", async () => {
+  const whole = readFileSync(put("0.12.6-pages", "9-9-0.tsfile"));
+  put("0.12.6-open", "open.tsfile");
+  put("0.11.4", "old.tsfile");
+  put("2.5.0-table", "table.tsfile");
+  writeFileSync(`${cwd}/in/cut.tsfile`, whole.subarray(0, 1000));
+  writeFileSync(`${cwd}/in/damaged.tsfile`, Buffer.from(whole).fill(0xff, 40, 50));
+  writeFileSync(`${cwd}/in/empty.tsfile`, "");
+  writeFileSync(`${cwd}/in/text.tsfile`, "Time,root.a.d.s\n1,2\n");
+  writeFileSync(`${put("0.12.6-compressions", "deletions.tsfile")}.mods`, "nonsense\n");
+  const { code, out, err } = await load("in");
+  for (const cause of [
+    /cut\.tsfile: TSFILE_UNREADABLE: it has no end.* run FLUSH.*--recover/,
+    /open\.tsfile: .* it has no end/,
+    /old\.tsfile: .* it is of version 1 or 2/,
+    /damaged\.tsfile: .* it is damaged .*at byte \d+/,
+    /empty\.tsfile: .* it is empty/,
+    /text\.tsfile: .* it is no TsFile/,
+    /table\.tsfile: .* give --database/,
+    /deletions\.tsfile: .* its deletions in \.mods are damaged: line 1/,
+  ])
+    expect(err).toMatch(cause);
+  expect([code, out]).toEqual([1, expect.stringContaining("of 9 files; not all was loaded of 8 files")]);
+  expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
+
+  expect(await load("--recover", "in/open.tsfile")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("passed over"),
+  });
+  expect(await column("SHOW DEVICES root.small.**")).toEqual(["root.small.a", "root.small.b"]);
+});
+
+it("widens values for a series of another type where nothing is lost, and names the others", async () => {
+  const wanted = expected("2.5.0-aligned");
+  const device = "root.aligned.nulls";
+  const types = { INT32_RLE_SNAPPY: "INT64", FLOAT_GORILLA_SNAPPY: "DOUBLE", INT64_TS_2DIFF_SNAPPY: "DOUBLE" };
+  for (const [name, type] of Object.entries(types))
+    await session.execute(`CREATE TIMESERIES ${device}.${name} ${type}`);
+  const { code, err } = await load(`${WRITERS}/2.5.0-aligned.tsfile`);
+  expect(err.match(/^left out: .*TYPE_MISMATCH.*/gm)).toEqual([
+    `left out: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: it is DOUBLE in the cluster, and INT64 in the file`,
+  ]);
+  expect(code).toBe(1);
+  wanted.delete(`${device}.INT64_TS_2DIFF_SNAPPY`);
+  const widened = wanted.get(`${device}.INT32_RLE_SNAPPY`) ?? new Map();
+  for (const [time, value] of widened) widened.set(time, BigInt(value));
+  expect(differences(await stored(), wanted)).toEqual([]);
+});
+
+it("refuses times that would lose digits, and makes storage groups at the level that is asked for", async () => {
+  const file = `${WRITERS}/0.12.6-pages.tsfile`;
+  const { code, err } = await load("-tp", "us", file);
+  expect([code, err]).toEqual([
+    1,
+    expect.stringMatching(/TIME_OUT_OF_RANGE: the time \d+ us does not fit a cluster that keeps ms/),
+  ]);
+  expect(await load("--sgLevel", "2", "--verify", "false", "-f", file)).toMatchObject({ code: 0 });
+  for (const group of await column("SHOW STORAGE GROUP")) expect(group.split(".")).toHaveLength(3);
+});
+
+it("goes on after kill -9, and not behind a file that has failed", async () => {
+  for (let version = 1; version <= 30; version++) put("0.12.6-compressions", `1-${version}-0.tsfile`);
+  const last = put("0.12.6-open", "1-31-0.tsfile");
+  const script = new Script("load-tsfile.sh", flags("in"), { cwd });
+  await eventually("it has begun", 30_000, async () => script.err.includes("31 files"));
+  // Progress is noted every two seconds.
+  script.child.kill("SIGSTOP");
+  await sleep(2100);
+  script.child.kill("SIGCONT");
+  await eventually("it has noted its progress", 30_000, async () => existsSync(`${cwd}/load-tsfile.json`));
+  await script.end();
+  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on behind .*not loaded/s) });
+  expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
+  cpSync(`${WRITERS}/0.12.6-compressions.tsfile`, last);
+  expect(await load("in")).toMatchObject({ code: 0 });
+  expect(existsSync(`${cwd}/load-tsfile.json`)).toBe(false);
+});
+
+it("moves and deletes files as IoTDB's script does, but none that has to be loaded again", async () => {
+  mkdirSync(`${cwd}/in/below`, { recursive: true });
+  writeFileSync(`${put("0.12.6-compressions", "below/1-1-0.tsfile")}.resource`, "");
+  put("0.12.6-open", "1-2-0.tsfile");
+  put("0.12.6-pages", "1-3-0.tsfile");
+  const left = () =>
+    readdirSync(cwd, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.includes(".tsfile"))
+      .sort();
+  await load("-s", "in", "-os", "mv", "-sd", "done", "-of", "none", "-tn", "4");
+  const done = ["done/below/1-1-0.tsfile", "done/below/1-1-0.tsfile.resource"];
+  expect(left()).toEqual([...done, "in/1-2-0.tsfile", "in/1-3-0.tsfile"]);
+  await load("--source", "in", "--on_success", "delete", "--on_fail", "mv");
+  expect(left()).toEqual([...done, "fail/1-2-0.tsfile"]);
+});
+
+it("says what is missing before it loads anything", async () => {
+  expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("name a TsFile or a folder") });
+  expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: there is no file or folder none\n" });
+  expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("has no file whose name ends with") });
+});
