@@ -64,7 +64,7 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
   "gives the answers of IoTDB %s after a load of its data folder",
   async (release) => {
     const { code, out, err } = await load(`${SERVERS}/${release}/data`);
-    const missed = err.split("\n").filter((line) => /^(?:left out|not loaded|loaded in part)/.test(line));
+    const missed = err.split("\n").filter((line) => /^(?:left out|not loaded)/.test(line));
     expect(missed.filter((line) => !line.endsWith("there is no type BLOB yet"))).toEqual([]);
     expect(code, out + err).toBe(missed.length === 0 ? 0 : 1);
     expect(differences(await stored(), expectedIn(`${SERVERS}/${release}/expected.zst`))).toEqual([]);
@@ -105,7 +105,7 @@ it("names each file that it cannot read with the cause, and loads the others", a
     /deletions\.tsfile: .* its deletions in \.mods are damaged: line 1/,
   ])
     expect(err).toMatch(cause);
-  expect([code, out]).toEqual([1, expect.stringContaining("of 9 files; not all was loaded of 8 files")]);
+  expect([code, out]).toEqual([1, expect.stringContaining("of 9 files; incomplete: 8 files")]);
   expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
 
   expect(await load("--recover", "in/open.tsfile")).toMatchObject({
@@ -135,15 +135,22 @@ it("widens values for a series of another type where nothing is lost, and names 
 it("refuses times that would lose digits, and makes storage groups at the level that is asked for", async () => {
   const file = `${WRITERS}/0.12.6-pages.tsfile`;
   const { code, err } = await load("-tp", "us", file);
-  expect([code, err]).toEqual([
-    1,
-    expect.stringMatching(/TIME_OUT_OF_RANGE: the time \d+ us does not fit a cluster that keeps ms/),
-  ]);
+  expect([code, err]).toEqual([1, expect.stringMatching(/their times in us do not fit a cluster that keeps ms/)]);
+  await load(`${SERVERS}/2.0.1-beta-us/data`);
+  const whole = Array.from(expectedIn(`${SERVERS}/2.0.1-beta-us/expected.zst`), ([path, points]) => {
+    const fitting = Array.from(points).filter(([time]) => time % 1000n === 0n);
+    return [path, new Map(fitting.map(([time, value]) => [time / 1000n, value]))] as const;
+  });
+  const found = await stored();
+  expect(whole.some(([, { size }]) => size > 0)).toBe(true);
+  expect(differences(new Map(whole.map(([path]) => [path, found.get(path) ?? new Map()])), new Map(whole))).toEqual([]);
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+  rmSync(`${cwd}/load-tsfile.json`);
   expect(await load("--sgLevel", "2", "--verify", "false", "-f", file)).toMatchObject({ code: 0 });
   for (const group of await column("SHOW STORAGE GROUP")) expect(group.split(".")).toHaveLength(3);
 });
 
-it("goes on after kill -9, and not behind a file that has failed", async () => {
+it("goes on after kill -9, and not beyond a file that has failed", async () => {
   for (let version = 1; version <= 30; version++) put("0.12.6-compressions", `1-${version}-0.tsfile`);
   const last = put("0.12.6-open", "1-31-0.tsfile");
   const script = new Script("load-tsfile.sh", flags("in"), { cwd });
@@ -154,7 +161,10 @@ it("goes on after kill -9, and not behind a file that has failed", async () => {
   script.child.kill("SIGCONT");
   await eventually("it has noted its progress", 30_000, async () => existsSync(`${cwd}/load-tsfile.json`));
   await script.end();
-  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on behind .*not loaded/s) });
+  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on after .*not loaded/s) });
+  expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+  expect((await load("in")).err).toContain("was deleted since: the load begins anew");
   expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
   cpSync(`${WRITERS}/0.12.6-compressions.tsfile`, last);
   expect(await load("in")).toMatchObject({ code: 0 });
@@ -174,7 +184,13 @@ it("moves and deletes files as IoTDB's script does, but none that has to be load
   const done = ["done/below/1-1-0.tsfile", "done/below/1-1-0.tsfile.resource"];
   expect(left()).toEqual([...done, "in/1-2-0.tsfile", "in/1-3-0.tsfile"]);
   await load("--source", "in", "--on_success", "delete", "--on_fail", "mv");
-  expect(left()).toEqual([...done, "fail/1-2-0.tsfile"]);
+  expect(left()).toEqual([...done, "fail/1-2-0.tsfile", "in/1-3-0.tsfile"]);
+  writeFileSync(`${put("0.12.6-compressions", "below/1-1-0.tsfile")}.mods`, "");
+  const { code, err } = await load("-s", "in", "-s", "in/1-3-0.tsfile", "-os", "mv", "-sd", "done");
+  expect([code, err]).toEqual([1, expect.stringMatching(/1-1-0\.tsfile stays where it is.*moved to done: 1 file/s)]);
+  await load("in", "-os", "delete");
+  expect(left()).toEqual(["done/1-3-0.tsfile", ...done, "fail/1-2-0.tsfile"]);
+  expect(await load("fail", "-of", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("use mv") });
 });
 
 it("says what is missing before it loads anything", async () => {

@@ -53,8 +53,8 @@ export async function readAll(source: string, options: Partial<SeriesOptions> = 
   const disk = createDisk();
   const series: Series = new Map();
   const missed: string[] = [];
-  for (const { path, database = "db", release } of await findFiles(disk, [source]))
-    for await (const found of pointsIn(disk, path, { database, release, ...options })) {
+  for (const { target, database = "db", release } of await findFiles(disk, [source]))
+    for await (const found of pointsIn(disk, target, { database, release, ...options })) {
       if (found.is === "foreign") missed.push(`${found.path} ${found.type}`);
       if (found.is === "damage") missed.push(found.error.message);
       if (found.is !== "points") continue;

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { createDisk } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
@@ -38,20 +38,40 @@ it("asks for the release where a deletion depends on it, and the folder does not
   expect(await wrong({ release: "0.13" })).not.toEqual([]);
 });
 
-it("takes deletions with the line ends of Windows, and leaves out those that were taken back or not finished", async () => {
+it("takes deletions with the line ends of Windows, and leaves out those that were taken back", async () => {
   const { named, wrong } = copyOf("0.12.0");
   const all = "DELETION,root.*,999999,0,999999";
   for (const path of named(".mods"))
-    writeFileSync(
-      path,
-      `\ufeff${readFileSync(path, "utf8")}${all}\naborted\n\nDELETION,root.pl`.replaceAll("\n", "\r\n"),
-    );
+    writeFileSync(path, `\ufeff${readFileSync(path, "utf8")}${all}\naborted\n\n`.replaceAll("\n", "\r\n"));
   expect(await wrong()).toEqual([]);
 });
 
-it("leaves out the second names that IoTDB keeps of files, which have no deletions", async () => {
+it("leaves out the hard links that IoTDB keeps of files, which have no deletions", async () => {
   const { data, named, wrong } = copyOf("2.0.1-beta");
   for (const path of named(".tsfile"))
     cpSync(path, path.replace(`${data}/datanode/data/`, `${data}/datanode/data/snapshot/1/`));
   expect(await wrong()).toEqual([]);
+});
+
+it.each([
+  ["0.12.0", ".mods", "DELETION,root.pl"],
+  ["2.0.1-beta", ".mods2", "\u0001\u0000"],
+])("takes a file of %s whose %s end in the middle only when it is asked to", async (release, ending, half) => {
+  const { named, wrong } = copyOf(release);
+  writeFileSync(named(ending)[0] ?? "", half, { flag: "a" });
+  await expect(wrong()).rejects.toThrow("damaged in its deletions");
+  expect(await wrong({ recovers: true })).toEqual([]);
+});
+
+it("finds the deletions and the order of files that are linked into any folder", async () => {
+  const { data, named } = copyOf("1.0.1");
+  const paths = named(".tsfile");
+  mkdirSync(`${data}/links/pipe`, { recursive: true });
+  for (const [i, path] of paths.entries()) symlinkSync(path, `${data}/links/pipe/${paths.length - i}.tsfile`);
+  expect(differences((await readAll(`${data}/links`)).series, expectedIn(`${FOLDER}/1.0.1/expected.zst`))).toEqual([]);
+});
+
+it("keeps the order in which files without a version are named", async () => {
+  const paths = ["pages", "empty", "names"].map((name) => `${FIXTURES}/writers/0.12.6-${name}.tsfile`);
+  expect((await findFiles(createDisk(), paths)).map(({ path }) => path)).toEqual(paths);
 });

@@ -16,11 +16,18 @@ export function shortName(path: string, sources: readonly string[]): string {
   return source === undefined ? basename(path) : relative(source, path);
 }
 
-/** Copies, moves or deletes a TsFile with what belongs to it. Replaces no file. */
-export async function dispose(disk: Disk, path: string, action: Action, target: string): Promise<void> {
-  if (action === "none") return;
+/** Copies, moves or deletes a TsFile with what belongs to it. False, and nothing is done, when one of the new names is taken. */
+export async function dispose(
+  disk: Disk,
+  path: string,
+  action: Exclude<Action, "none">,
+  target: string,
+): Promise<boolean> {
   const endings: string[] = [];
-  for (const ending of ENDINGS) if ((await disk.stat(path + ending)) !== undefined) endings.push(ending);
+  for (const ending of ENDINGS) {
+    if (action !== "delete" && (await disk.stat(target + ending)) !== undefined) return false;
+    if ((await disk.stat(path + ending)) !== undefined) endings.push(ending);
+  }
   if (action !== "delete") {
     await makeDirectory(disk, dirname(target));
     for (const ending of endings) await copy(disk, path + ending, target + ending);
@@ -28,6 +35,7 @@ export async function dispose(disk: Disk, path: string, action: Action, target: 
   }
   // The TsFile first: left without its deletions, it would bring back rows.
   if (action !== "cp") for (const ending of endings.toReversed()) await disk.unlink(path + ending);
+  return true;
 }
 
 async function copy(disk: Disk, from: string, to: string): Promise<void> {

@@ -17,12 +17,15 @@ const LONG_NAMES: Readonly<Record<string, string>> = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] FILE|DIR…
 
-Loads TsFiles of Apache IoTDB 0.12 to 2.x into a running cluster, or a whole data folder with its deletions. Run FLUSH in IoTDB and stop it first. A load that was stopped goes on when it is started again with the same words.`;
+Loads TsFiles of Apache IoTDB 0.12 to 2.x into a running cluster, or a whole data folder with its deletions. Run FLUSH in IoTDB and stop it first. A load that was stopped goes on when it is started again with the same arguments.`;
 const EPILOGUE = `Exit code: 0 when all is loaded; 1 when something was left out, or the load has stopped; 130 after Ctrl-C.
 The flags of IoTDB's script work too: -s or -f for the path, -os, -sd, -of, -fd, -tp, --sgLevel.`;
 
 export function parseFlags(argv: readonly string[]) {
-  const words = withPasswordFlag(argv).map((word) => LONG_NAMES[word] ?? word.replace(/^--[a-z_]+/, dashed));
+  // The flag for a path may be repeated, as paths without it.
+  const words = withPasswordFlag(argv)
+    .filter((word) => !["-s", "-f", "--source"].includes(word))
+    .map((word) => LONG_NAMES[word] ?? word.replace(/^--[a-z_]+/, dashed));
   return yargs(words)
     .scriptName("load-tsfile.sh")
     .usage(USAGE)
@@ -52,8 +55,9 @@ export function parseFlags(argv: readonly string[]) {
     .example("$0 --database plant cars.tsfile", "the tables of one file, below root.plant")
     .epilogue(EPILOGUE)
     .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
-    .check(({ port, release, sgLevel, source, _: paths }) => {
+    .check(({ port, onFail, release, sgLevel, source, _: paths }) => {
       if (source === undefined && paths.length === 0) throw new Error("name a TsFile or a folder");
+      if (onFail === "delete") throw new Error("--on-fail delete would lose rows that are nowhere else: use mv");
       if (release !== undefined && !/^\d+\.\d+/.test(String(release)))
         throw new Error("--release is such as 0.12 or 1.3.2");
       if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new Error("--port must be 1 to 65535");

@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, type Disk, hasCode, type Precision, splitPath } from "@ringtide/common";
+import { asRingtideError, type Disk, hasCode, type Precision } from "@ringtide/common";
 import { Encoding, type Found, type FoundFile, nodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
 import type { Flags } from "./flags.ts";
 import type { Place, Progress } from "./progress.ts";
@@ -19,7 +19,7 @@ interface LoadParts {
   readonly passed: (bytes: number) => void;
 }
 
-/** `partly`: another run could not load more of it. */
+/** `partly`: what was left out of it cannot be loaded. `failed`: it may be, once the cause is mended. */
 export type Outcome = "loaded" | "partly" | "failed";
 
 /** Each note waits until all rows are acknowledged. */
@@ -96,7 +96,7 @@ export class Load {
   }
 
   /** Ends where the file cannot be read. */
-  async *#read({ path, database, release }: FoundFile, from: number | undefined): AsyncGenerator<Found> {
+  async *#read({ path, target, database, release }: FoundFile, from: number | undefined): AsyncGenerator<Found> {
     const { disk, flags } = this.#parts;
     const options = {
       recovers: flags.recover,
@@ -106,7 +106,7 @@ export class Load {
     };
     let hasPoints = false;
     try {
-      for await (const found of pointsIn(disk, path, { ...options, database: flags.database ?? database })) {
+      for await (const found of pointsIn(disk, target, { ...options, database: flags.database ?? database })) {
         hasPoints ||= found.is === "points";
         yield found;
       }
@@ -115,25 +115,25 @@ export class Load {
       const { code, message } = asRingtideError(error);
       const hint =
         !flags.recover && /^it (?:is damaged|has no end)/.test(message) ? ". --recover takes what can be read" : "";
-      this.#miss("failed", `${hasPoints ? "loaded in part" : "not loaded"}: ${path}: ${code}: ${message}${hint}`);
+      this.#miss(
+        "failed",
+        `${hasPoints ? "not loaded to its end" : "not loaded"}: ${path}: ${code}: ${message}${hint}`,
+      );
     }
   }
 
   async #write(file: FoundFile, all: readonly Rows[]): Promise<void> {
     const { flags, session } = this.#parts;
-    const precision = flags.timestampPrecision ?? file.precision ?? "ms";
+    const [from, to] = [flags.timestampPrecision ?? file.precision ?? "ms", session.cluster.precision as Precision];
     for (const rows of all) {
-      let converted: Rows;
-      try {
-        converted = inPrecision(rows, precision, session.cluster.precision as Precision);
-        await this.#makeStorageGroup(rows.device, file.database);
-      } catch (cause) {
-        const { code, message, spec } = asRingtideError(cause);
-        if (spec.judges === undefined) throw cause;
-        for (const name of rows.measurements)
-          this.#miss("failed", `left out: ${rows.device}.${name}: ${code}: ${message}`);
-        continue;
-      }
+      const converted = inPrecision(rows, from, to);
+      if (converted.batch.rows < rows.batch.rows)
+        this.#miss(
+          "failed",
+          `left out: rows of ${rows.device}: their times in ${from} do not fit a cluster that keeps ${to}`,
+        );
+      if (converted.batch.rows === 0) continue;
+      await this.#makeStorageGroup(rows.device, file.database);
       await this.#writer.add(converted);
     }
   }
@@ -142,14 +142,14 @@ export class Load {
   async #makeStorageGroup(device: string, database: string | undefined): Promise<void> {
     const { flags, session } = this.#parts;
     const ofFolder = nodesOf(database ?? "").map(ownNode);
-    const nodes = splitPath(device);
+    const nodes = nodesOf(device);
     const isInFolder = ofFolder.length > 1 && ofFolder.every((node, i) => node === nodes[i]);
     if (flags.sgLevel === undefined && !isInFolder) return;
     const path = nodes.slice(0, flags.sgLevel === undefined ? ofFolder.length : flags.sgLevel + 1).join(".");
     if (this.#storageGroups.has(path)) return;
     // Another storage group may have the device. If none has, the insert says what is missing.
     await session.execute(`SET STORAGE GROUP TO ${path}`).catch((error: unknown) => {
-      if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "SQL_SYNTAX")) throw error;
+      if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "PATH_INVALID", "SQL_SYNTAX")) throw error;
     });
     this.#storageGroups.add(path);
   }

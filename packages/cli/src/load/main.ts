@@ -1,13 +1,21 @@
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, bytesText, type Disk, durationText, printable, RingtideError } from "@ringtide/common";
+import {
+  asRingtideError,
+  bytesText,
+  type Disk,
+  durationText,
+  hasCode,
+  printable,
+  RingtideError,
+} from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
 import { openSession } from "../open-session.ts";
 import { dispose, shortName } from "./afterwards.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { Load, type Outcome } from "./load.ts";
-import { Progress } from "./progress.ts";
+import { type Place, Progress } from "./progress.ts";
 
 /* The program that load-tsfile.sh runs. */
 
@@ -33,17 +41,34 @@ function progressLines(firstBytes: number, allBytes: number): (doneBytes: number
   };
 }
 
+/** None for a user who may not list them. */
+async function storageGroupsOf(session: Session): Promise<readonly string[]> {
+  try {
+    return (await (await session.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => String(values[0]));
+  } catch (error) {
+    if (hasCode(error, "NO_PERMISSION")) return [];
+    throw error;
+  }
+}
+
 /** Returns what has become of each file. */
 async function loadAll(disk: Disk, session: Session, flags: Flags, files: readonly FoundFile[], signal: AbortSignal) {
-  const { recover, release, timestampPrecision, database, timeEncoder } = flags;
-  const settings = [session.cluster.clusterUuid, recover, release, timestampPrecision, database, timeEncoder];
-  const progress = new Progress({ disk, path: flags.progress, files, settings, say });
-  const first = await progress.read();
-  const units = new Set(files.map(({ precision }) => timestampPrecision ?? precision ?? "ms"));
+  const { recover, release, timestampPrecision, database, timeEncoder, sgLevel } = flags;
+  const settings = [session.cluster.clusterUuid, recover, release, timestampPrecision, database, timeEncoder, sgLevel];
+  const storageGroups = () => storageGroupsOf(session);
+  const progress = new Progress({ disk, path: flags.progress, files, settings, storageGroups, say });
+  const noted = await progress.read();
+  // No file is deleted on the word of an earlier run.
+  const first: Place = flags.onSuccess === "delete" ? { files: 0, partly: [] } : noted;
+  const units = new Set(
+    files.map(({ precision }) => timestampPrecision ?? precision ?? "ms, unless -tp says otherwise"),
+  );
   say(`${counted(files.length, "file")} of ${bytesText(sizeOf(files))}, with times in ${[...units].join(" and ")}`);
   let doneBytes = 0;
   const firstBytes = sizeOf(files.slice(0, first.files)) + (first.offset ?? 0);
-  if (firstBytes > 0) say(`going on behind ${bytesText(firstBytes)}, as ${flags.progress} says`);
+  if (firstBytes > 0)
+    say(`going on after ${bytesText(firstBytes)}, as ${flags.progress} says: remove it to begin anew`);
+  for (const number of first.partly) say(`the run before has left out something of ${files[number]?.path}`);
   const show = progressLines(firstBytes, sizeOf(files));
   const load = new Load({
     disk,
@@ -58,7 +83,7 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   const outcomes: Outcome[] = [];
   for (const file of files) {
     const outcome = await load.next(file).catch((error: unknown) => {
-      say("the load has stopped. Start it again with the same words, and it goes on");
+      say("the load has stopped. Start it again with the same arguments, and it goes on");
       throw error;
     });
     outcomes.push(outcome);
@@ -68,18 +93,31 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   return { outcomes, points: load.points };
 }
 
-async function disposeAll(disk: Disk, flags: Flags, files: readonly FoundFile[], outcomes: readonly Outcome[]) {
+interface Loaded {
+  readonly files: readonly FoundFile[];
+  readonly outcomes: readonly Outcome[];
+}
+
+async function disposeAll(disk: Disk, flags: Flags, { files, outcomes }: Loaded, signal: AbortSignal): Promise<void> {
   const { onSuccess, successDir, onFail, failDir } = flags;
-  // Loaded later and alone, a file that has failed would overwrite the values of those behind it.
-  const firstFailed = onFail === "mv" || onFail === "delete" ? -1 : outcomes.indexOf("failed");
-  const staysFrom = firstFailed < 0 ? files.length : firstFailed;
+  // Loaded later and alone, a file that has failed would overwrite the values of those after it.
+  const staysFrom = outcomes.includes("failed") && onSuccess !== "cp" ? outcomes.indexOf("failed") : files.length;
+  const counts = new Map<string, number>();
   for (const [i, { path }] of files.entries()) {
-    const name = shortName(path, sourcesOf(flags));
-    if (outcomes[i] !== "loaded") await dispose(disk, path, onFail, join(failDir, name));
-    else if (i < staysFrom || onSuccess === "cp") await dispose(disk, path, onSuccess, join(successDir, name));
+    signal.throwIfAborted();
+    const [action, directory] = outcomes[i] === "loaded" ? [onSuccess, successDir] : [onFail, failDir];
+    if (action === "none" || (outcomes[i] === "loaded" && i > staysFrom)) continue;
+    const target = join(directory, shortName(path, sourcesOf(flags)));
+    const done = action === "delete" ? "deleted" : `${action === "mv" ? "moved" : "copied"} to ${directory}`;
+    if (await dispose(disk, path, action, target)) counts.set(done, (counts.get(done) ?? 0) + 1);
+    else {
+      say(`${path} stays where it is: ${target}, or a file that belongs to it, exists`);
+      process.exitCode = 1;
+    }
   }
-  if ((onSuccess === "mv" || onSuccess === "delete") && outcomes.includes("loaded", staysFrom))
-    say("the files behind the first one that has failed stay: they have to be loaded again after it");
+  for (const [done, count] of counts) say(`${done}: ${counted(count, "file")}`);
+  if (onSuccess !== "none" && outcomes.includes("loaded", staysFrom))
+    say("the files after the first one that has failed stay: they have to be loaded again after it");
 }
 
 function sourcesOf({ source, _: paths }: Flags): readonly string[] {
@@ -96,10 +134,10 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   try {
     const { outcomes, points } = await loadAll(disk, session, flags, files, signal);
     const missed = outcomes.filter((outcome) => outcome !== "loaded").length;
-    const rest = missed === 0 ? "" : `; not all was loaded of ${counted(missed, "file")}`;
+    const rest = missed === 0 ? "" : `; incomplete: ${counted(missed, "file")}`;
     process.stdout.write(`loaded ${counted(points, "point")} of ${counted(files.length, "file")}${rest}\n`);
     if (missed > 0) process.exitCode = 1;
-    await disposeAll(disk, flags, files, outcomes);
+    await disposeAll(disk, flags, { files, outcomes }, signal);
   } catch (error) {
     throw explainRefusal(error, credentials);
   } finally {

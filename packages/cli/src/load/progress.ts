@@ -16,6 +16,8 @@ interface ProgressOptions {
   readonly files: readonly FoundFile[];
   /** The cluster, and the flags that change what is written. */
   readonly settings: readonly unknown[];
+  /** Those of the cluster. When one has gone, so may the rows that were loaded. */
+  readonly storageGroups: () => Promise<readonly string[]>;
   readonly say: (line: string) => void;
 }
 
@@ -39,22 +41,29 @@ export class Progress {
     const { disk, path, files, settings, say } = this.#options;
     const hash = createHash("sha256").update(JSON.stringify(settings));
     for (const file of files) {
-      const deletions = [await disk.stat(`${file.path}.mods`), await disk.stat(`${file.path}.mods2`)];
+      const deletions = [await disk.stat(`${file.target}.mods`), await disk.stat(`${file.target}.mods2`)];
       hash.update(JSON.stringify([file, deletions]));
     }
     this.#fingerprint = hash.digest("hex");
     // A file that is no such note is not replaced: this throws.
-    const { fingerprint, place } = (await readSealedJson(disk, path)) ?? {};
+    const { fingerprint, place, storageGroups = [] } = (await readSealedJson(disk, path)) ?? {};
     this.#hasNote = fingerprint !== undefined;
-    if (fingerprint === this.#fingerprint) return place as Place;
-    if (fingerprint !== undefined) say(`${path} is of other files, flags or another cluster: the load begins anew`);
+    const present = new Set(await this.#options.storageGroups());
+    const gone = (storageGroups as readonly string[]).find((one) => !present.has(one));
+    if (fingerprint === this.#fingerprint && gone === undefined) return place as Place;
+    const reason =
+      fingerprint === this.#fingerprint
+        ? `${gone} was deleted since`
+        : "it is of other files, flags or another cluster";
+    if (fingerprint !== undefined) say(`${path} does not count, because ${reason}: the load begins anew`);
     return { files: 0, partly: [] };
   }
 
   async note(place: Place): Promise<void> {
     const { disk, path, say } = this.#options;
+    const storageGroups = await this.#options.storageGroups();
     try {
-      await disk.replaceFile(path, sealedJson({ fingerprint: this.#fingerprint, place }));
+      await disk.replaceFile(path, sealedJson({ fingerprint: this.#fingerprint, place, storageGroups }));
       this.#hasNote = true;
     } catch (error) {
       if (!this.#hasFailed) say(`a stop would lose the progress; see --progress: ${asRingtideError(error).message}`);

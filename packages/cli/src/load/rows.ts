@@ -1,4 +1,4 @@
-import { type Precision, RingtideError } from "@ringtide/common";
+import type { Precision } from "@ringtide/common";
 import type { Points } from "@ringtide/iotdb-files";
 import {
   bytesOf,
@@ -40,17 +40,19 @@ export function withColumns(rows: Rows, measurements: readonly string[], columns
 
 const DIGITS: Readonly<Record<Precision, number>> = { ms: 3, us: 6, ns: 9 };
 
-/** TIME_OUT_OF_RANGE when a time would lose digits, or not fit. */
+/** The rows whose times neither lose digits nor become too large. */
 export function inPrecision(rows: Rows, from: Precision, to: Precision): Rows {
   if (from === to) return rows;
   const isFiner = DIGITS[to] > DIGITS[from];
   const factor = 10n ** BigInt(Math.abs(DIGITS[to] - DIGITS[from]));
-  const times = timesOf(rows).map((time) => {
+  const keep = new Uint8Array((rows.batch.rows + 7) >>> 3);
+  const times = timesOf(rows).map((time, row) => {
     const converted = isFiner ? time * factor : time / factor;
-    if (isFiner ? converted >= MIN_TIME && converted <= MAX_TIME : time % factor === 0n) return converted;
-    throw new RingtideError("TIME_OUT_OF_RANGE", `the time ${time} ${from} does not fit a cluster that keeps ${to}`);
+    const fits = isFiner ? converted >= MIN_TIME && converted <= MAX_TIME : time % factor === 0n;
+    if (fits) keep[row >>> 3] = (keep[row >>> 3] as number) | (1 << (row & 7));
+    return converted;
   });
-  return { ...rows, batch: batchOf(times, rows.batch.columns.slice(1)) };
+  return { ...rows, batch: filterRows(batchOf(times, rows.batch.columns.slice(1)), keep) };
 }
 
 const MAX_BYTES = 16 * 1024 * 1024;

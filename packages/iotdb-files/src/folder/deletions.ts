@@ -26,6 +26,8 @@ export class Deletions {
   readonly #ofMany: (Deletion & { readonly test: Test })[] = [];
   /** In release 0.12, a path means all series below it. Undefined: the release is not known. */
   #meansAllBelow: boolean | undefined = false;
+  /** The last one is not whole. A crash leaves that of a deletion that was not acknowledged, but so may damage to any. */
+  isCut = false;
 
   /** TSFILE_UNREADABLE when they cannot be understood: loading the file would bring back what was deleted. */
   static async of(
@@ -57,9 +59,8 @@ export class Deletions {
       const [, path, offset, from, to] = /^DELETION,(.+),(-?\d+),(-?\d+),(-?\d+)$/.exec(line) ?? [];
       if (path !== undefined && from !== undefined && to !== undefined)
         this.#add(path, { from: BigInt(from), to: BigInt(to), beforeOffset: Number(offset) });
-      // A crash may leave half a line, of a deletion that was not acknowledged.
-      else if (i < lines.length - 1 || !"DELETION,".startsWith(line.slice(0, 9)))
-        throw malformed(`line ${i + 1} is no deletion`);
+      else if (i === lines.length - 1 && "DELETION,".startsWith(line.slice(0, 9))) this.isCut = true;
+      else throw malformed(`line ${i + 1} is no deletion`);
     }
   }
 
@@ -73,8 +74,8 @@ export class Deletions {
         else this.#ofMany.push({ ...deletion, test: readTableTest(input) });
       }
     } catch (error) {
-      // A crash may leave half a record, too.
       if (!input.wasShort) throw error;
+      this.isCut = true;
     }
   }
 

@@ -1,3 +1,4 @@
+import { realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Disk, type Precision, RingtideError, readTextIfThere } from "@ringtide/common";
 
@@ -10,15 +11,20 @@ interface Settings {
 /** A TsFile, and what its place in a data folder says of it. */
 export interface FoundFile extends Settings {
   readonly path: string;
+  /** Where it really is, with its deletions beside it: `path` may be a link. */
+  readonly target: string;
   readonly sizeBytes: number;
   /** The storage group, or the database of tables. Undefined outside of a data folder. */
   readonly database: string | undefined;
 }
 
-/** Rows that came out of order, or overwrite others, are below `unsequence`. Each folder below these is a database. */
+/**
+ * A data folder has two *spaces*: rows that came out of order, or overwrite others, are in `unsequence`. Each folder in a space is
+ * a database. Matches the folder above, the space and the database.
+ */
 const SPACE = /^(.*)\/(sequence|unsequence)\/([^/]+)\/(?!.*\/(?:un)?sequence\/[^/]+\/)/;
-/** IoTDB keeps second names of files there, without the deletions that came later. */
-const SECOND_NAMES = new Set(["snapshot", "consensus", "pipe", "system", "wal", "upgrade"]);
+/** Beside its spaces, IoTDB keeps hard links of files in these folders, without the deletions that came later. */
+const WITH_LINKS = new Set(["snapshot", "consensus", "pipe", "system", "wal"]);
 /** From the folder that has `sequence`: in releases 0.12 and 0.13, and in later ones. */
 const PROPERTIES = [
   "../system/schema/system.properties",
@@ -30,7 +36,7 @@ const MAX_DEPTH = 32;
 
 /**
  * The TsFiles at or below these paths, in an order in which later values overwrite earlier ones as in IoTDB: sequence files
- * first, each kind by the version in its name. DISK_NOT_FOUND for a path that has none.
+ * first, each kind by the version in its name, else as they are given. DISK_NOT_FOUND for a path that has none.
  */
 export async function findFiles(disk: Disk, sources: readonly string[]): Promise<readonly FoundFile[]> {
   const sizes = new Map<string, number>();
@@ -45,35 +51,42 @@ export async function findFiles(disk: Disk, sources: readonly string[]): Promise
     for (const [path, sizeBytes] of found) sizes.set(path, sizeBytes);
   }
   const settings = new Map<string | undefined, Settings>();
-  const files: FoundFile[] = [];
+  const ranked: { readonly file: FoundFile; readonly rank: string }[] = [];
   for (const [path, sizeBytes] of sizes) {
-    const [, top, , database] = SPACE.exec(path) ?? [];
+    const target = await realpath(path);
+    const place = SPACE.test(path) ? path : target;
+    const [, top, , database] = SPACE.exec(place) ?? [];
     if (top !== undefined && !settings.has(top)) settings.set(top, await settingsAt(disk, top));
-    files.push({ path, sizeBytes, database, ...settings.get(top) });
+    ranked.push({ file: { path, target, sizeBytes, database, ...settings.get(top) }, rank: rankOf(place) });
   }
-  const ranks = new Map(files.map((file) => [file, rankOf(file.path)]));
-  return files.sort((a, b) => ((ranks.get(a) ?? "") < (ranks.get(b) ?? "") ? -1 : 1));
+  return ranked.sort((a, b) => Number(a.rank > b.rank) - Number(a.rank < b.rank)).map(({ file }) => file);
+}
+
+/** True for a folder of IoTDB that has its spaces, or their folder `data`. */
+async function hasSpaces(disk: Disk, directory: string): Promise<boolean> {
+  for (const space of ["sequence", "unsequence", "data/sequence", "data/unsequence"])
+    if ((await disk.stat(join(directory, space)))?.isDirectory === true) return true;
+  return false;
 }
 
 async function below(disk: Disk, directory: string, depth: number): Promise<(readonly [string, number])[]> {
   if (depth === MAX_DEPTH) throw new RingtideError("DISK_IO", `${directory} lies too deep: do links lead in a circle?`);
   const found: (readonly [string, number])[][] = [];
-  const hasDatabases = /^(?:un)?sequence$/.test(basename(directory));
   for (const name of await disk.list(directory)) {
     const path = join(directory, name);
     const stat = await disk.stat(path);
     if (stat?.isDirectory === true) {
-      if (hasDatabases || !SECOND_NAMES.has(name)) found.push(await below(disk, path, depth + 1));
+      if (!WITH_LINKS.has(name) || !(await hasSpaces(disk, directory))) found.push(await below(disk, path, depth + 1));
     } else if (stat !== undefined && /^(?!\._).*\.tsfile$/is.test(name)) found.push([[path, stat.sizeBytes]]);
   }
   return found.flat();
 }
 
-/** A text that sorts as the files have to. Names are `TIME-VERSION-…`. Files with other names go by these. */
+/** A text that sorts as the files have to. Names are `TIME-VERSION-…`. */
 function rankOf(path: string): string {
   const [, time = "", version = ""] = /^(\d+)-(\d+)-/.exec(basename(path)) ?? [];
   const space = SPACE.exec(path)?.[2] ?? (basename(dirname(path)) === "unsequence" ? "unsequence" : "sequence");
-  return [space, version.padStart(20, "0"), time.padStart(20, "0"), path].join(" ");
+  return [space, version.padStart(20, "0"), time.padStart(20, "0")].join(" ");
 }
 
 async function settingsAt(disk: Disk, top: string): Promise<Settings> {

@@ -36,6 +36,11 @@ export interface SeriesOptions extends ReadOptions {
 /** What is left of the points of a TsFile after its deletions, with the names that they have here. */
 export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions): AsyncGenerator<Found> {
   const deletions = await Deletions.of(disk, path, options.release);
+  if (deletions.isCut) {
+    const error = new RingtideError("TSFILE_UNREADABLE", "it is damaged in its deletions, whose last one has no end");
+    if (options.recovers !== true) throw error;
+    yield { is: "damage", error };
+  }
   const file = await TsFile.open(disk, path, options);
   try {
     let device: Device | undefined;
