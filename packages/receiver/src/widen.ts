@@ -1,7 +1,7 @@
-import { castColumn } from "@ringtide/session";
 import {
   type Column,
   type ColumnBatch,
+  castColumn,
   type DataType,
   decodedBytesOf,
   type EncoderVersion,

@@ -10,6 +10,8 @@ import {
   filterRows,
   MAX_TIME,
   MIN_TIME,
+  presenceBytes,
+  setBit,
 } from "@ringtide/tsfile";
 
 /** Rows of a device. The first column of the batch has their times, which ascend: they may span several eras. */
@@ -32,7 +34,7 @@ function batchOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch 
 export function withColumns(rows: Rows, measurements: readonly string[], columns: readonly Column[]): Rows {
   const batch = batchOf(timesOf(rows), columns);
   if (columns.some(({ present }) => present === undefined)) return { ...rows, measurements, batch };
-  const keep = new Uint8Array((batch.rows + 7) >>> 3);
+  const keep = new Uint8Array(presenceBytes(batch.rows));
   for (const { present = keep } of columns)
     for (let i = 0; i < keep.length; i++) keep[i] = (keep[i] as number) | (present[i] as number);
   return { ...rows, measurements, batch: filterRows(batch, keep) };
@@ -45,11 +47,11 @@ export function inPrecision(rows: Rows, from: Precision, to: Precision): Rows {
   if (from === to) return rows;
   const isFiner = DIGITS[to] > DIGITS[from];
   const factor = 10n ** BigInt(Math.abs(DIGITS[to] - DIGITS[from]));
-  const keep = new Uint8Array((rows.batch.rows + 7) >>> 3);
+  const keep = new Uint8Array(presenceBytes(rows.batch.rows));
   const times = timesOf(rows).map((time, row) => {
     const converted = isFiner ? time * factor : time / factor;
     const fits = isFiner ? converted >= MIN_TIME && converted <= MAX_TIME : time % factor === 0n;
-    if (fits) keep[row >>> 3] = (keep[row >>> 3] as number) | (1 << (row & 7));
+    if (fits) setBit(keep, row);
     return converted;
   });
   return { ...rows, batch: filterRows(batchOf(times, rows.batch.columns.slice(1)), keep) };

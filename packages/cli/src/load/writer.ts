@@ -3,10 +3,10 @@ import { asRingtideError, hasCode, type RingtideError, splitSeries } from "@ring
 import {
   type Column,
   canWiden,
-  DataType,
-  type DataTypeName,
+  castColumn,
+  countBits,
+  type DataType,
   decodedBytesOf,
-  isPresent,
   sliceBatch,
   tabletBatches,
   typeName,
@@ -122,8 +122,8 @@ export class Writer {
       const path = `${rows.device}.${measurement}`;
       const column = rows.batch.columns[i + 1] as Column;
       const [have, want] = [typeName(column.type), typeName(this.#types.get(path) ?? column.type)];
-      if (!hasValue(column, rows.batch.rows)) return [];
-      if (have === want || canWiden(have, want)) return [{ measurement, column: widened(column, want) }];
+      if (countOf(column, rows.batch.rows) === 0) return [];
+      if (have === want || canWiden(have, want)) return [{ measurement, column: castColumn(column, want) ?? column }];
       this.#leaveOut(path, `TYPE_MISMATCH: it is ${want} in the cluster, and ${have} in the file`);
       return [];
     });
@@ -145,24 +145,12 @@ function tabletsOf(rows: Rows): readonly Tablet[] {
   );
 }
 
-function hasValue({ present }: Column, rows: number): boolean {
-  return rows > 0 && (present === undefined || present.some((bits) => bits !== 0));
+function countOf({ present }: Column, rows: number): number {
+  return present === undefined ? rows : countBits(present, 0, rows);
 }
 
 function pointsOf({ batch: { rows, columns } }: Rows): number {
-  let points = 0;
-  for (const column of columns.slice(1))
-    if (column.present === undefined) points += rows;
-    else for (let row = 0; row < rows; row++) if (isPresent(column, row)) points++;
-  return points;
-}
-
-function widened(column: Column, want: DataTypeName): Column {
-  if (typeName(column.type) === want || (column.type !== DataType.INT32 && column.type !== DataType.FLOAT))
-    return column;
-  const { values, present } = column;
-  if (want === "INT64") return { type: DataType.INT64, values: BigInt64Array.from(values, BigInt), present };
-  return { type: DataType.DOUBLE, values: Float64Array.from(values), present };
+  return columns.slice(1).reduce((sum, column) => sum + countOf(column, rows), 0);
 }
 
 function halvesOf<T>(all: readonly T[]): readonly (readonly T[])[] {

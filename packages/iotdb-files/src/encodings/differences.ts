@@ -1,3 +1,4 @@
+import { hasBit } from "@ringtide/tsfile";
 import { type Input, malformed } from "./input.ts";
 import { checkedWidth } from "./integers.ts";
 import type { Numbers } from "./numbers.ts";
@@ -27,14 +28,8 @@ export function readRegular(input: Input, out: Numbers): void {
     const first = input.big(out.bits);
     if (present !== undefined && count > 8 * present.length) throw malformed("a map of values is too short");
     out.pushBig(first);
-    for (let i = 1; i < count; i++)
-      if (present === undefined || isSet(present, i)) out.pushBig(first + BigInt(i) * step);
+    for (let i = 1; i < count; i++) if (hasBit(present, i)) out.pushBig(first + BigInt(i) * step);
   }
-}
-
-/** In a map that has the lowest bit of each byte first. */
-export function isSet(bits: Uint8Array, i: number): boolean {
-  return (((bits[i >>> 3] ?? 0) >>> (i & 7)) & 1) === 1;
 }
 
 /** Pushes the value that has this difference to the last one. */

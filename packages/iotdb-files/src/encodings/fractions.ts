@@ -1,4 +1,4 @@
-import { isSet } from "./differences.ts";
+import { hasBit } from "@ringtide/tsfile";
 import { Input, malformed } from "./input.ts";
 import { longZigzag } from "./integers.ts";
 import { type Decoder, Numbers } from "./numbers.ts";
@@ -25,8 +25,8 @@ export function readScaled(input: Input, out: Float32Array | Float64Array, decod
     const whole = isLong
       ? (words[2 * i + 1] as number) * 2 ** 32 + ((words[2 * i] as number) >>> 0)
       : (words[i] as number);
-    if (asBits !== undefined && isSet(asBits, i)) out[i] = floats[i] as number;
-    else out[i] = scaled === undefined || isSet(scaled, i) ? whole / scale : whole;
+    if (asBits !== undefined && hasBit(asBits, i)) out[i] = floats[i] as number;
+    else out[i] = hasBit(scaled, i) ? whole / scale : whole;
   }
 }
 

@@ -1,4 +1,13 @@
-import { bytesOf, type Column, type ColumnValues, DataType, valuesOver, widthOf } from "@ringtide/tsfile";
+import {
+  bytesOf,
+  type Column,
+  type ColumnValues,
+  DataType,
+  presenceBytes,
+  setBit,
+  valuesOver,
+  widthOf,
+} from "@ringtide/tsfile";
 import { Input, malformed } from "../encodings/input.ts";
 import { decodeTimes, decodeValues } from "../encodings/values.ts";
 import { decompress } from "./compression.ts";
@@ -102,8 +111,8 @@ export function alignedValues({ input, statistics }: Page, chunk: Chunk, type: D
 
 /** A column of `rows` rows, of which those that are `filled` have the values. */
 function spread(dense: ColumnValues, filled: Uint32Array, rows: number): Column {
-  const present = new Uint8Array((rows + 7) >>> 3);
-  for (const row of filled) present[row >>> 3] = (present[row >>> 3] as number) | (1 << (row & 7));
+  const present = new Uint8Array(presenceBytes(rows));
+  for (const row of filled) setBit(present, row);
   if (dense.type === DataType.TEXT) {
     const offsets = new Uint32Array(rows + 1);
     for (let row = 0, i = 0; row < rows; row++) {

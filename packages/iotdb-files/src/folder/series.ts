@@ -1,5 +1,5 @@
 import { type Disk, RingtideError } from "@ringtide/common";
-import { type Column, type ColumnBatch, DataType, filterRows } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, filterRows, presenceBytes } from "@ringtide/tsfile";
 import type { Chunk } from "../file/chunk.ts";
 import { type ReadOptions, TsFile } from "../file/tsfile.ts";
 import { type Deleted, Deletions } from "./deletions.ts";
@@ -87,7 +87,7 @@ function without({ times, column }: Rows, deleted: readonly Deleted[]): Rows {
   let keep: Uint8Array | undefined;
   for (const { from, to } of deleted)
     for (let row = firstFrom(times, from), end = firstFrom(times, to + 1n); row < end; row++) {
-      keep ??= new Uint8Array((times.length + 7) >>> 3).fill(0xff);
+      keep ??= new Uint8Array(presenceBytes(times.length)).fill(0xff);
       keep[row >>> 3] = (keep[row >>> 3] as number) & ~(1 << (row & 7));
     }
   if (keep === undefined) return { times, column };
