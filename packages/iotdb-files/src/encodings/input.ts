@@ -10,6 +10,7 @@ export function malformed(problem: string): RingtideError {
 /** Reads bits, numbers and texts as IoTDB writes them, the highest bit first. FRAME_MALFORMED at the end of the bytes. */
 export class Input {
   readonly #bytes: Uint8Array;
+  readonly #view: DataView;
   readonly #endBit: number;
   #bit = 0;
   /** The upper 32 bits of what `wide` has read last. */
@@ -20,6 +21,7 @@ export class Input {
   constructor(bytes: Uint8Array) {
     if (bytes.length > MAX_INPUT_BYTES) throw malformed(`${bytes.length} bytes are too many for one piece`);
     this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#endBit = 8 * bytes.length;
   }
 
@@ -39,30 +41,43 @@ export class Input {
   /** Returns where the bits begin. */
   #pass(bits: number): number {
     const at = this.#bit;
-    if (bits < 0) throw malformed("a length is negative");
-    if (bits > this.#endBit - at) {
-      this.wasShort = true;
-      throw malformed("the bytes end too early");
-    }
+    if (bits < 0 || bits > this.#endBit - at) throw this.#refusal(bits);
     this.#bit = at + bits;
     return at;
   }
 
+  #refusal(bits: number): RingtideError {
+    if (bits < 0) return malformed("a length is negative");
+    this.wasShort = true;
+    return malformed("the bytes end too early");
+  }
+
+  /** The 32 bits from `bit` on, with zeros behind the end. */
+  #wordAt(bit: number): number {
+    const at = bit >>> 3;
+    if (at + 4 >= this.#bytes.length) return this.#lastBytes(at) << (bit & 7);
+    return (this.#view.getInt32(at) << (bit & 7)) | (this.#view.getUint8(at + 4) >>> (8 - (bit & 7)));
+  }
+
+  #lastBytes(at: number): number {
+    let word = 0;
+    for (let i = at; i < at + 4; i++) word = (word << 8) | (i < this.#bytes.length ? this.#view.getUint8(i) : 0);
+    return word;
+  }
+
   /** Up to 32 bits as an unsigned number. */
   bits(count: number): number {
-    if (count > 24) return ((this.bits(count - 16) << 16) | this.bits(16)) >>> 0;
     const at = this.#pass(count);
-    const last = (at + count - 1) >> 3;
-    let word = 0;
-    for (let i = at >>> 3; i <= last; i++) word = (word << 8) | (this.#bytes[i] as number);
-    return (word >>> (-(at + count) & 7)) & ((1 << count) - 1);
+    return count === 0 ? 0 : this.#wordAt(at) >>> (32 - count);
   }
 
   /** Up to 64 bits, moved up by `shift`. Returns the lower 32, and leaves the others in `high`. */
   wide(count: number, shift = 0): number {
     if (shift < 0 || count + shift > 64) throw malformed("a number has more than 64 bits");
-    const high = count > 32 ? this.bits(count - 32) | 0 : 0;
-    const low = this.bits(Math.min(count, 32));
+    const at = this.#pass(count);
+    const first = count === 0 ? 0 : this.#wordAt(at);
+    const high = count > 32 ? (first >>> (64 - count)) | 0 : 0;
+    const low = count > 32 ? this.#wordAt(at + count - 32) : (first >>> (32 - count)) | 0;
     if (shift === 0) this.high = high;
     else this.high = shift >= 32 ? low << (shift - 32) : (high << shift) | (low >>> (32 - shift));
     return shift >= 32 ? 0 : low << shift;

@@ -12,16 +12,24 @@ interface Current {
   low: number;
 }
 
+/** False when this is the value that ends them. */
+function goesOn(out: Numbers, high: number, low: number): boolean {
+  return out.wanted === undefined ? high !== 1 << 31 || low !== 0 : out.count < out.wanted;
+}
+
+/** The writer adds the byte that it was filling, also when that has no bit yet. */
+function passLastByte(input: Input): void {
+  if (input.bitOffset % 8 === 0 && !input.isAtEnd) input.byte();
+  input.align();
+}
+
 /** Takes values from `next` until there are enough, and reads the one that ends them. */
 function readUntilEnd(input: Input, out: Numbers, value: Current, next: () => void): void {
-  const isEnd = () => value.high === 1 << 31 && value.low === 0;
   do {
     out.push(value.high, value.low);
     next();
-  } while (out.wanted === undefined ? !isEnd() : out.count < out.wanted);
-  // The writer adds the byte that it was filling, also when that has no bit yet.
-  if (input.bitOffset % 8 === 0 && !input.isAtEnd) input.byte();
-  input.align();
+  } while (goesOn(out, value.high, value.low));
+  passLastByte(input);
 }
 
 function firstOf(input: Input, { bits }: Numbers): Current {
@@ -34,20 +42,24 @@ function flip(value: Current, input: Input, width: number, trailing: number): vo
   value.high ^= input.high;
 }
 
+/** IoTDB's default for fractions. It has a loop of its own, because a call of `next` for each value is slow. */
 export function readGorilla(input: Input, out: Numbers): void {
-  const value = firstOf(input, out);
+  let { high, low } = firstOf(input, out);
   const countBits = out.isLong ? 6 : 5;
   let width = 0;
   let trailing = 0;
-  readUntilEnd(input, out, value, () => {
-    if (input.bits(1) === 0) return;
+  do {
+    out.push(high, low);
+    if (input.bits(1) === 0) continue;
     if (input.bits(1) === 1) {
       const leading = input.bits(countBits);
       width = input.bits(countBits) + 1;
       trailing = out.bits - leading - width;
     }
-    flip(value, input, width, trailing);
-  });
+    low ^= input.wide(width, trailing);
+    high ^= input.high;
+  } while (goesOn(out, high, low));
+  passLastByte(input);
 }
 
 const trailingZeros = (word: number) => (word === 0 ? 32 : 31 - Math.clz32(word & -word));
