@@ -1,3 +1,4 @@
+import { equalBytes } from "@ringtide/common";
 import {
   bytesOf,
   type Column,
@@ -75,9 +76,7 @@ function checkCount(count: number, statistics: Statistics | undefined): void {
     throw malformed(`a page has ${count} points, and is said to have ${statistics.count}`);
 }
 
-/** Times that do not ascend are damaged, or have another encoding. */
-export function timesOf(input: Input, encoding: number, statistics: Statistics | undefined): BigInt64Array {
-  const times = decodeTimes(input, encoding, statistics?.count);
+function checkEnds(times: BigInt64Array, statistics: Statistics | undefined): void {
   checkCount(times.length, statistics);
   if (
     statistics !== undefined &&
@@ -85,6 +84,12 @@ export function timesOf(input: Input, encoding: number, statistics: Statistics |
     statistics.timesMark !== markOf(times[0] ?? 0n, times.at(-1) ?? 0n)
   )
     throw malformed("a page does not begin and end at the times that its statistics have");
+}
+
+/** Times that do not ascend are damaged, or have another encoding. */
+export function timesOf(input: Input, encoding: number, statistics: Statistics | undefined): BigInt64Array {
+  const times = decodeTimes(input, encoding, statistics?.count);
+  checkEnds(times, statistics);
   const words = new Int32Array(times.buffer, times.byteOffset, 2 * times.length);
   for (let i = 2; i < words.length; i += 2) {
     const highStep = (words[i + 1] as number) - (words[i - 1] as number);
@@ -92,6 +97,34 @@ export function timesOf(input: Input, encoding: number, statistics: Statistics |
       throw malformed("the times of a page do not ascend");
   }
   return times;
+}
+
+/** The times of so many pages of a chunk are kept, unless they take more than so many bytes. */
+const KEPT_PAGES = 32;
+const KEPT_PAGE_BYTES = 256 * 1024;
+
+/** Series that are not aligned often have the same times as the series before them. These are decoded once, and shared. */
+export class RecentTimes {
+  readonly #encoding: number;
+  readonly #pages = new Map<number, { readonly bytes: Uint8Array; readonly times: BigInt64Array }>();
+
+  constructor(encoding: number) {
+    this.#encoding = encoding;
+  }
+
+  /** Like `timesOf`, for the `nth` page of a chunk. */
+  of(nth: number, bytes: Uint8Array, statistics: Statistics | undefined): BigInt64Array {
+    const kept = this.#pages.get(nth);
+    if (kept !== undefined && equalBytes(kept.bytes, bytes)) {
+      checkEnds(kept.times, statistics);
+      return kept.times;
+    }
+    const times = timesOf(new Input(bytes), this.#encoding, statistics);
+    // A copy, so that the rest of the page can go.
+    if (nth < KEPT_PAGES && bytes.length + times.buffer.byteLength <= KEPT_PAGE_BYTES)
+      this.#pages.set(nth, { bytes: new Uint8Array(bytes), times });
+    return times;
+  }
 }
 
 /** The values of a page of an aligned series, one for each of its times. Undefined when there is none. */

@@ -10,7 +10,7 @@ import {
 import type { Column, DataType } from "@ringtide/tsfile";
 import { Input, malformed } from "../encodings/input.ts";
 import { decodeValues, Encoding } from "../encodings/values.ts";
-import { alignedValues, type Chunk, pagesOf, readChunkHeader, timesOf } from "./chunk.ts";
+import { alignedValues, type Chunk, pagesOf, RecentTimes, readChunkHeader, timesOf } from "./chunk.ts";
 import { ChunkIndex, type DeviceId, type Footer, readDeviceId, readFooter, type Version } from "./footer.ts";
 import type { Statistics } from "./statistics.ts";
 import { Window } from "./window.ts";
@@ -64,6 +64,7 @@ export class TsFile {
   readonly #file: DiskFile;
   readonly #window: Window;
   readonly #options: ReadOptions;
+  readonly #recentTimes: RecentTimes;
   #version: Version = 3;
   #footer: Footer | undefined;
   #index: ChunkIndex | undefined;
@@ -78,6 +79,7 @@ export class TsFile {
     this.#file = file;
     this.#window = new Window(file, sizeBytes);
     this.#options = options;
+    this.#recentTimes = new RecentTimes(options.timeEncoding ?? Encoding.TS_2DIFF);
   }
 
   static async open(disk: Pick<Disk, "open">, path: string, options: ReadOptions = {}): Promise<TsFile> {
@@ -210,14 +212,13 @@ export class TsFile {
 
   /** Returns the number of points. */
   async *#points({ chunk, from, statistics: ofChunk }: Placed, type: DataType): AsyncGenerator<Item, number> {
-    const { timeEncoding = Encoding.TS_2DIFF } = this.#options;
-    let count = 0;
+    let [count, nth] = [0, 0];
     for await (const { input, statistics } of pagesOf(this.#window, chunk, from, ofChunk)) {
       if (input === undefined) continue;
       const timeBytes = input.bytes(input.varint());
       let times: BigInt64Array;
       try {
-        times = timesOf(new Input(timeBytes), timeEncoding, statistics);
+        times = this.#recentTimes.of(nth++, timeBytes, statistics);
       } catch (error) {
         throw malformed(`${asRingtideError(error).message}. Or IoTDB had another time_encoder: see --time-encoder`);
       }

@@ -10,7 +10,7 @@ export interface Points {
   readonly is: "points";
   readonly device: string;
   readonly measurement: string;
-  /** They ascend. */
+  /** They ascend. Several series may share them. */
   readonly times: BigInt64Array;
   readonly column: Column;
 }
