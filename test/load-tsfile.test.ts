@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { amount } from "./support/amount.ts";
 import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { runScript, Script, temporaryDirectory } from "./support/scripts.ts";
@@ -191,6 +191,40 @@ it("moves and deletes files as IoTDB's script does, but none that has to be load
   await load("in", "-os", "delete");
   expect(left()).toEqual(["done/1-3-0.tsfile", ...done, "fail/1-2-0.tsfile"]);
   expect(await load("fail", "-of", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("use mv") });
+});
+
+/** Creates the user `mover`, and returns a `load` in his name. */
+async function loadOfUser(privileges: string) {
+  await session.execute("CREATE USER mover 'secret'");
+  onTestFinished(async () => void (await session.execute("DROP USER mover")));
+  await session.execute(`GRANT USER mover PRIVILEGES ${privileges}`);
+  const env = { RINGTIDE_USER: "mover", RINGTIDE_PASSWORD: "secret" };
+  return (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd, env });
+}
+
+it("refuses a user who may not insert, names the privilege, and neither moves nor deletes a file", async () => {
+  const loadAsUser = await loadOfUser("READ_TIMESERIES, CREATE_TIMESERIES, SET_STORAGE_GROUP ON root");
+  writeFileSync(`${put("0.12.6-pages", "1-1-0.tsfile")}.resource`, "");
+  for (const action of ["mv", "delete"]) {
+    const { code, out, err } = await loadAsUser("in", "-os", action, "-of", "mv");
+    expect(err).toMatch(/^NO_PERMISSION: user mover needs the privilege INSERT_TIMESERIES on root\.\S+$/m);
+    expect([code, out]).toEqual([1, ""]);
+    expect(readdirSync(cwd, { recursive: true }).sort()).toEqual(["in", "in/1-1-0.tsfile", "in/1-1-0.tsfile.resource"]);
+  }
+  expect(await column("SHOW TIMESERIES")).toEqual([]);
+});
+
+it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage groups", async () => {
+  const loadAsUser = await loadOfUser("INSERT_TIMESERIES ON root.values");
+  const levelsAfterLoad = async () => {
+    expect(await loadAsUser("--sg-level", "2", `${WRITERS}/0.12.6-pages.tsfile`)).toMatchObject({ code: 0 });
+    expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
+    return new Set((await column("SHOW STORAGE GROUP")).map((group) => group.split(".").length - 1));
+  };
+  expect(await levelsAfterLoad()).toEqual(new Set([1]));
+  await session.execute("DELETE STORAGE GROUP root.values");
+  await session.execute("GRANT USER mover PRIVILEGES SET_STORAGE_GROUP ON root.values");
+  expect(await levelsAfterLoad()).toEqual(new Set([2]));
 });
 
 it("says what is missing before it loads anything", async () => {
