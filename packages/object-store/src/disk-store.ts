@@ -2,6 +2,8 @@ import { type Disk, hasCode, makeDirectory, type Random, randomId } from "@ringt
 import { type Content, checkedName, type ObjectStore, type StoredObject } from "./api.ts";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
+/** File systems have it at their top, and only root may read it. */
+const OF_FILE_SYSTEM = "lost+found";
 
 /** Objects are files below a folder. */
 export class DiskStore implements ObjectStore {
@@ -57,13 +59,19 @@ export class DiskStore implements ObjectStore {
   }
 
   async *list(folder: string): AsyncGenerator<StoredObject> {
-    const path = folder === "" ? this.#directory : this.#pathOf(folder);
+    yield* this.#list(folder === "" ? folder : checkedName(folder));
+  }
+
+  /** Others may have put folders of any name there. */
+  async *#list(folder: string): AsyncGenerator<StoredObject> {
+    const path = folder === "" ? this.#directory : `${this.#directory}/${folder}`;
     const found = await this.#disk.stat(path);
     if (found?.isDirectory !== true) return;
     for (const entry of await this.#disk.list(path)) {
       const name = folder === "" ? entry : `${folder}/${entry}`;
+      if (name === OF_FILE_SYSTEM) continue;
       const stat = await this.#disk.stat(`${path}/${entry}`);
-      if (stat?.isDirectory === true) yield* this.list(name);
+      if (stat?.isDirectory === true) yield* this.#list(name);
       else if (stat !== undefined) yield { name, sizeBytes: stat.sizeBytes };
     }
   }
