@@ -218,6 +218,21 @@ export const ERRORS = {
     700,
     "A data file is whole, or another node may still have what is missing. The message says who, and what to do.",
   ),
+  BACKUP_REFUSED: spec(
+    3029,
+    700,
+    "That place, key or backup cannot be used for this. The message says why, and what to change (docs/backup.md).",
+  ),
+  BACKUP_DAMAGED: spec(
+    3030,
+    700,
+    "Something of a backup is missing, cut or changed. The message names it. Take another backup, or go on without it: --accept-loss.",
+  ),
+  BACKUP_INCOMPLETE: spec(
+    3031,
+    700,
+    "A group could not give its files, so there is no new backup. The message names it. What was sent is kept for the next run.",
+  ),
 
   NET_UNREACHABLE: spec(4001, 706, "The peer cannot be reached.", { retryable: true }),
   NET_TIMEOUT: spec(4002, 701, "The peer did not answer in time.", { retryable: true, outcomeUnknown: true }),

@@ -61,6 +61,8 @@ const FEATURES = {
   replacedFiles: 3,
   /** Tasks that export rows to tables, and the privilege EXPORT. */
   exports: 3,
+  /** Groups close their newest rows for a backup, and the cluster remembers the last one. */
+  backups: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

@@ -1,4 +1,4 @@
-export { bytesText, durationText } from "./amounts.ts";
+export { bytesText, counted, durationText } from "./amounts.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
 export * from "./errors.ts";

@@ -21,7 +21,7 @@ export { IndexCache } from "./files/index-cache.ts";
 export { RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { checkSnapshot, type FileCheck, type InstallOptions, presentFiles } from "./snapshot/install.ts";
-export { checkManifest } from "./snapshot/manifest.ts";
+export { checkManifest, dataFilesOf, STATE_FILE, stateFileOf } from "./snapshot/manifest.ts";
 export { type Extent, RangeReader } from "./snapshot/range-reader.ts";
 export type { SplitPart } from "./snapshot/split.ts";
 export { encodeCompaction, ownsSlot } from "./store/records.ts";

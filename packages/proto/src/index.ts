@@ -1,3 +1,4 @@
+export * from "./backups.ts";
 export { callerMetadata, errorFromWire } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type * from "./copies.ts";

@@ -1,5 +1,5 @@
 import type { GroupNumber, NodeId, Precision, SlotStrategy } from "@ringtide/common";
-import type { SplitPart } from "@ringtide/engine";
+import type { SlotRun, SplitPart } from "@ringtide/engine";
 
 /** Where a node's doors are reached. Host names are kept as written. */
 export interface NodeAddresses {
@@ -35,7 +35,18 @@ export interface FormationRecord {
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
   /** The newest cluster version that the first node knew. Missing where release 0.2 or an earlier one formed the cluster. */
-  readonly formedAtVersion?: number;
+  readonly formedAtVersion?: number | undefined;
+  /** The cluster began with the rows of a backup. `formedAtVersion` is then that of the cluster which had them first. */
+  readonly restored?: Restored;
+}
+
+/** What a cluster takes over from a backup when it forms. */
+export interface Restored {
+  /** The UUID of the cluster that had the rows first. */
+  readonly firstUuid: string;
+  readonly groups: readonly StoredGroup[];
+  /** The last group that split off from another. Missing before the first. */
+  readonly lastPart?: GroupNumber | undefined;
 }
 
 /** The member with this node UUID. Undefined when there is none. */
@@ -62,6 +73,11 @@ export interface DataGroupPlan {
   readonly parts?: readonly SplitPart[];
   /** The group from which this one split off, the log index of the split, and the members at that time. */
   readonly origin?: { readonly group: GroupNumber; readonly index: number; readonly members: readonly NodeId[] };
+}
+
+/** A data group as a checkpoint of the meta state stores it: its plan, and its slots as runs [first, after the last]. */
+export interface StoredGroup extends DataGroupPlan {
+  readonly slots: readonly SlotRun[];
 }
 
 /** All nodes that have a replica of the group or get one. */

@@ -13,6 +13,8 @@ export const RequestKind = {
   NEXT_RANGE: 7,
   /** Close the memtable, and have all replicas digest what they have at that log position. */
   COMPARE: 8,
+  /** Close the memtable, unless all that was acknowledged is in files. The answer has the log index of those files. */
+  CLOSE_NEWS: 9,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 

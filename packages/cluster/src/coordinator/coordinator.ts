@@ -68,6 +68,8 @@ const LONGEST_PAUSE_MS = 640;
 /** The most bytes of writes that wait for room. With more, the node would run out of memory instead of the group. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const TABLE_PAUSE_MS = 10;
+/** A backup asks again, and goes on with other groups meanwhile. */
+const CLOSE_NEWS_MS = 10_000;
 /** After a change of the meta state, the caller waits this long for its own node to apply the change. */
 const META_LAG_LIMIT_MS = 2000;
 /**
@@ -269,6 +271,13 @@ export class Coordinator {
   /** Asks the leader of a group to close its memtable into a file. */
   async flush(group: GroupNumber): Promise<void> {
     await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.CLOSE_FILE });
+  }
+
+  /** Has a group close its newest rows into a file. Returns the log index up to which files have all that was acknowledged. */
+  async closeNews(group: GroupNumber): Promise<number> {
+    const deadline = new Deadline(this.#parts.options.ports.clock, CLOSE_NEWS_MS);
+    const how = { kind: RequestKind.CLOSE_NEWS, isOnce: true, deadline };
+    return (await this.write(group, undefined, () => new Uint8Array(0), how)).index;
   }
 
   /**

@@ -174,6 +174,8 @@ export class DataGroup implements GroupReplica {
     switch (request.kind) {
       case RequestKind.CLOSE_FILE:
         return this.#closeFile(timeoutMs);
+      case RequestKind.CLOSE_NEWS:
+        return this.#files.closeNews(timeoutMs);
       case RequestKind.COMPARE:
         return this.#files.closeToCompare(timeoutMs);
       case RequestKind.COMPACT:

@@ -25,6 +25,7 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import { type Applied, COMPARE_INTERVAL_MS } from "../base/request.ts";
 import type { GroupShares } from "../group/group-host.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
+import { confirmHere } from "../group/read-rounds.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
 import { Cleaning } from "./cleaning.ts";
@@ -202,6 +203,19 @@ export class FileUpkeep {
     const applied = await this.#close(timeoutMs);
     await this.#parts.storage().settled();
     return applied;
+  }
+
+  /**
+   * Closes the memtable for a backup, unless files have all that was acknowledged. Only a leader that a majority has confirmed
+   * can know that. Resolves when the close is in the log.
+   */
+  async closeNews(timeoutMs: number): Promise<Applied> {
+    const { raft, clock, storage } = this.#parts;
+    const deadline = new Deadline(clock, timeoutMs);
+    await confirmHere(raft, clock, timeoutMs, new AbortController().signal);
+    const { oldestIndexInMemory, checkpointIndex } = storage();
+    if (oldestIndexInMemory === 0 && checkpointIndex > 0) return { index: checkpointIndex, affected: 0 };
+    return this.#close(deadline.leftMs);
   }
 
   /** Closes the memtable for feeds. Resolves when that is in the log. All members must know what feeds are. */

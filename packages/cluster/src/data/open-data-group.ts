@@ -10,7 +10,7 @@ import {
   type ReplicaStorage,
   type SplitPart,
 } from "@ringtide/engine";
-import type { ClusterOptions } from "../base/options.ts";
+import type { ClusterOptions, Ports } from "../base/options.ts";
 import { type GroupHost, type GroupShares, offerOf, partsOf } from "../group/group-host.ts";
 import type { StoredReplica } from "../group/group-replica.ts";
 import { decodeGroupState, type GroupState } from "../group/group-state.ts";
@@ -32,7 +32,11 @@ export interface DataGroupHost extends GroupHost, Pick<DataGroupParts, "agreed" 
 }
 
 /** Where the files and the records of the replica are. */
-function installOptions(options: ClusterOptions, kv: Kv, group: GroupNumber): InstallOptions {
+export function installOptions(
+  options: Pick<ClusterOptions, "dataDirectory"> & { readonly ports: Pick<Ports, "disk" | "clock" | "logger"> },
+  kv: Kv,
+  group: GroupNumber,
+): InstallOptions {
   const { disk, clock, logger } = options.ports;
   return {
     group,

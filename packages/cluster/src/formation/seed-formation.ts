@@ -18,6 +18,7 @@ import { addressText, type FormationRecord, memberOf, type NodeAddresses } from 
 import type { ClusterOptions, SeedWait } from "../base/options.ts";
 import { NEWEST_CLUSTER_VERSION } from "../base/version.ts";
 import { checkFormation } from "./identity.ts";
+import type { RestorePlan } from "./restored.ts";
 
 /** What a node tells another when they meet. */
 export interface SelfDescription {
@@ -36,6 +37,8 @@ export interface FormationOptions {
   readonly groupsPerHeader: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
+  /** The seeds have the rows of a backup. */
+  readonly restorePlan?: RestorePlan | undefined;
   readonly net: Net;
   readonly clock: Clock;
   readonly random: Random;
@@ -191,6 +194,7 @@ function mint(options: FormationOptions, answers: readonly Answer[]): FormationR
   if (new Set(uuids.values()).size !== options.seeds.length) {
     throw new RingtideError("DATA_DIR_FOREIGN", "two seeds have the same node UUID: a data directory was copied");
   }
+  const { restorePlan: plan } = options;
   const record: FormationRecord = {
     clusterUuid: randomUuid(options.random),
     clusterName: options.self.clusterName,
@@ -204,6 +208,7 @@ function mint(options: FormationOptions, answers: readonly Answer[]): FormationR
     slotStrategy: options.slotStrategy,
     precision: options.precision,
     formedAtVersion: NEWEST_CLUSTER_VERSION,
+    ...(plan && { replicas: plan.replicas, formedAtVersion: plan.formedAtVersion, restored: plan.restored }),
   };
   options.logger.info("formed the cluster", { cluster: record.clusterUuid, nodes: record.members.length });
   return record;

@@ -7,9 +7,10 @@ import {
   type FormationRecord,
   type NodeAddresses,
   type NodeRecord,
+  type StoredGroup,
 } from "../base/members.ts";
 import type { MetaPart } from "./part.ts";
-import { PartitionTable, type StoredGroup } from "./partition-table.ts";
+import { PartitionTable } from "./partition-table.ts";
 import type { PlanCommand } from "./plan-command.ts";
 
 interface StoredPlan {
@@ -55,12 +56,12 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
   }
 
   restore({ plan: stored }: StoredPlan): void {
-    const { members, replicas, slotStrategy } = this.#formation;
+    const { members, replicas, slotStrategy, restored } = this.#formation;
     this.#isAsFormed = stored === undefined;
     this.#nodes = new Map((stored?.nodes ?? members).map((node) => [node.id, node]));
     this.#lastNode = stored?.lastNode ?? Math.max(...members.map(({ id }) => id));
     this.#replicas = stored?.replicas ?? replicas;
-    this.#lastPart = stored?.lastPart ?? FIRST_PART - 1;
+    this.#lastPart = stored?.lastPart ?? restored?.lastPart ?? FIRST_PART - 1;
     this.#isPaused = stored?.isPaused === true;
     this.#table = stored === undefined ? this.formed : PartitionTable.restore(stored.groups, slotStrategy.slotCount);
   }

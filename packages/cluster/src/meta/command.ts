@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
 import { type AccessCommand, readAccessCommand } from "./access-command.ts";
+import { type BackupNote, readBackupNote } from "./backups.ts";
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
 import type { CommandFields, ReadCommand } from "./part.ts";
@@ -18,6 +19,7 @@ export interface CommandsByPart {
   readonly feeds: FeedCommand;
   readonly sources: SourceCommand;
   readonly exports: ExportCommand;
+  readonly backups: BackupNote;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -52,6 +54,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   feeds: readFeedCommand,
   sources: readSourceCommand,
   exports: readExportCommand,
+  backups: readBackupNote,
 };
 
 /** A command and the part of the state that executes it. */

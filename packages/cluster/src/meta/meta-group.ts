@@ -22,6 +22,7 @@ const NEWER_PARTS = {
   plan: "cannot change the members of the cluster",
   feeds: "does not know copies outside of the cluster",
   sources: "does not take rows of other clusters",
+  backups: "does not know backups",
 } as const;
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {
@@ -109,6 +110,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.COMPACT:
       case RequestKind.NEXT_RANGE:
       case RequestKind.COMPARE:
+      case RequestKind.CLOSE_NEWS:
         throw new RingtideError("FRAME_MALFORMED", `the meta group has no files: it takes no request of kind ${kind}`);
     }
   }

@@ -203,11 +203,13 @@ export function storedMetaGroup(kv: Kv, disk: Disk, formation: FormationRecord):
   return {
     checkpointIndex: async () => new MetaState(formation, (await readParts(kv, SNAPSHOT_NAME))?.value).appliedIndex,
     ...SMALL_SNAPSHOT,
-    install: async (directory, manifest) => {
-      const state = await readSnapshot(disk, directory, manifest);
-      await writeParts(kv, SNAPSHOT_NAME, state, (await readParts(kv, SNAPSHOT_NAME))?.count ?? 0);
-    },
+    install: async (directory, manifest) => writeMetaState(kv, await readSnapshot(disk, directory, manifest)),
   };
+}
+
+/** Replaces the checkpoint of a meta group that is not open, durably. */
+export async function writeMetaState(kv: Kv, state: Uint8Array): Promise<void> {
+  await writeParts(kv, SNAPSHOT_NAME, state, (await readParts(kv, SNAPSHOT_NAME))?.count ?? 0);
 }
 
 /**

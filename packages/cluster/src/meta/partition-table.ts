@@ -1,6 +1,6 @@
 import { assert, dataGroup, type GroupNumber, type NodeId, RingtideError } from "@ringtide/common";
 import { type KnownSplit, ownsSlot, type SlotRun } from "@ringtide/engine";
-import { type DataGroupPlan, type FormationRecord, holdersOf } from "../base/members.ts";
+import { type DataGroupPlan, type FormationRecord, holdersOf, type StoredGroup } from "../base/members.ts";
 
 /** Divides runs of slots into at most `count` parts of about one size. */
 function divide(runs: readonly SlotRun[], count: number): readonly (readonly SlotRun[])[] {
@@ -18,11 +18,6 @@ function divide(runs: readonly SlotRun[], count: number): readonly (readonly Slo
       at = end;
     }
   return parts;
-}
-
-/** A data group as a checkpoint of the meta state stores it: its plan, and its slots as runs [first, after the last]. */
-export interface StoredGroup extends DataGroupPlan {
-  readonly slots: readonly SlotRun[];
 }
 
 /**
@@ -49,9 +44,10 @@ export class PartitionTable {
   /**
    * The table that a cluster begins with. The ring is the nodes in the order of their ids. Every node heads
    * `groupsPerHeader` groups, each with `replicas` neighbours on the ring as members. The slot counts of two groups
-   * differ by at most one.
+   * differ by at most one. A restored cluster begins with the groups of its backup.
    */
-  static formed({ members, replicas, groupsPerHeader, slotStrategy }: FormationRecord): PartitionTable {
+  static formed({ members, replicas, groupsPerHeader, slotStrategy, restored }: FormationRecord): PartitionTable {
+    if (restored !== undefined) return PartitionTable.restore(restored.groups, slotStrategy.slotCount);
     const ring = members.map(({ id }) => id).sort((a, b) => a - b);
     assert(ring.length >= 1, "a partition table needs a node");
     const copies = Math.min(replicas, ring.length);

@@ -17,6 +17,7 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
+import { Backups } from "./backups.ts";
 import { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandsByPart, decodeMetaCommand, type PartCommand, type PartName } from "./command.ts";
 import { Exports } from "./exports.ts";
@@ -42,6 +43,7 @@ function makeParts(formation: FormationRecord) {
     feeds,
     sources: new Sources(),
     exports: new Exports(feeds),
+    backups: new Backups(),
   } satisfies AnyParts;
 }
 
@@ -102,6 +104,11 @@ export class MetaState {
   /** The tasks that export rows to tables, and those that have ended. */
   get exports(): Exports["lists"] {
     return this.#parts.exports.lists;
+  }
+
+  /** The last good backup, and since when a restored cluster runs. */
+  get backups(): Backups["known"] {
+    return this.#parts.backups.known;
   }
 
   /** Users and roles. */

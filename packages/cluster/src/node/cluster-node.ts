@@ -24,6 +24,7 @@ import {
 } from "../formation/identity.ts";
 import { joinCluster } from "../formation/join.ts";
 import { currentAges } from "../formation/meet.ts";
+import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { InternalDoors } from "./doors.ts";
@@ -80,12 +81,7 @@ export class ClusterNode {
     try {
       if (store.damage !== undefined) await requireIdentity(disk, options.dataDirectory, store.damage);
       const found = await loadIdentity(disk, options.dataDirectory, random);
-      const self: SelfDescription = {
-        nodeUuid: found.nodeUuid,
-        clusterName: options.clusterName,
-        agreement: options.agreement,
-        internalSecret: options.internalSecret,
-      };
+      const self = await describeSelf(options, found);
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
       await checkPlace(options, found);
       const ages = await currentAges(options, found);
@@ -106,6 +102,7 @@ export class ClusterNode {
       if (!identity.storesMade) {
         // A node that joins has no vote before it has what the others have.
         if (memberOf(record.members, identity.nodeUuid) === undefined) await log.forget(META_GROUP);
+        await disk.unlink(`${options.dataDirectory}/${RESTORE_FILE}`);
         await markStoresMade(disk, store.kv, options.dataDirectory, identity);
       }
       const cluster = await RunningCluster.open({
@@ -144,6 +141,19 @@ export class ClusterNode {
     await this.cluster.close();
     await this.#store.close();
   }
+}
+
+interface OwnDescription extends SelfDescription {
+  /** Undefined unless the node is still to form a cluster with the rows of a backup. */
+  readonly restorePlan: RestorePlan | undefined;
+}
+
+/** Seeds that were restored have to agree on how. */
+async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Identity): Promise<OwnDescription> {
+  const { clusterName, internalSecret } = options;
+  const restorePlan = formation === undefined ? await restorePlanIn(options) : undefined;
+  const agreement = { ...options.agreement, ...(restorePlan && { "what was restored": restorePlan.text }) };
+  return { nodeUuid, clusterName, agreement, internalSecret, restorePlan };
 }
 
 function watchSyncs({ ports, dataDirectory, onFatal }: ClusterOptions): SyncWatch {
@@ -215,7 +225,7 @@ async function versionAgreed(state: RunningCluster["metaState"], clock: Clock, s
 /** The identity of a member. A node with an empty data directory first has to become one. */
 async function enterCluster(
   options: ClusterOptions,
-  self: SelfDescription,
+  self: OwnDescription,
   found: Identity,
   signal: AbortSignal,
 ): Promise<{ readonly identity: Identity; readonly record: FormationRecord }> {
@@ -223,7 +233,8 @@ async function enterCluster(
   const { ports, dataDirectory, join, addresses } = options;
   const how = { ...options, ...ports, self, selfAddresses: addresses, signal, onWait: options.onWait };
   let identity: Identity & { readonly formation: FormationRecord };
-  if (join === undefined) identity = { ...found, formation: await formCluster(how) };
+  if (join === undefined)
+    identity = { ...found, formation: await formCluster({ ...how, restorePlan: self.restorePlan }) };
   else {
     const { formation, known } = await joinCluster({ ...how, ...join });
     identity = { ...found, formation, known, replicas: [] };

@@ -14,6 +14,7 @@ import { type Border, isSameBorder, type ReplicaStorage } from "@ringtide/engine
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
+import { linksWithoutRoom } from "./kept-files.ts";
 
 export interface RangeLinksOptions {
   readonly disk: Disk;
@@ -62,8 +63,6 @@ interface Held extends RangeRequest, LinkedRange {
 /** Links are dropped when nobody has asked for them for this long. */
 const KEEP_MS = 10 * 60_000;
 const RETRY_MS = 100;
-/** Files that only links keep may take this share of the free space. More would make the group delete rows to gain room. */
-const KEPT_SHARE = 1 / 8;
 /** Not only dots: those are directories above. */
 const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
 
@@ -201,15 +200,8 @@ export class RangeLinks {
       const reason = this.#reasonToDrop(held);
       if (reason !== undefined) this.#drop(held, reason);
     }
-    const { diskLevel, roomBytes } = this.#options;
-    const limitBytes = diskLevel() > 0 ? 0 : roomBytes() * KEPT_SHARE;
-    const kept = Array.from(this.#held.values(), (held) => ({ held, bytes: this.#keptBytes(held) }));
-    let totalBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);
-    for (const { held, bytes } of kept.sort((a, b) => b.bytes - a.bytes)) {
-      if (totalBytes <= limitBytes) return;
-      totalBytes -= bytes;
+    for (const held of linksWithoutRoom(this.#held.values(), this.#options))
       this.#drop(held, "room is short, and the group has replaced the files");
-    }
   }
 
   #drop(held: Held, reason: string): void {
@@ -230,17 +222,6 @@ export class RangeLinks {
     if (now.epoch !== epoch) return "the group has split";
     if (now !== storage || fitness.differs(group)) return "the state of the replica is replaced";
     return clock.monotonicMs() - touchedMs >= KEEP_MS ? "nobody has asked for them for ten minutes" : undefined;
-  }
-
-  /** What the links take. Those of files that the group has too cost no room. */
-  #keptBytes({ group, files }: Held): number {
-    const own = new Set(
-      this.#options.replicas
-        .get(group)
-        ?.storage?.files()
-        .map(({ name }) => name),
-    );
-    return files.entries().reduce((sum, [name, size]) => (own.has(name) ? sum : sum + size), 0);
   }
 
   /** Resolves when nothing is linked or removed any more. */

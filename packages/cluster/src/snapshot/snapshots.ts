@@ -28,6 +28,7 @@ import type { GroupReplica } from "../group/group-replica.ts";
 import { decodeGroupState } from "../group/group-state.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
+import { BackupLinks } from "./backup-links.ts";
 import { digestsOf } from "./block-digests.ts";
 import { FileRepair } from "./file-repair.ts";
 import { LostFiles, type SpareFile } from "./lost-files.ts";
@@ -75,10 +76,11 @@ export const RENEW_MS = KEEP_MS / 4;
 
 /**
  * Moves files between this node and others: snapshots out, snapshots in, and single data files that were damaged. Gives
- * files to programs beside the node, too.
+ * files to programs beside the node, and to backups.
  */
 export class Snapshots {
   readonly ranges: RangeLinks;
+  readonly backups: BackupLinks;
   readonly lost: LostFiles;
   readonly aside: SetAside;
   /** Called before a program gets files of a replica; see `StateWatch.confirm`. */
@@ -104,6 +106,12 @@ export class Snapshots {
       ...options,
       directory: `${dataDirectory}/sync-client`,
       confirmState: (group, timeoutMs) => this.confirmState(group, timeoutMs),
+    });
+    this.backups = new BackupLinks({
+      ...options,
+      directory: `${dataDirectory}/backup`,
+      confirmState: (group, timeoutMs) => this.confirmState(group, timeoutMs),
+      onRotten: (group, name) => this.#verify(group, name),
     });
     this.aside = new SetAside({ ...options, directory: `${dataDirectory}/aside` });
     this.#source = new SnapshotSource({
@@ -190,6 +198,7 @@ export class Snapshots {
     await this.#largePuller.start();
     await this.#repair.start();
     await this.ranges.start();
+    await this.backups.start();
     await this.aside.start();
   }
 
@@ -397,6 +406,7 @@ export class Snapshots {
     this.#smallPuller.tick();
     this.#largePuller.tick();
     this.ranges.tick();
+    this.backups.tick();
     this.aside.tick();
   }
 
@@ -407,6 +417,7 @@ export class Snapshots {
     await this.lost.close();
     await this.#source.close();
     await this.ranges.close();
+    await this.backups.close();
     await this.aside.close();
   }
 }

@@ -9,6 +9,7 @@ import type { Ttl } from "../meta/storage-groups.ts";
 
 /** The smallest bound. One tick is left before it, so that "before the bound" is a valid range. */
 const MIN_FLOOR = MIN_TIME + 1n;
+const DAY_MS = 86_400_000;
 
 /** What has expired at `now`, given the times to live of the storage groups. */
 function expiredAt(now: bigint, ttls: readonly Ttl[], precision: Precision): Expired[] {
@@ -50,7 +51,18 @@ export class Expiry {
     const { options, time, coordinator } = this.#parts;
     await coordinator.confirmMeta();
     const nowMs = time.isSure ? time.agreedMs : undefined;
-    return nowMs === undefined ? [] : this.#at(nowMs - options.expiryIntervalMs);
+    if (nowMs === undefined || (await this.#isFirstDay(nowMs))) return [];
+    return this.#at(nowMs - options.expiryIntervalMs);
+  }
+
+  /** Old rows of a backup expire at once. Whoever has restored them gets a day to notice it. */
+  async #isFirstDay(nowMs: number): Promise<boolean> {
+    const { metaState, coordinator } = this.#parts;
+    if (metaState.formation.restored === undefined) return false;
+    const { firstDayMs } = metaState.backups;
+    if (firstDayMs !== undefined) return nowMs < firstDayMs + DAY_MS;
+    await coordinator.writeMeta(undefined, { kind: "noteFirstDay", beganMs: Math.floor(nowMs) });
+    return true;
   }
 
   #at(wallMs: number): Expired[] {

@@ -108,7 +108,8 @@ export class PlacementTask {
     const { plan, table, formation } = state;
     if (table.groups.some(({ wanted, parts }) => (wanted ?? parts) !== undefined)) return 1;
     const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
-    if (nodes <= formation.members.length) return 1;
+    // A restored cluster may begin with fewer groups than nodes.
+    if (nodes <= Math.min(formation.members.length, table.groups.length)) return 1;
     // Groups with a single slot cannot split.
     if (table.slots.length <= table.groups.length) return 1;
     const needed = minGroupsPerNode * nodes;

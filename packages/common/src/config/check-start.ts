@@ -28,7 +28,8 @@ export async function checkStart(config: Config, checks: StartChecks): Promise<v
   }
 }
 
-function checkSeeds(config: Config, mode: "seed" | "add"): void {
+/** The part of `checkStart` that needs no other machine. */
+export function checkSeeds(config: Config, mode: "seed" | "add"): void {
   const seeds = config.seedNodes;
   checkRepeated(seeds);
   checkLoopback(config.clusterRpcIp, seeds);

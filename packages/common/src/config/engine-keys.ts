@@ -65,6 +65,14 @@ const FILES = {
       help: "A node reads each of its data files once in this time, and repairs those that its disk has damaged. It pauses while it has much other work. 0: never.",
     },
   ),
+  backup_max_age_hours: integer(
+    48,
+    { min: 0, max: 87_600 },
+    {
+      unit: "hours",
+      help: "nodetool doctor and an alert tell when the last good backup is older than this. Nothing is said before the first backup. 0: never.",
+    },
+  ),
   disk_low_water_bytes: integer(GIB, ANY_SIZE, {
     unit: "bytes",
     help: "With less free space than this for data or log, a node refuses inserts and hands leadership to nodes with more space. Reads, deletes and flushes still work.",
@@ -217,7 +225,7 @@ const PACE = {
   }),
   snapshot_bytes_per_second: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes/s",
-    help: "The most that a node sends to all replicas that catch up by snapshots. It leaves disk and network to other work.",
+    help: "The most that a node sends to all replicas that catch up by snapshots, and the most that it gives to backups. It leaves disk and network to other work.",
   }),
   formation_timeout_ms: integer(
     0,

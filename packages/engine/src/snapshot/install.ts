@@ -1,7 +1,7 @@
 import { equalBytes, makeDirectory, Pacer, RingtideError } from "@ringtide/common";
 import type { FileIdentity, SnapshotManifest } from "../api.ts";
 import { findFault, pacedDigester } from "../files/data-files.ts";
-import { identityOf, linkIncoming, tidyDirectory } from "../files/directory.ts";
+import { identityOf, linkIncoming, nameOf, tidyDirectory } from "../files/directory.ts";
 import type { EngineOptions } from "../options.ts";
 import { decodeCheckpoint, decodeFile, decodeGroupState } from "../store/records.ts";
 import { Keys, KeyTag, Store, type StoreEntry } from "../store/store.ts";
@@ -11,7 +11,10 @@ import { checkManifest, dataFilesOf, groupStateOf, readState, STATE_FILE } from 
 export type InstallOptions = Pick<
   EngineOptions,
   "group" | "directory" | "kv" | "kvPrefix" | "disk" | "clock" | "logger"
->;
+> & {
+  /** Data files of a snapshot that are lost. The replica goes on as if it had never had them. */
+  readonly without?: ReadonlySet<string>;
+};
 
 /** Options for reading whole files, which may be many and large. */
 export interface FileCheck {
@@ -42,7 +45,7 @@ export async function installSnapshot(
 ): Promise<void> {
   const { group, disk, logger, clock } = options;
   const manifest = checkManifest(unchecked, group);
-  const dataFiles = dataFilesOf(manifest);
+  const dataFiles = dataFilesOf(manifest).filter(({ name }) => options.without?.has(name) !== true);
   const pacer = new Pacer(clock);
   const pause = () => pacer.pace();
   await makeDirectory(disk, options.directory);
@@ -126,7 +129,7 @@ function pauseOf({ clock }: InstallOptions, { signal, onRead }: FileCheck): () =
 
 /** Reads the records of a state file. Group, checkpoint and data files must be those of the manifest. */
 async function readEntries(
-  { group, disk }: InstallOptions,
+  { group, disk, without }: InstallOptions,
   path: string,
   manifest: SnapshotManifest,
   pause: () => Promise<void>,
@@ -151,7 +154,9 @@ async function readEntries(
   }
   if (index !== manifest.index || !equalBytes(groupState, groupStateOf(manifest))) throw differs("another checkpoint");
   if (!areSame(files, dataFilesOf(manifest))) throw differs("other data files");
-  return entries;
+  const isLost = ([key, value]: StoreEntry) =>
+    key[0] === KeyTag.file && without?.has(nameOf(group, decodeFile(keys.number(key, 0), value))) === true;
+  return entries.filter((entry) => !isLost(entry));
 }
 
 function isKnown(tag: number | undefined): boolean {

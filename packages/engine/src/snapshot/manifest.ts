@@ -75,6 +75,13 @@ export function dataFilesOf({ files }: SnapshotManifest): readonly FileIdentity[
   return files.filter(({ name }) => name !== STATE_FILE);
 }
 
+/** The state file of a checked manifest. */
+export function stateFileOf({ files }: SnapshotManifest): FileIdentity {
+  const state = files.find(({ name }) => name === STATE_FILE);
+  assert(state !== undefined, "a snapshot has a state file");
+  return state;
+}
+
 /** The group state of a manifest as bytes. */
 export function groupStateOf({ groupState }: SnapshotManifest): Uint8Array {
   return hexBytes(groupState);

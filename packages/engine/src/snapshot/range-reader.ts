@@ -9,7 +9,7 @@ import {
   slotOf,
 } from "@ringtide/common";
 import { knownEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { ImportItem, RangePlace, SlotRun } from "../api.ts";
+import type { ImportItem, RangePlace, Series, SlotRun } from "../api.ts";
 import { ITEM_ROOM } from "../commands/divide.ts";
 import { decodeFeed } from "../feeds/feed.ts";
 import { decodeKeptDeletions } from "../feeds/kept-deletions.ts";
@@ -44,6 +44,8 @@ export interface RangeOptions {
   readonly encoderVersion: number;
   /** Rows of a merged block. */
   readonly blockRows?: number;
+  /** Other data files need not be there, and their rows are left out. Default: all. */
+  readonly takesFile?: (name: string) => boolean;
 }
 
 /** Asks for a part of the items. */
@@ -122,7 +124,7 @@ export class RangeReader {
 
   /** DISK_CORRUPT when the directory does not have what `exportRange` wrote. */
   static async open(options: RangeOptions): Promise<RangeReader> {
-    const { disk, clock, directory } = options;
+    const { disk, clock, directory, group, takesFile = () => true } = options;
     const records = await StateRecords.open({ disk, clock, path: `${directory}/${STATE_FILE}` });
     const files: FileRecord[] = [];
     for await (const [index, value] of records.all(KeyTag.file)) files.push(decodeFile(index, value));
@@ -131,7 +133,7 @@ export class RangeReader {
     return new RangeReader(
       options,
       records,
-      files.sort((a, b) => a.order - b.order),
+      files.filter((file) => takesFile(nameOf(group, file))).sort((a, b) => a.order - b.order),
       ownership ?? { epoch: 0, slots: undefined },
     );
   }
@@ -205,6 +207,11 @@ export class RangeReader {
           if (this.#slots !== undefined && !ownsSlot(this.#slots, slotOf(device, slotStrategy))) continue;
           yield { kind: "deletion", place: { major: DELETIONS, minor }, device, measurements, dropsSeries, from, to };
         }
+  }
+
+  /** The series of all devices that the state has. Of a whole snapshot, those are all of the group. */
+  async *series(): AsyncGenerator<readonly Series[]> {
+    for await (const [deviceId, value] of this.#records.all(KeyTag.device)) yield decodeDevice(deviceId, value).series;
   }
 
   /** The series that were created in the range and are still there. */

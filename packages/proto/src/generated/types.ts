@@ -213,6 +213,20 @@ export interface OperateRequest {
 }
 export const OperateRequest: MessageType<OperateRequest> = messageType("OperateRequest", ringtide.v1["OperateRequest"] as never);
 
+export interface BackupReadRequest {
+  readonly run: number;
+  readonly group: number;
+  readonly name: string;
+  readonly offset: number;
+}
+export const BackupReadRequest: MessageType<BackupReadRequest> = messageType("BackupReadRequest", ringtide.v1["BackupReadRequest"] as never);
+
+export interface BackupBytes {
+  /** 1 MiB, and less only at the end of the file. */
+  readonly bytes: Uint8Array;
+}
+export const BackupBytes: MessageType<BackupBytes> = messageType("BackupBytes", ringtide.v1["BackupBytes"] as never);
+
 export interface JsonResponse {
   readonly json: string;
 }

@@ -19,8 +19,9 @@ import {
   RingRequest,
 } from "@ringtide/proto";
 import { answerSums } from "@ringtide/receiver";
-import { type CallCounts, callerOf, type Door } from "@ringtide/session";
+import { type CallCounts, callerOf, type Door, type Principal } from "@ringtide/session";
 import { commonEncoderVersion } from "@ringtide/tsfile";
+import { answerBackup, readForBackup } from "../backups.ts";
 import { answerCopy } from "../copies.ts";
 import { operate } from "../operator/operate.ts";
 import { ringReport, statusReport } from "../operator/reports.ts";
@@ -80,12 +81,9 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
         await requireMonitor(serving, caller, "ring");
         return encodeMessage(JsonResponse, { json: JSON.stringify(await ringReport(serving.cluster)) });
       },
-      Operate: async (bytes, caller) => {
-        const { json } = decodeMessage(OperateRequest, bytes, "operate");
-        const serving = readiness.require();
-        const principal = await serving.sessions.logIn(callerOf(caller, "client"));
-        return encodeMessage(JsonResponse, { json: JSON.stringify(await operate(serving, principal, json)) });
-      },
+      Operate: ofUser(readiness, asJson("operate", operate)),
+      Backup: ofUser(readiness, asJson("backup", answerBackup)),
+      BackupRead: ofUser(readiness, readForBackup),
       Copy: async (bytes, caller) => {
         const { json } = decodeMessage(OperateRequest, bytes, "copy");
         const serving = readiness.require();
@@ -107,6 +105,23 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
         new InsertStream(stream, { ...readiness.require(), calls });
       },
     },
+  };
+}
+
+type UserCall<Request, Answer> = (serving: Serving, principal: Principal, request: Request) => Promise<Answer>;
+
+/** A call without a session, which says who makes it. */
+function ofUser(readiness: Readiness, answer: UserCall<Uint8Array, Uint8Array>) {
+  return async (bytes: Uint8Array, caller: Caller) => {
+    const serving = readiness.require();
+    return answer(serving, await serving.sessions.logIn(callerOf(caller, "client")), bytes);
+  };
+}
+
+function asJson(what: string, answer: UserCall<string, unknown>): UserCall<Uint8Array, Uint8Array> {
+  return async (serving, principal, bytes) => {
+    const { json } = decodeMessage(OperateRequest, bytes, what);
+    return encodeMessage(JsonResponse, { json: JSON.stringify(await answer(serving, principal, json)) });
   };
 }
 

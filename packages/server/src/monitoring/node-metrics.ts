@@ -3,6 +3,7 @@ import { type Clock, type Config, type Gauge, type Metrics, VERSION } from "@rin
 import type { FragmentMemory } from "@ringtide/query";
 import { queryShareBytes } from "../options.ts";
 import type { Readiness, Serving } from "../readiness.ts";
+import { BackupMetrics } from "./backup-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 
 interface ServingMetricsParts {
@@ -157,7 +158,12 @@ export class NodeMetrics {
   readonly #ready: Gauge;
   /** Undefined until the node belongs to a cluster: an unknown value must not show as 0. */
   #ofCluster:
-    | { readonly serving: ServingMetrics; readonly replicas: ReplicaMetrics; readonly copies: CopyMetrics }
+    | {
+        readonly serving: ServingMetrics;
+        readonly replicas: ReplicaMetrics;
+        readonly copies: CopyMetrics;
+        readonly backups: BackupMetrics;
+      }
     | undefined;
 
   constructor(options: NodeMetricsOptions) {
@@ -188,10 +194,12 @@ export class NodeMetrics {
         serving: new ServingMetrics(this.#options),
         replicas: new ReplicaMetrics(metrics),
         copies: new CopyMetrics(metrics),
+        backups: new BackupMetrics(metrics),
       };
       this.#ofCluster.serving.read(readiness.serving);
       this.#ofCluster.replicas.read(readiness.serving.cluster);
       this.#ofCluster.copies.read(readiness.serving.cluster);
+      this.#ofCluster.backups.read(readiness.serving);
     }
     return metrics.render();
   }

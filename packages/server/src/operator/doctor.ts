@@ -1,6 +1,7 @@
-import type { RunningCluster } from "@ringtide/cluster";
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem } from "@ringtide/proto";
+import type { Serving } from "../readiness.ts";
+import { backupProblems } from "./backup-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
 import { exportProblems } from "./export-problems.ts";
 import { collectFacts, type Evidence } from "./facts.ts";
@@ -13,10 +14,11 @@ import { syncProblems } from "./sync-problems.ts";
 const PAUSE_MS = 1000;
 
 /** Looks at the cluster twice, and says what is wrong. */
-export async function examine(cluster: RunningCluster, clock: Parameters<typeof sleep>[0]): Promise<DoctorReport> {
+export async function examine({ cluster, clock, config }: Serving): Promise<DoctorReport> {
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
-  return { problems: problemsOf({ ...(await collectFacts(cluster)), earlier }) };
+  const backups = { lastBackup: cluster.metaState.backups.last, backupMaxAgeHours: config.backupMaxAgeHours };
+  return { problems: problemsOf({ ...(await collectFacts(cluster)), ...backups, earlier }) };
 }
 
 /** All that is wrong, and what to do about it. */
@@ -28,6 +30,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     moveProblems,
     syncProblems,
     exportProblems,
+    backupProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
 }

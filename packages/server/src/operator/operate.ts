@@ -35,7 +35,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["logs", ({ cluster }) => logsReport(cluster)],
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
-  ["doctor", ({ cluster, clock }) => examine(cluster, clock)],
+  ["doctor", examine],
   [
     "verify",
     ({ cluster }, fields) =>

@@ -147,6 +147,7 @@ export class FileReader {
   readonly meta: FileMeta;
   readonly content: FileContent;
   readonly sizeBytes: number;
+  readonly deviceCount: number;
   readonly #path: string;
   readonly #file: DiskFile;
   readonly #directory: FileDirectory;
@@ -164,6 +165,7 @@ export class FileReader {
     this.sizeBytes = sizeBytes;
     this.meta = meta;
     this.content = content;
+    this.deviceCount = directory.deviceCount;
     this.#directory = directory;
   }
 

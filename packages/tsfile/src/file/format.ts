@@ -56,14 +56,14 @@ export function directoryEntries(bytes: Uint8Array): DirectoryEntry[] {
 export class FileDirectory {
   readonly #view: DataView;
   readonly #indexOffset: number;
-  readonly #deviceCount: number;
+  readonly deviceCount: number;
 
   /** `bytes` must have passed their checksum. `offset` is their position in the file, for errors. */
   constructor(bytes: Uint8Array, path: string, offset: number) {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const fits = bytes.length >= HEAD_BYTES && (bytes.length - HEAD_BYTES) % ENTRY_BYTES === 0;
-    this.#deviceCount = fits ? this.#view.getUint32(8, true) : -1;
-    if (HEAD_BYTES + this.#deviceCount * ENTRY_BYTES !== bytes.length)
+    this.deviceCount = fits ? this.#view.getUint32(8, true) : -1;
+    if (HEAD_BYTES + this.deviceCount * ENTRY_BYTES !== bytes.length)
       throw corrupt(path, offset, "damaged directory: its length is not that of its devices");
     this.#indexOffset = Number(this.#view.getBigUint64(0, true));
   }
@@ -75,7 +75,7 @@ export class FileDirectory {
 
   /** All devices in the order of the index, which is the fastest order to read them: by slot, then by id. */
   devices(): DevicePlace[] {
-    const devices = Array.from({ length: this.#deviceCount }, (_, place) => ({
+    const devices = Array.from({ length: this.deviceCount }, (_, place) => ({
       id: this.#field(place, 0),
       slot: this.#field(place, 1),
     }));
@@ -85,13 +85,13 @@ export class FileDirectory {
   /** The place of a device's entry; −1 when the file does not contain the device. */
   #find(deviceId: number): number {
     let low = 0;
-    let high = this.#deviceCount;
+    let high = this.deviceCount;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#field(middle, 0) < deviceId) low = middle + 1;
       else high = middle;
     }
-    return low < this.#deviceCount && this.#field(low, 0) === deviceId ? low : -1;
+    return low < this.deviceCount && this.#field(low, 0) === deviceId ? low : -1;
   }
 
   has(deviceId: number): boolean {

@@ -1,0 +1,192 @@
+import {
+  type GroupNumber,
+  hasCode,
+  type Kv,
+  makeDirectory,
+  type NodeId,
+  PathPattern,
+  RingtideError,
+  type SlotStrategy,
+} from "@ringtide/common";
+import {
+  Engine,
+  encodeCommand,
+  IndexCache,
+  NEWEST_DIGEST_VERSION,
+  type ReplicaStorage,
+  type SlotRun,
+  type SnapshotManifest,
+} from "@ringtide/engine";
+import type { NodeAddresses, Restored } from "../base/members.ts";
+import type { ClusterOptions, Ports } from "../base/options.ts";
+import { installOptions } from "../data/open-data-group.ts";
+import { readIdentity } from "../formation/identity.ts";
+import { RESTORE_FILE, type RestoreNote, readRestoreNote, writeRestoreNote } from "../formation/restored.ts";
+import { encodeGroupState } from "../group/group-state.ts";
+import { writeMetaState } from "../meta/meta-store.ts";
+import type { RestoredMeta } from "../meta/restored-meta.ts";
+import { placeReplicas } from "../tasks/place-replicas.ts";
+
+export interface NodeDirectories extends Pick<ClusterOptions, "dataDirectory" | "logDirectory"> {
+  readonly ports: Pick<Ports, "disk">;
+}
+
+export interface RestoreOptions extends NodeDirectories {
+  readonly ports: Omit<Ports, "net">;
+  readonly slotStrategy: SlotStrategy;
+}
+
+/** A data group of a backup. */
+interface GroupToPlace {
+  readonly group: GroupNumber;
+  readonly epoch: number;
+  readonly slots: readonly SlotRun[];
+}
+
+/** What a node is to have of a data group. */
+export interface ReplicaToRestore {
+  readonly manifest: SnapshotManifest;
+  readonly members: readonly NodeId[];
+  /** Has the files of the manifest, which were compared with it. Undefined: the group is lost, and begins empty. */
+  readonly directory: string | undefined;
+  /** Data files of the manifest that are lost. */
+  readonly without: ReadonlySet<string>;
+}
+
+/** Each restored log begins after an entry of this term. */
+const TERM = 1;
+/** What file systems have at their top. */
+const OF_FILE_SYSTEM = "lost+found";
+
+/** Gives the groups to the seeds as a running cluster would, so that nothing moves after the start. */
+export function placeRestored(
+  groups: readonly GroupToPlace[],
+  seeds: readonly NodeAddresses[],
+  replicas: number,
+): Restored["groups"] {
+  const nodes = seeds.map(({ host }, i) => ({ id: i + 1, isOpen: true, isLeaving: false, place: host }));
+  const nowhere = groups.map(({ group }) => ({ group, home: 0, members: [], sizeBytes: 0 }));
+  return placeReplicas(nowhere, nodes, replicas).map((placed, i) => {
+    const { epoch, slots } = groups[i] as GroupToPlace;
+    return { ...placed, ...(epoch > 0 && { epoch }), slots };
+  });
+}
+
+/** The data directory of a node that a backup is restored into, before its first start. */
+export class RestoredDirectory {
+  readonly #options: RestoreOptions;
+  readonly #note: RestoreNote;
+  readonly #kv: Kv;
+
+  private constructor(options: RestoreOptions, note: RestoreNote, kv: Kv) {
+    this.#options = options;
+    this.#note = note;
+    this.#kv = kv;
+  }
+
+  /** For the files that are fetched. It is on the file system of the data files, and stays when a restore is stopped. */
+  static workDirectoryOf(dataDirectory: string): string {
+    return `${dataDirectory}/restoring`;
+  }
+
+  /** What a directory has: nothing, a part of a restore, all of one, or the data of a node. */
+  static async contentOf({ ports: { disk }, dataDirectory, logDirectory }: NodeDirectories) {
+    const namesIn = async (directory: string) =>
+      (await disk.stat(directory)) === undefined ? [] : (await disk.list(directory)).filter(isData);
+    // A crash may have left the temporary file of the note.
+    const isData = (name: string) => name !== OF_FILE_SYSTEM && !name.startsWith(RESTORE_FILE);
+    if ((await readIdentity(disk, dataDirectory))?.formation !== undefined) return { is: "node" } as const;
+    const note = await readRestoreNote(disk, dataDirectory);
+    if (note !== undefined) return { is: note.isWhole ? "restored" : "begun", text: note.plan.text } as const;
+    const [other] = [...(await namesIn(dataDirectory)), ...(await namesIn(logDirectory))];
+    return other === undefined ? ({ is: "empty" } as const) : ({ is: "other", name: other } as const);
+  }
+
+  /** Begins or goes on. The directory must be empty, or have a part of a restore. DATA_DIR_IN_USE while another one runs. */
+  static async open(options: RestoreOptions, note: Omit<RestoreNote, "isWhole">): Promise<RestoredDirectory> {
+    const { dataDirectory } = options;
+    const { disk, openKv } = options.ports;
+    const begun = { ...note, isWhole: false };
+    await makeDirectory(disk, dataDirectory);
+    if ((await readRestoreNote(disk, dataDirectory)) === undefined) await writeRestoreNote(disk, dataDirectory, begun);
+    const path = `${dataDirectory}/kv`;
+    const kv = await openKv(path).catch(async (error: unknown) => {
+      if (!hasCode(error, "DISK_CORRUPT")) throw error;
+      await disk.removeDir(path);
+      return openKv(path);
+    });
+    const directory = new RestoredDirectory(options, begun, kv);
+    try {
+      await directory.#clear();
+      return directory;
+    } catch (error) {
+      await kv.close();
+      throw error;
+    }
+  }
+
+  /** An earlier attempt may have installed other groups. What it has fetched stays. */
+  async #clear(): Promise<void> {
+    const { dataDirectory, ports } = this.#options;
+    const { disk } = ports;
+    // Another restore may have ended before this one got the lock.
+    if ((await RestoredDirectory.contentOf(this.#options)).is !== "begun")
+      throw new RingtideError("DATA_DIR_IN_USE", `another restore has written to ${dataDirectory} meanwhile`);
+    await writeRestoreNote(disk, dataDirectory, this.#note);
+    const groups = `${dataDirectory}/groups`;
+    await makeDirectory(disk, groups);
+    for (const name of await disk.list(groups))
+      await Engine.remove(installOptions(this.#options, this.#kv, Number(name)));
+  }
+
+  /**
+   * Installs the snapshot of a group, and applies two more entries to it, the same on every replica. The first deletes series
+   * whose storage group was dropped while the backup ran. The second is a checkpoint with the new members, and without feeds.
+   */
+  async install({ manifest, members, directory, without }: ReplicaToRestore, meta: RestoredMeta): Promise<void> {
+    const { ports, slotStrategy } = this.#options;
+    const { group, index } = manifest;
+    const place = installOptions(this.#options, this.#kv, group);
+    const checked = manifest.files.filter(({ name }) => !without.has(name));
+    if (directory !== undefined) await Engine.install({ ...place, without }, directory, manifest, checked);
+    const unused = { indexCache: new IndexCache(0), autoCreateSeries: false, maxEntryBytes: 0 };
+    const storage = await Engine.open({ ...ports, ...place, ...unused, slotStrategy });
+    try {
+      const patterns = seriesOfNobody(storage, meta);
+      if (patterns.length > 0)
+        storage.apply(index + 1, encodeCommand(undefined, { kind: "deleteSeries", patterns }, storage.epoch));
+      const configuration = { voters: members, votersOutgoing: [], learners: [] };
+      const feeds = { border: 0, closedMs: 0, news: [], gone: storage.feeds().map(({ id }) => id) };
+      const order = { encoderVersion: meta.encoderVersion, digestVersion: NEWEST_DIGEST_VERSION, feeds };
+      storage.closeFile(index + 2, encodeGroupState({ term: TERM, configuration }), order);
+      await storage.settled();
+    } finally {
+      await storage.close();
+    }
+  }
+
+  /** Call it when all replicas are installed. From then on the node can start. */
+  async finish(meta: RestoredMeta): Promise<void> {
+    const { dataDirectory, ports } = this.#options;
+    const voters = this.#note.plan.seeds.split(",").map((_, i) => i + 1);
+    const configuration = { voters, votersOutgoing: [], learners: [] };
+    await writeMetaState(this.#kv, meta.encode(encodeGroupState({ term: TERM, configuration })));
+    // First: the links would keep files that the node has replaced, and a restore that is whole is not run again.
+    await ports.disk.removeDir(RestoredDirectory.workDirectoryOf(dataDirectory));
+    await writeRestoreNote(ports.disk, dataDirectory, { ...this.#note, isWhole: true });
+  }
+
+  close(): Promise<void> {
+    return this.#kv.close();
+  }
+}
+
+/** Patterns for the series that are in no storage group. */
+function seriesOfNobody({ schema }: ReplicaStorage, meta: RestoredMeta): readonly string[] {
+  const devices = Array.from(schema.matchDevices(new PathPattern("root")));
+  return devices
+    .filter((device) => !meta.isInStorageGroup(device))
+    .flatMap((device) => schema.ofDevice(device).map(({ measurement }) => `${device}.${measurement}`))
+    .filter((path) => !meta.isInStorageGroup(path))
+    .map((path) => `${path}!`);
+}

@@ -1,0 +1,243 @@
+import {
+  ByteRate,
+  type Clock,
+  Deadline,
+  type Disk,
+  Exclusive,
+  type GroupNumber,
+  groupName,
+  hasCode,
+  type Logger,
+  RingtideError,
+  sleep,
+} from "@ringtide/common";
+import { dataFilesOf, type FileIdentity, type ReplicaStorage, stateFileOf } from "@ringtide/engine";
+import { BACKUP_LINKS_MS, BACKUP_READ_BYTES, type LinkedFile, type LinkedGroup } from "@ringtide/proto";
+import { FileReader, readAt } from "@ringtide/tsfile";
+import type { DiskLevel } from "../base/proof-of-life.ts";
+import type { Replicas } from "../group/replicas.ts";
+import type { Fitness } from "../health/fitness.ts";
+import { linksWithoutRoom } from "./kept-files.ts";
+
+export interface BackupLinksOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly replicas: Replicas;
+  readonly fitness: Pick<Fitness, "requireTrue" | "differs">;
+  /** See `StateWatch.confirm`. */
+  readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
+  /** A linked file is not what its replica knows of it. */
+  readonly onRotten: (group: GroupNumber, name: string) => void;
+  /** Holds nothing but these links. It is emptied at the start. */
+  readonly directory: string;
+  readonly snapshotBytesPerSecond: number;
+  readonly diskLevel: () => DiskLevel;
+  /** Free disk space. */
+  readonly roomBytes: () => number;
+}
+
+/** Names the links that one run of a backup has of one group. */
+interface OfLinks {
+  readonly run: number;
+  readonly group: GroupNumber;
+}
+
+interface LinkRequest extends OfLinks {
+  /** The files have to be those of the group before its next split, and after its last. */
+  readonly epoch: number;
+  /** They have to reach this log index. */
+  readonly index: number;
+}
+
+interface Held extends OfLinks {
+  readonly directory: string;
+  /** The size of each data file, by name. */
+  readonly files: ReadonlyMap<string, number>;
+  readonly state: FileIdentity;
+  touchedMs: number;
+}
+
+/** A replica that takes longer to close its file is behind, and another one is asked. */
+const LINK_MS = 15_000;
+const LOOK_MS = 20;
+/** The links of each run take a state file for each group. */
+const MAX_RUNS = 8;
+
+/**
+ * Gives programs that make backups the files of replicas. The files are hard links, so they cost no room while the group has
+ * them too. Nobody continues from them, so they hold no log. They stay valid when the group splits or moves away.
+ */
+export class BackupLinks {
+  readonly #options: BackupLinksOptions;
+  readonly #held = new Set<Held>();
+  /** Links are made and removed one after the other. */
+  readonly #changes = new Exclusive();
+  readonly #rate: ByteRate;
+  readonly #closed = new AbortController();
+  #made = 0;
+
+  constructor(options: BackupLinksOptions) {
+    this.#options = options;
+    this.#rate = new ByteRate(options.clock, options.snapshotBytesPerSecond);
+  }
+
+  /** Removes links from before the restart. */
+  start(): Promise<void> {
+    return this.#options.disk.removeDir(this.#options.directory);
+  }
+
+  /**
+   * Links the files of this node's replica. SLOT_NOT_OWNED when it has split since that epoch, NO_CHECKPOINT when it or a
+   * majority is behind. DISK_CORRUPT while a file is damaged, and while the replica differs from others.
+   */
+  async link(request: LinkRequest): Promise<LinkedGroup> {
+    const { group } = request;
+    const deadline = new Deadline(this.#options.clock, LINK_MS);
+    const storage = await this.#storageAt(request, deadline);
+    const { held, linked } = await this.#changes.run(() => this.#export(request, storage));
+    try {
+      if (!(await this.#options.confirmState(group, deadline.leftMs)))
+        throw new RingtideError(
+          "NO_CHECKPOINT",
+          `${groupName(group)}: the other replicas have no files yet to compare`,
+        );
+    } catch (error) {
+      this.#drop(held, "the replica was not confirmed");
+      throw error;
+    }
+    return linked;
+  }
+
+  async #storageAt({ group, epoch, index }: LinkRequest, deadline: Deadline): Promise<ReplicaStorage> {
+    const { replicas, fitness, clock } = this.#options;
+    for (;;) {
+      const { storage, raft } = replicas.require(group);
+      if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no files to link");
+      if (raft.stopped !== undefined) throw raft.stopped;
+      fitness.requireTrue(group);
+      if (storage.epoch > epoch) throw new RingtideError("SLOT_NOT_OWNED", `${groupName(group)} has split`);
+      if (storage.epoch === epoch && storage.checkpointIndex >= index) return storage;
+      if (deadline.isOver)
+        throw new RingtideError("NO_CHECKPOINT", `this replica of ${groupName(group)} is behind the others`);
+      await sleep(clock, LOOK_MS, this.#closed.signal);
+    }
+  }
+
+  async #export({ run, group }: OfLinks, storage: ReplicaStorage) {
+    const { disk, clock, logger } = this.#options;
+    this.#closed.signal.throwIfAborted();
+    const runs = new Set(this.#held.values().map((held) => held.run));
+    if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups run already`);
+    const before = this.#find({ run, group });
+    if (before !== undefined) this.#drop(before, "newer ones take their place");
+    const directory = `${this.#options.directory}/${group}-${++this.#made}`;
+    try {
+      const manifest = await storage.exportSnapshot(directory);
+      const described: LinkedFile[] = [];
+      for (const file of dataFilesOf(manifest)) described.push(await this.#describe(group, directory, file));
+      const files = new Map(described.map(({ name, sizeBytes }) => [name, sizeBytes]));
+      const state = stateFileOf(manifest);
+      const held = { run, group, directory, files, state, touchedMs: clock.monotonicMs() };
+      this.#held.add(held);
+      const { index, groupState } = manifest;
+      logger.info("files linked for a backup", { group: groupName(group), index, files: files.size });
+      return { held, linked: { index, groupState, state, files: described } };
+    } catch (error) {
+      await disk.removeDir(directory);
+      throw error;
+    }
+  }
+
+  async #describe(group: GroupNumber, directory: string, file: FileIdentity): Promise<LinkedFile> {
+    const reader = await this.#reading(
+      group,
+      file.name,
+      FileReader.open(this.#options.disk, `${directory}/${file.name}`),
+    );
+    const { content, deviceCount: devices } = reader;
+    await reader.close();
+    return { ...file, points: content.points, devices, from: String(content.minTime), to: String(content.maxTime) };
+  }
+
+  /** Has the replica look at a file that cannot be read. */
+  async #reading<T>(group: GroupNumber, name: string, read: Promise<T>): Promise<T> {
+    try {
+      return await read;
+    } catch (error) {
+      if (hasCode(error, "DISK_CORRUPT")) this.#options.onRotten(group, name);
+      throw error;
+    }
+  }
+
+  #find({ run, group }: OfLinks): Held | undefined {
+    return this.#held.values().find((held) => held.run === run && held.group === group);
+  }
+
+  /** The next bytes of a linked file. DISK_NOT_FOUND when the links have fallen. */
+  async read(request: OfLinks & { readonly name: string; readonly offset: number }): Promise<Uint8Array> {
+    const { group, name, offset } = request;
+    const { disk, clock } = this.#options;
+    const held = this.#find(request);
+    const sizeBytes = name === held?.state.name ? held.state.sizeBytes : held?.files.get(name);
+    if (held === undefined || sizeBytes === undefined)
+      throw new RingtideError("DISK_NOT_FOUND", `the links of ${groupName(group)} have fallen`);
+    held.touchedMs = clock.monotonicMs();
+    const length = Math.max(0, Math.min(BACKUP_READ_BYTES, sizeBytes - offset));
+    await this.#rate.passed(length, this.#closed.signal);
+    const path = `${held.directory}/${name}`;
+    const file = await disk.open(path, "read");
+    try {
+      return await this.#reading(group, name, readAt(file, path, offset, length));
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** The program has read a file that is not what this node has said of it. */
+  distrust(links: OfLinks, name: string): void {
+    const held = this.#find(links);
+    if (held === undefined) return;
+    if (held.files.has(name)) this.#options.onRotten(held.group, name);
+    this.#drop(held, `${name} is damaged`);
+  }
+
+  /** The run goes on. */
+  keep(run: number): void {
+    for (const held of this.#held) if (held.run === run) held.touchedMs = this.#options.clock.monotonicMs();
+  }
+
+  /** The run has ended. Resolves when its links are gone. */
+  unlink(run: number): Promise<void> {
+    for (const held of this.#held) if (held.run === run) this.#drop(held, "the backup has ended");
+    return this.#changes.run(async () => undefined);
+  }
+
+  /** Called regularly. Drops links that nobody needs, or that keep files which the disk has no room for. */
+  tick(): void {
+    const { clock, fitness } = this.#options;
+    for (const held of this.#held) {
+      if (clock.monotonicMs() - held.touchedMs >= BACKUP_LINKS_MS) this.#drop(held, "their program is gone");
+      else if (fitness.differs(held.group)) this.#drop(held, "the replica differs from the others");
+    }
+    for (const held of linksWithoutRoom(this.#held, this.#options))
+      this.#drop(held, "room is short, and the group has replaced the files");
+  }
+
+  #drop(held: Held, reason: string): void {
+    const { disk, logger } = this.#options;
+    if (!this.#held.delete(held)) return;
+    logger.info("links of a backup dropped", { group: groupName(held.group), reason });
+    this.#changes
+      .run(() => disk.removeDir(held.directory))
+      .catch((error: unknown) => {
+        logger.warn("links of a backup could not be removed", { directory: held.directory, reason: String(error) });
+      });
+  }
+
+  /** Resolves when nothing is linked or removed any more. */
+  close(): Promise<void> {
+    this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
+    return this.#changes.run(async () => undefined);
+  }
+}

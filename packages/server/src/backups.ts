@@ -1,0 +1,89 @@
+import { addressText, knows, RingtideError, utf8Text } from "@ringtide/common";
+import {
+  BackupBytes,
+  type BackupCommand,
+  type BackupPlan,
+  BackupReadRequest,
+  decodeMessage,
+  encodeMessage,
+} from "@ringtide/proto";
+import type { Principal } from "@ringtide/session";
+import { type Fields, fieldsOf, flagOf, numberOf, textOf } from "./fields.ts";
+import type { Serving } from "./readiness.ts";
+
+/** A backup has all rows, and what the cluster knows of its users. */
+const NEEDS = [{ privilege: "MAINTAIN" }, { privilege: "READ_TIMESERIES", path: "root" }] as const;
+
+type Answer = (serving: Serving, fields: Fields) => unknown;
+
+const linksIn = (fields: Fields) => ({ run: numberOf(fields, "run"), group: numberOf(fields, "group") });
+const countOf = (fields: Fields, name: string) => (fields[name] === 0 ? 0 : numberOf(fields, name));
+
+const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
+  plan,
+  close: async ({ cluster }, fields) => ({ index: await cluster.coordinator.closeNews(numberOf(fields, "group")) }),
+  link: ({ cluster }, fields) =>
+    cluster.snapshots.backups.link({
+      ...linksIn(fields),
+      epoch: countOf(fields, "epoch"),
+      index: numberOf(fields, "index"),
+    }),
+  keep: ({ cluster }, fields) => cluster.snapshots.backups.keep(numberOf(fields, "run")),
+  distrust: ({ cluster }, fields) => cluster.snapshots.backups.distrust(linksIn(fields), textOf(fields, "name")),
+  unlink: ({ cluster }, fields) => cluster.snapshots.backups.unlink(numberOf(fields, "run")),
+  note: async ({ cluster }, fields) => {
+    // A time in the future would keep the cluster from ever missing a backup.
+    const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.nowMs));
+    const sizeBytes = countOf(fields, "sizeBytes");
+    await cluster.coordinator.writeMeta(undefined, { kind: "noteBackup", beganMs, sizeBytes });
+  },
+};
+
+/** Answers a program that makes a backup. */
+export async function answerBackup(serving: Serving, principal: Principal, json: string): Promise<unknown> {
+  const { sessions, cluster } = serving;
+  const fields = fieldsOf(json, "a command of a backup");
+  const answer = new Map<unknown, Answer>(Object.entries(COMMANDS)).get(fields["do"]);
+  if (answer === undefined)
+    throw new RingtideError("UNSUPPORTED", `this node knows no command '${String(fields["do"])}' of backups`);
+  const act = async () => {
+    // A node that has just started may not know yet that all have this version.
+    if (!knows(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
+    if (!knows(cluster.metaState, "backups"))
+      throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version");
+    return (await answer(serving, fields)) ?? {};
+  };
+  if (fields["do"] === "plan" && flagOf(fields, "isFirst")) return sessions.order(principal, "backup", act, NEEDS);
+  await sessions.require(principal, NEEDS, "backup");
+  return act();
+}
+
+/** Gives such a program the next bytes of a file. */
+export async function readForBackup(serving: Serving, principal: Principal, bytes: Uint8Array): Promise<Uint8Array> {
+  const request = decodeMessage(BackupReadRequest, bytes, "request for a file of a backup");
+  await serving.sessions.require(principal, NEEDS, "backup");
+  return encodeMessage(BackupBytes, { bytes: await serving.cluster.snapshots.backups.read(request) });
+}
+
+async function plan({ cluster }: Serving): Promise<BackupPlan> {
+  const { record, metaState, coordinator, self } = cluster;
+  // Before the state is confirmed: all that was acknowledged until then is in the backup.
+  const nowMs = Math.floor(cluster.time.nowMs);
+  await coordinator.confirmMeta();
+  const { clusterUuid: uuid, clusterName: name, precision, slotStrategy, formedAtVersion, restored } = record;
+  const firstUuid = restored?.firstUuid ?? uuid;
+  return {
+    cluster: { uuid, firstUuid, name, precision, slotStrategy, version: metaState.clusterVersion, formedAtVersion },
+    nowMs,
+    self,
+    nodes: cluster.members.flatMap(({ id, addresses: { host, clientPort: port }, isLost }) =>
+      isLost === true ? [] : [{ node: id, address: addressText({ host, port }), isUp: coordinator.isAlive(id) }],
+    ),
+    groups: metaState.table.store().map(({ group, epoch = 0, slots }) => ({
+      ...{ group, epoch, slots },
+      members: metaState.membersOf(group),
+      leader: coordinator.leaderOf(group),
+    })),
+    meta: utf8Text(metaState.encode(new Uint8Array(0))),
+  };
+}
