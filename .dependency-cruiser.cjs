@@ -21,7 +21,7 @@ const roomRules = Object.entries(ROOMS).flatMap(([name, levels]) =>
 
 /** Packages that meet the machine: all others go through the ports. The test kit runs programs and is never part of one. */
 const ADAPTERS =
-  "^packages/((common/src/node|iotdb-files|object-store|parquet|rpc|server|cli|nodetool|testkit)/|iotdb/src/door\\.ts$)";
+  "^packages/((common/src/node|backup|iotdb-files|object-store|parquet|rpc|server|cli|nodetool|testkit)/|iotdb/src/door\\.ts$)";
 
 const levelRules = LEVELS.flatMap((packages, level) =>
   packages.map((name) => {

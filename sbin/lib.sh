@@ -152,6 +152,8 @@ run_program() {
       sync) program="$RINGTIDE_HOME/packages/cli/src/sync-client/main.ts" ;;
       collector) program="$RINGTIDE_HOME/packages/cli/src/collector/main.ts" ;;
       synctool) program="$RINGTIDE_HOME/packages/cli/src/synctool/main.ts" ;;
+      backup) program="$RINGTIDE_HOME/packages/cli/src/backup/main.ts" ;;
+      restore) program="$RINGTIDE_HOME/packages/cli/src/restore/main.ts" ;;
       load) program="$RINGTIDE_HOME/packages/cli/src/load/main.ts" ;;
       export) program="$RINGTIDE_HOME/packages/nodetool/src/export-helper/main.ts" ;;
     esac

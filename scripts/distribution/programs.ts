@@ -23,6 +23,8 @@ const ENTRIES = {
   synctool: "packages/cli/src/synctool/main.ts",
   export: "packages/nodetool/src/export-helper/main.ts",
   load: "packages/cli/src/load/main.ts",
+  backup: "packages/cli/src/backup/main.ts",
+  restore: "packages/cli/src/restore/main.ts",
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
@@ -67,6 +69,8 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "stop-synctool.sh": "ringtide stop-synctool",
   "synctool-helper.sh": "ringtide export",
   "load-tsfile.sh": "ringtide load",
+  "backup.sh": "ringtide backup",
+  "restore.sh": "ringtide restore",
 };
 const SCRIPT = new RegExp(`(?:sbin/)?(${Object.keys(COMMANDS).join("|").replaceAll(".", "[.]")})`, "g");
 

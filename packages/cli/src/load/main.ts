@@ -1,17 +1,10 @@
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
-import {
-  asRingtideError,
-  bytesText,
-  type Disk,
-  durationText,
-  hasCode,
-  printable,
-  RingtideError,
-} from "@ringtide/common";
+import { asRingtideError, bytesText, counted, type Disk, hasCode, printable, RingtideError } from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
 import { openSession } from "../open-session.ts";
+import { progressLines } from "../progress-lines.ts";
 import { dispose, shortName } from "./afterwards.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { Load, type Outcome } from "./load.ts";
@@ -20,26 +13,10 @@ import { type Place, Progress } from "./progress.ts";
 /* The program that load-tsfile.sh runs. */
 
 const EXIT_INTERRUPTED = 130;
-const SHOW_MS = 5000;
 
 /** Names in files are anybody's text. */
 const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);
 const sizeOf = (files: readonly FoundFile[]) => files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-const counted = (count: number, what: string) => `${count.toLocaleString("en-US")} ${what}${count === 1 ? "" : "s"}`;
-
-/** Returns a function that takes the bytes which are read, and now and then says how far that is. */
-function progressLines(firstBytes: number, allBytes: number): (doneBytes: number) => void {
-  const beganMs = performance.now();
-  let shownMs = beganMs;
-  return (doneBytes) => {
-    const nowMs = performance.now();
-    if (nowMs - shownMs < SHOW_MS || doneBytes <= firstBytes) return;
-    shownMs = nowMs;
-    const bytesPerMs = (doneBytes - firstBytes) / (nowMs - beganMs);
-    const [rate, left] = [bytesText(1000 * bytesPerMs), durationText((allBytes - doneBytes) / bytesPerMs)];
-    say(`${bytesText(doneBytes)} of ${bytesText(allBytes)}, ${rate}/s, about ${left} left`);
-  };
-}
 
 /** None for a user who may not list them. */
 async function storageGroupsOf(session: Session): Promise<readonly string[]> {
@@ -69,7 +46,8 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   if (firstBytes > 0)
     say(`going on after ${bytesText(firstBytes)}, as ${flags.progress} says: remove it to begin anew`);
   for (const number of first.partly) say(`the run before has left out something of ${files[number]?.path}`);
-  const show = progressLines(firstBytes, sizeOf(files));
+  const show = progressLines(say, firstBytes);
+  const allBytes = sizeOf(files);
   const load = new Load({
     disk,
     session,
@@ -78,7 +56,7 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
     first,
     signal,
     say,
-    passed: (bytes) => show(doneBytes + bytes),
+    passed: (bytes) => show(doneBytes + bytes, allBytes),
   });
   const outcomes: Outcome[] = [];
   for (const file of files) {

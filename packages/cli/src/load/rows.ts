@@ -25,7 +25,7 @@ export function timesOf({ batch }: Pick<Rows, "batch">): BigInt64Array {
   return batch.columns[0]?.values as BigInt64Array;
 }
 
-function batchOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch {
+export function batchOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch {
   const first: Column = { type: DataType.INT64, values: times, present: undefined };
   return { rows: times.length, times: undefined, columns: [first, ...columns] };
 }

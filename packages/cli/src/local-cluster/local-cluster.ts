@@ -33,6 +33,8 @@ export interface StartOptions {
   readonly flags: Readonly<Record<string, string>>;
   /** Stored in the state of a new cluster. */
   readonly madeBy?: "quickstart";
+  /** Called before any node starts. */
+  readonly prepare?: (state: LocalClusterState) => Promise<void>;
 }
 
 const DEFAULT_NODES = 3;
@@ -55,6 +57,7 @@ export async function startCluster(options: StartOptions): Promise<LocalClusterS
   let state = found ?? (await newState({ ...options, directory }));
   // Write the state first: if that is not allowed, no node is started.
   writeState(state);
+  await options.prepare?.(state);
   const started: LocalNode[] = [];
   try {
     for (const node of state.nodes) {
@@ -136,8 +139,8 @@ export function nodeDirectory(directory: string, number: number): string {
   return `${directory}/node-${number}`;
 }
 
-/** Starts a node that does not run. One that is no seed joins the others, if it has not done so yet. */
-export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
+/** What a node is started with. */
+export function commandOf(state: LocalClusterState, node: LocalNode) {
   const { seeds } = firstOf(state);
   const isSeed = seeds.split(",").includes(seedOf(node));
   const others = state.nodes.filter(({ number }) => number !== node.number);
@@ -155,6 +158,12 @@ export function startNode(state: LocalClusterState, node: LocalNode): LocalNode 
     data_dirs: node.dataDirectory,
     ...state.flags,
   };
+  return { home, flags, isSeed };
+}
+
+/** Starts a node that does not run. One that is no seed joins the others, if it has not done so yet. */
+export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
+  const { home, flags, isSeed } = commandOf(state, node);
   const pid = spawnNode(node.logFile, { home, ...flags }, !isSeed);
   return { ...node, pid, authorities: authoritiesFile(flags, home) };
 }

@@ -2,7 +2,9 @@ import { printable, printableLines, RingtideError, VERSION } from "@ringtide/com
 import { asDiskError } from "@ringtide/common/node";
 import yargs from "yargs";
 import { quoted } from "../quoted.ts";
+import { RESTORE_FLAGS } from "../restore/node.ts";
 import { addNode, removeNode } from "./elastic.ts";
+import { type BackupFlags, fromBackup } from "./from-backup.ts";
 import { killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
 import { isNodeRunning } from "./processes.ts";
 import { type LocalClusterState, nodeOf, portOf } from "./state.ts";
@@ -48,7 +50,9 @@ function parse(argv: readonly string[]) {
           array: true,
           default: [],
           describe: "a configuration key for every node, KEY=VALUE",
-        }),
+        })
+        .option("from", { type: "string", describe: "begin with a backup from this folder, or s3://bucket/path" })
+        .options(RESTORE_FLAGS),
     )
     .command("stop", "stop all nodes cleanly; the data stays: start goes on with it, rm -r DIR removes it")
     .command("kill <node>", "end one node with SIGKILL", (y) =>
@@ -65,6 +69,7 @@ function parse(argv: readonly string[]) {
     .option("json", { type: "boolean", default: false, describe: "print one JSON object as the last line" })
     .example("$0 start --dir /tmp/ringtide", "three nodes on free ports")
     .example("$0 start --dir /tmp/ringtide --json | tail -n 1", "pids, data directories and addresses for a script")
+    .example("$0 start --dir /tmp/look --nodes 1 --from /mnt/backups", "a look at the newest backup")
     .example("$0 kill 2 --dir /tmp/ringtide", "what a crash of node 2 does")
     .example("$0 restart 2 --dir /tmp/ringtide", "what comes after it")
     .example("$0 add --dir /tmp/ringtide", "a fourth node, while the others take reads and writes")
@@ -93,7 +98,8 @@ function keyValues(pairs: readonly string[]): Record<string, string> {
 
 async function run(argv: readonly string[]): Promise<void> {
   const args = await parse(argv).parseAsync();
-  const given = args as unknown as {
+  const given = args as unknown as BackupFlags & {
+    from: string | undefined;
     nodes: number | undefined;
     replicas: number | undefined;
     basePort: number | undefined;
@@ -103,13 +109,9 @@ async function run(argv: readonly string[]): Promise<void> {
   const note = (text: string) => process.stderr.write(`${printable(text)}\n`);
   switch (String(args._[0])) {
     case "start": {
-      const state = await startCluster({
-        directory: args.dir,
-        nodes: given.nodes,
-        replicas: given.replicas,
-        basePort: given.basePort,
-        flags: keyValues(given.set),
-      });
+      const { nodes, replicas, basePort, from } = given;
+      const start = { directory: args.dir, nodes, replicas, basePort, flags: keyValues(given.set) };
+      const state = await startCluster(from === undefined ? start : await fromBackup(start, from, given));
       show(state, args.json);
       const { rpc, authorities = "" } = nodeOf(state, 1);
       const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${quoted(authorities)}`}`;

@@ -1,0 +1,160 @@
+import { asRingtideError, groupName, hasCode, RingtideError, randomId, sleep, VERSION } from "@ringtide/common";
+import type { BackupPlan } from "@ringtide/proto";
+import { Links } from "./links.ts";
+import { type Backup, checkStep, coversAll, FORMAT, type Manifest, sizeOf } from "./manifest.ts";
+import { isPassing, Nodes, type NodesOptions } from "./nodes.ts";
+import { MIN_ATTEMPTS, patiently } from "./patient-store.ts";
+import { requireRoom } from "./progress.ts";
+import { type History, newId, Repository, type RepositoryOptions, refused } from "./repository.ts";
+import { Sending, type SendingOptions } from "./sending.ts";
+import { Uploads } from "./uploads.ts";
+
+export interface BackupOptions extends RepositoryOptions, NodesOptions, SendingOptions {
+  /** The free space of a store that is a folder. */
+  readonly freeBytes?: (() => Promise<number>) | undefined;
+}
+
+export interface BackupResult {
+  readonly backup: Backup;
+  /** What this run has brought to the store: whole files, and the bytes of all objects. */
+  readonly sent: { readonly files: number; readonly storedBytes: number };
+}
+
+const PAUSE_MS = 1000;
+/** A cluster in which links fall again and again, while new files go to the store each time. */
+const MAX_ROUNDS = 1000;
+
+/**
+ * Makes a backup of a running cluster. It has all that was acknowledged before the call. BACKUP_INCOMPLETE names the groups
+ * that could not be taken; what was sent stays for the next run.
+ */
+export async function makeBackup(options: BackupOptions): Promise<BackupResult> {
+  const nodes = new Nodes(options);
+  const links = new Links({ ...options, nodes, run: randomId(options.random) });
+  try {
+    // A wrong address is said at once.
+    const mayPass = (error: RingtideError) => isPassing(error) && !hasCode(error, "NET_UNREACHABLE");
+    const plan = await patiently(options, mayPass, () => nodes.plan());
+    const repository = await Repository.openOrBegin(options);
+    const result = await new Run(options, repository, nodes, links).run(plan);
+    const { beganMs } = result.backup;
+    await patiently(options, isPassing, () =>
+      nodes.any({ do: "note", beganMs, sizeBytes: sizeOf(result.backup) }),
+    ).catch((error: unknown) =>
+      options.say(`the cluster was not told of the backup: ${asRingtideError(error).message}`),
+    );
+    return result;
+  } finally {
+    await links.close();
+    nodes.close();
+  }
+}
+
+class Run {
+  readonly #options: BackupOptions;
+  readonly #repository: Repository;
+  readonly #nodes: Nodes;
+  readonly #links: Links;
+  readonly #sending: Sending;
+  /** Since when nothing has gone to the store, and how many rounds have failed since. */
+  #stillSince: { readonly atMs: number; readonly files: number; rounds: number };
+
+  constructor(options: BackupOptions, repository: Repository, nodes: Nodes, links: Links) {
+    this.#options = options;
+    this.#repository = repository;
+    this.#nodes = nodes;
+    this.#links = links;
+    this.#sending = new Sending(links, options);
+    this.#stillSince = { atMs: options.clock.monotonicMs(), files: 0, rounds: 0 };
+  }
+
+  async run(first: BackupPlan): Promise<BackupResult> {
+    const { cluster, nowMs: beganMs } = first;
+    const history = await this.#repository.history();
+    await this.#requireSameRows(history, first);
+    let uploads = await Uploads.list(this.#repository, history);
+    let { meta } = first;
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      // After the links: it has to know all storage groups and all drops that the groups know.
+      if (await this.#links.take(round === 0 ? first : await this.#plan())) meta = (await this.#plan()).meta;
+      if (round === 0) await this.#requireRoom(uploads);
+      await this.#sending.send(uploads);
+      const groups = this.#links.taken.map(({ node: _, ...group }) => group);
+      if (!coversAll(groups, cluster.slotStrategy.slotCount)) {
+        await this.#pause();
+        continue;
+      }
+      const id = newId(this.#options.random);
+      const { tidying } = uploads;
+      const manifest = { kind: "backup", id, tidying, release: VERSION, cluster, beganMs, meta, groups } as const;
+      const ended = await this.#commit(manifest, first);
+      if (typeof ended === "number") return { backup: { ...manifest, number: ended }, sent: this.#sending.sent };
+      this.#options.say("a tidying has come in between: what it has removed is sent again");
+      uploads = await Uploads.list(this.#repository, ended);
+    }
+    throw this.#incomplete();
+  }
+
+  #plan(): Promise<BackupPlan> {
+    return patiently(this.#options, isPassing, () => this.#nodes.plan());
+  }
+
+  /** A tidying could not tell the backups of two clusters apart. One that was restored from the other goes on with them. */
+  async #requireSameRows({ backups }: History, { cluster }: BackupPlan): Promise<void> {
+    for (const number of backups.toReversed()) {
+      const last = await this.#repository.backup(number).catch((error: unknown) => {
+        if (!hasCode(error, "BACKUP_DAMAGED")) throw error;
+        this.#options.say(`${error.code}: ${error.message}`);
+        return undefined;
+      });
+      if (last === undefined) continue;
+      if (last.cluster.firstUuid === cluster.firstUuid) return;
+      const { name, uuid } = last.cluster;
+      throw refused(
+        `${this.#repository.store.url} has the backups of another cluster, ${name} (${uuid}): take another place`,
+      );
+    }
+  }
+
+  async #requireRoom(uploads: Uploads): Promise<void> {
+    const { freeBytes, store } = this.#options;
+    if (freeBytes !== undefined)
+      requireRoom(`the backup in ${store.url}`, this.#sending.missingBytes(uploads), await freeBytes());
+  }
+
+  /** Waits before the next round, or gives up. */
+  async #pause(): Promise<void> {
+    const { clock, patienceMs, signal } = this.#options;
+    const { files } = this.#sending.sent;
+    if (files > this.#stillSince.files) this.#stillSince = { atMs: clock.monotonicMs(), files, rounds: 0 };
+    const isOver = clock.monotonicMs() - this.#stillSince.atMs >= patienceMs;
+    if (++this.#stillSince.rounds >= MIN_ATTEMPTS && isOver) throw this.#incomplete();
+    await sleep(clock, PAUSE_MS, signal);
+  }
+
+  #incomplete(): RingtideError {
+    const troubles = Array.from(this.#links.troubles, ([group, { message }]) => `${groupName(group)}: ${message}`);
+    return new RingtideError(
+      "BACKUP_INCOMPLETE",
+      `there is no new backup. ${troubles.join(". ")}. 'nodetool doctor' says more. What was sent is kept for the next run`,
+    );
+  }
+
+  /** Returns the number of the backup. When a tidying has come since the files were listed, returns what is known of it. */
+  async #commit(manifest: Manifest, plan: BackupPlan): Promise<number | History> {
+    const repository = this.#repository;
+    // Nothing is written that could not be read.
+    checkStep({ format: FORMAT, ...manifest });
+    for (;;) {
+      const history = await repository.history();
+      if (history.tidying.number !== manifest.tidying) return history;
+      // Two clusters may have begun at the same time.
+      await this.#requireSameRows(history, plan);
+      const number = history.newest + 1;
+      if (!(await repository.addStep(number, manifest))) continue;
+      // While this program slept, others may have taken the number, and freed it again.
+      const after = await repository.history();
+      return after.backups.includes(number) ? number : after;
+    }
+  }
+}

@@ -1,0 +1,12 @@
+export { type BackupOptions, type BackupResult, makeBackup } from "./backup.ts";
+export { freeBytesAt } from "./fetching.ts";
+export { type Keep, parseKeep } from "./keep.ts";
+export { keyOf } from "./key.ts";
+export { inLanes } from "./lanes.ts";
+export { type Backup, type Manifest, sizeOf } from "./manifest.ts";
+export { type PartOptions, type PartPiece, readPart } from "./part.ts";
+export type { Progress } from "./progress.ts";
+export { Repository, type RepositoryOptions } from "./repository.ts";
+export { contentOfDirectory, keysOf, restoreNode } from "./restore.ts";
+export { tidy } from "./tidy.ts";
+export { type Fault, verify } from "./verify.ts";

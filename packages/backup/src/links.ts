@@ -1,0 +1,186 @@
+import {
+  asRingtideError,
+  type Clock,
+  type GroupNumber,
+  groupName,
+  hasCode,
+  type NodeId,
+  RingtideError,
+  type Timer,
+} from "@ringtide/common";
+import { ownsSlot } from "@ringtide/engine";
+import {
+  BACKUP_LINKS_MS,
+  type BackupPlan,
+  type ClosedGroup,
+  type LinkedGroup,
+  type NamedFile,
+  type PlannedGroup,
+} from "@ringtide/proto";
+import { inLanes } from "./lanes.ts";
+import type { BackedUpGroup } from "./manifest.ts";
+import type { Nodes } from "./nodes.ts";
+
+/** A group whose files a node has linked. */
+export interface Taken extends Omit<BackedUpGroup, "stateParts"> {
+  readonly node: NodeId;
+  /** Empty until the state file was read. */
+  stateParts: readonly NamedFile[];
+}
+
+interface LinksOptions {
+  readonly nodes: Nodes;
+  readonly run: number;
+  readonly clock: Clock;
+  readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+const GROUPS_AT_ONCE = 32;
+const KEEP_EVERY_MS = BACKUP_LINKS_MS / 4;
+
+/**
+ * The links that a backup has at the nodes. Slots decide what is complete: a group that was taken stands for its slots, also
+ * when it splits later. If its links fall, the groups are taken that have these slots by then.
+ */
+export class Links {
+  /** Why each group that is not taken could not be, at its last attempt. */
+  readonly troubles = new Map<GroupNumber, RingtideError>();
+  readonly #options: LinksOptions;
+  readonly #taken = new Map<GroupNumber, Taken>();
+  /** A group closes a file once, however often it is asked for links. By group and epoch. */
+  readonly #closed = new Map<string, { readonly index: number; readonly takenMs: number }>();
+  /** How often each node was asked for links, and how often each replica has failed. */
+  readonly #asked = new Map<NodeId, number>();
+  readonly #failures = new Map<string, number>();
+  #timer: Timer;
+
+  constructor(options: LinksOptions) {
+    this.#options = options;
+    this.#timer = this.#keepLater();
+  }
+
+  get taken(): readonly Taken[] {
+    return Array.from(this.#taken.values()).sort((a, b) => a.group - b.group);
+  }
+
+  isTaken(taken: Taken): boolean {
+    return this.#taken.get(taken.group) === taken;
+  }
+
+  /** Takes the groups of the plan whose slots are missing, as far as that goes now. Returns whether there is a new one. */
+  async take(plan: BackupPlan): Promise<boolean> {
+    const { taken } = this;
+    const isMissing = ({ slots }: PlannedGroup) => !taken.some((one) => ownsSlot(one.slots, slots[0]?.[0] ?? 0));
+    const missing = plan.groups.filter((group) => group.slots.length > 0 && isMissing(group));
+    const before = new Map(this.troubles);
+    this.troubles.clear();
+    await inLanes(missing, GROUPS_AT_ONCE, (planned) =>
+      this.#take(planned, plan).catch((thrown: unknown) => {
+        this.#options.signal.throwIfAborted();
+        const error = asRingtideError(thrown);
+        this.#trouble(planned.group, error, before.get(planned.group));
+      }),
+    );
+    return this.#taken.size > taken.length;
+  }
+
+  async #take(planned: PlannedGroup, plan: BackupPlan): Promise<void> {
+    const { nodes, run } = this.#options;
+    const { group, epoch, slots } = planned;
+    const closed = this.#closed.get(`${group}/${epoch}`) ?? {
+      index: (await nodes.any<ClosedGroup>({ do: "close", group })).index,
+      takenMs: plan.nowMs,
+    };
+    this.#closed.set(`${group}/${epoch}`, closed);
+    const failures: RingtideError[] = [];
+    for (const node of this.#bestFirst(planned, plan))
+      try {
+        this.#asked.set(node, (this.#asked.get(node) ?? 0) + 1);
+        const linked = await nodes.at<LinkedGroup>(node, { do: "link", run, group, epoch, index: closed.index });
+        const takenMs = linked.index === closed.index ? closed.takenMs : plan.nowMs;
+        this.#taken.set(group, { group, epoch, slots, takenMs, ...linked, node, stateParts: [] });
+        return;
+      } catch (error) {
+        this.#options.signal.throwIfAborted();
+        if (hasCode(error, "SLOT_NOT_OWNED")) throw error;
+        failures.push(this.#failed(group, node, asRingtideError(error)));
+        if (hasCode(error, "DISK_CORRUPT")) this.#options.say(`${groupName(group)}: ${failures.at(-1)?.message}`);
+      }
+    throw new RingtideError(failures[0]?.code ?? "NO_LEADER", failures.map(({ message }) => message).join("; "));
+  }
+
+  /** Rather not the leader, which has more to do. The groups are spread over the nodes. */
+  #bestFirst({ group, members, leader }: PlannedGroup, { nodes }: BackupPlan): readonly NodeId[] {
+    const isDown = (id: NodeId) => Number(!nodes.some(({ node, isUp }) => node === id && isUp));
+    const failures = (node: NodeId) => this.#failures.get(`${group}/${node}`) ?? 0;
+    const asked = (node: NodeId) => this.#asked.get(node) ?? 0;
+    return members.toSorted(
+      (a, b) =>
+        isDown(a) - isDown(b) ||
+        failures(a) - failures(b) ||
+        Number(a === leader) - Number(b === leader) ||
+        asked(a) - asked(b),
+    );
+  }
+
+  #failed(group: GroupNumber, node: NodeId, error: RingtideError): RingtideError {
+    this.#failures.set(`${group}/${node}`, (this.#failures.get(`${group}/${node}`) ?? 0) + 1);
+    return new RingtideError(error.code, `node ${node}: ${error.message}`, { cause: error });
+  }
+
+  #trouble(group: GroupNumber, error: RingtideError, before?: RingtideError): void {
+    this.troubles.set(group, error);
+    if (error.code !== before?.code)
+      this.#options.say(`${groupName(group)} is taken again: ${error.code}: ${error.message}`);
+  }
+
+  /** The next bytes of a linked file. Rejects with `Fallen` when the group has to be taken again. */
+  async read(taken: Taken, name: string, offset: number): Promise<Uint8Array> {
+    const { nodes, run, signal } = this.#options;
+    if (!this.isTaken(taken)) throw new Fallen();
+    try {
+      return await nodes.read(taken.node, { run, group: taken.group, name, offset });
+    } catch (error) {
+      signal.throwIfAborted();
+      throw this.#giveUp(taken, asRingtideError(error));
+    }
+  }
+
+  /** A file was not what the node had said of it. The node is told, and repairs it. */
+  async distrust(taken: Taken, name: string): Promise<void> {
+    const { nodes, run, say } = this.#options;
+    const { node, group } = taken;
+    this.#giveUp(taken, new RingtideError("DISK_CORRUPT", `${name} is damaged`));
+    await nodes
+      .at(node, { do: "distrust", run, group, name })
+      .catch((error: unknown) => say(`node ${node} was not told of it: ${asRingtideError(error).message}`));
+  }
+
+  #giveUp(taken: Taken, error: RingtideError): Fallen {
+    if (this.isTaken(taken)) {
+      this.#taken.delete(taken.group);
+      this.#trouble(taken.group, this.#failed(taken.group, taken.node, error));
+    }
+    return new Fallen();
+  }
+
+  #keepLater(): Timer {
+    const { nodes, run, clock } = this.#options;
+    return clock.setTimer(KEEP_EVERY_MS, () => {
+      this.#timer = this.#keepLater();
+      // Links that fall for want of this are noticed at the next read.
+      void Promise.allSettled(this.#asked.keys().map(async (node) => nodes.at(node, { do: "keep", run })));
+    });
+  }
+
+  /** Gives all links back. A node that does not hear it drops them a minute later. */
+  async close(): Promise<void> {
+    const { nodes, run } = this.#options;
+    this.#timer.cancel();
+    await Promise.allSettled(this.#asked.keys().map(async (node) => nodes.at(node, { do: "unlink", run })));
+  }
+}
+
+/** The links of a group are of no use any more. `Links` knows why. */
+export class Fallen extends Error {}

@@ -1,0 +1,85 @@
+import { isPrefixPath } from "@ringtide/common";
+import { RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
+import type { LinkedFile } from "@ringtide/proto";
+import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
+import { Fetching, type FetchingOptions, freeBytesAt, stateBytesOf } from "./fetching.ts";
+import { type BackedUpGroup, bytesOf, identityOf, metaOf } from "./manifest.ts";
+import { requireRoom } from "./progress.ts";
+import { refused } from "./repository.ts";
+
+export interface PartOptions extends FetchingOptions {
+  /** What is at and below this path is read. */
+  readonly path: string;
+  /** In ticks, both inclusive. Files without such rows are not fetched; the blocks of the others may have more. */
+  readonly from: bigint;
+  readonly to: bigint;
+  /** Gets the files of one group at a time. It belongs to the caller. */
+  readonly workDirectory: string;
+}
+
+/** All storage groups come first. The series of a device come before its rows. */
+export type PartPiece =
+  | { readonly kind: "storageGroup"; readonly path: string; readonly ttlMs: number | undefined }
+  | { readonly kind: "series"; readonly series: readonly Series[] }
+  | {
+      readonly kind: "rows";
+      readonly device: string;
+      readonly measurements: readonly string[];
+      readonly block: Uint8Array;
+    };
+
+/** Reads what a backup has below a path, without deleted and overwritten points. BACKUP_REFUSED when it has no such path. */
+export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece> {
+  const { backup, path, disk, workDirectory, from, to } = options;
+  const meta = metaOf(backup);
+  const storageGroups = meta.storageGroups.filter((one) => isPrefixPath(one, path) || isPrefixPath(path, one));
+  if (storageGroups.length === 0) {
+    const some = meta.storageGroups.slice(0, 20).join(", ") || "none";
+    throw refused(
+      `backup ${backup.number} has no storage group at ${path}, and has ${some}. --backup names an older one`,
+    );
+  }
+  const fetching = await Fetching.open(options);
+  const isNeeded = (file: LinkedFile) => !fetching.isLost(file) && BigInt(file.from) <= to && BigInt(file.to) >= from;
+  const groups = backup.groups
+    .filter((group) => fetching.hasState(group))
+    .map((group) => ({ ...group, files: group.files.filter(isNeeded) }));
+  const sizes = groups.map((group) => bytesOf(group.files) + stateBytesOf([group]));
+  requireRoom(`the largest group, in ${workDirectory},`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
+  fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+  for (const one of storageGroups)
+    yield { kind: "storageGroup", path: one, ttlMs: meta.ttls.find((ttl) => ttl.path === one)?.ttlMs };
+  const takes = (series: string) => isPrefixPath(path, series) && meta.isInStorageGroup(series);
+  for (const group of groups) yield* readGroup(options, fetching, group, takes);
+}
+
+async function* readGroup(
+  { repository, backup, disk, workDirectory }: PartOptions,
+  fetching: Fetching,
+  group: BackedUpGroup,
+  takes: (series: string) => boolean,
+): AsyncGenerator<PartPiece> {
+  const directory = `${workDirectory}/${group.group}`;
+  await disk.mkdir(directory);
+  await fetching.fetchState(group, `${directory}/${STATE_FILE}`);
+  const names = new Set(group.files.map(({ name }) => name));
+  const reader = await RangeReader.open({
+    ...{ disk, directory, clock: repository.options.clock, group: group.group },
+    ...{ slotStrategy: backup.cluster.slotStrategy, encoderVersion: NEWEST_ENCODER_VERSION },
+    takesFile: (name) => names.has(name),
+  });
+  const devices = new Set<string>();
+  for await (const all of reader.series()) {
+    const series = all.filter(({ device, measurement }) => takes(`${device}.${measurement}`));
+    if (series[0] === undefined) continue;
+    devices.add(series[0].device);
+    yield { kind: "series", series };
+  }
+  if (devices.size === 0) fetching.totalBytes -= bytesOf(group.files);
+  else {
+    await fetching.fetch(group.files, directory);
+    for (const file of group.files) await disk.rename(`${directory}/${identityOf(file)}`, `${directory}/${file.name}`);
+    for await (const item of reader.rowsFrom(0, (device) => devices.has(device))) if (item.kind === "rows") yield item;
+  }
+  await disk.removeDir(directory);
+}

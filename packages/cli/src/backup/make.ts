@@ -1,0 +1,84 @@
+import { fileURLToPath } from "node:url";
+import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
+import { bytesText, counted, durationText, hasCode, nullLogger, RingtideError } from "@ringtide/common";
+import {
+  CREDENTIAL_FLAGS,
+  createMetrics,
+  explainRefusal,
+  NODE_FLAGS,
+  nodesToAsk,
+  readCredentials,
+  readTls,
+  TLS_FLAGS,
+  withPasswordFlag,
+} from "@ringtide/common/node";
+import { createNet } from "@ringtide/rpc";
+import { progressLines } from "../progress-lines.ts";
+import { commandLine, MACHINE, PLACE, print, repositoryOptions, STORE_FLAGS, say, wholeFlag } from "./program.ts";
+
+const USAGE = `$0 --to DEST [-h HOST] [-p PORT] [-u USER]
+$0 list|verify|tidy --from DEST
+
+Makes a backup of a running cluster, with all that was acknowledged before the command began. Each backup is complete, yet only what DEST lacks is sent. restore.sh brings it back.
+
+list names the backups, verify checks them, and tidy removes old ones. Each has a --help of its own.`;
+const EPILOGUE = `For S3, the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL count, or AWS_PROFILE.
+Exit code: 0 when the backup exists; 1 when it does not; 130 after Ctrl-C.`;
+
+function parse(words: readonly string[]) {
+  return commandLine("backup.sh", withPasswordFlag(words))
+    .usage(USAGE)
+    .option("to", { type: "string", demandOption: true, requiresArg: true, describe: PLACE })
+    .options({ ...NODE_FLAGS, ...CREDENTIAL_FLAGS, ...TLS_FLAGS, ...STORE_FLAGS })
+    .option("bytes-per-second", {
+      type: "string",
+      coerce: wholeFlag("bytes-per-second", 1),
+      describe: "the most that goes to DEST",
+    })
+    .option("json", { type: "boolean", default: false, describe: "print the result as one JSON object" })
+    .example("$0 --to /mnt/backups", "of the cluster of this machine's node")
+    .example("$0 --to s3://safe/plant -h 10.0.0.1 -u keeper --key-file backup.key", "encrypted, in a bucket")
+    .epilogue(EPILOGUE)
+    .strict()
+    .parseAsync();
+}
+
+export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {
+  const flags = await parse(words);
+  const options = await repositoryOptions(flags.to, flags, signal);
+  const credentials = await readCredentials(flags);
+  const tls = readTls(flags);
+  const { url } = options.store;
+  const beganMs = performance.now();
+  const { backup, sent } = await makeBackup({
+    ...{ ...options, ...credentials, addresses: nodesToAsk(flags), bytesPerSecond: flags.bytesPerSecond },
+    net: createNet({
+      ...MACHINE,
+      logger: nullLogger,
+      metrics: createMetrics(),
+      callsStrangers: true,
+      ...(tls && { tls }),
+    }),
+    progress: progressLines(say),
+    freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, fileURLToPath(url)) : undefined,
+  }).catch((error: unknown) => {
+    if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) throw explainRefusal(error, credentials);
+    throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
+  });
+  if (options.key === undefined)
+    say(
+      "the backup is not encrypted: whoever can read it has all rows, and the hashes of all passwords. See --key-file",
+    );
+  const { number, groups } = backup;
+  const [time, sizeBytes] = [new Date(backup.beganMs).toJSON(), sizeOf(backup)];
+  if (flags.json) {
+    const positions = groups.map(({ group, index, takenMs }) => ({ group, index, time: new Date(takenMs).toJSON() }));
+    process.stdout.write(
+      `${JSON.stringify({ backup: number, time, sizeBytes, sentBytes: sent.storedBytes, groups: positions })}\n`,
+    );
+    return;
+  }
+  const has = `${counted(groups.length, "group")}, ${bytesText(sizeBytes)}`;
+  const took = durationText(performance.now() - beganMs);
+  print(`backup ${number} has all up to ${time}: ${has}; sent ${bytesText(sent.storedBytes)} in ${took}`);
+}

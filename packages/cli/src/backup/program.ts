@@ -1,0 +1,93 @@
+import { keyOf, type RepositoryOptions } from "@ringtide/backup";
+import { printable, RingtideError, VERSION } from "@ringtide/common";
+import { asDiskError, createDisk, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
+import { openStore } from "@ringtide/object-store";
+import yargs from "yargs";
+
+/* What backup.sh, restore.sh and local-cluster.sh share. */
+
+const EXIT_INTERRUPTED = 130;
+const HELP_COLUMNS = 110;
+
+export const MACHINE = { clock: holdingClock, random: systemRandom, disk: createDisk() };
+
+/** Names in backups and stores are anybody's text. */
+export const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);
+export const print = (line: string) => void process.stdout.write(`${printable(line)}\n`);
+
+/** Makes yargs refuse what is no whole number from `least` on. */
+export function wholeFlag(name: string, least: number) {
+  return (given: unknown): number => {
+    if (/^\d{1,15}$/.test(String(given)) && Number(given) >= least) return Number(given);
+    throw new Error(`--${name} takes a whole number from ${least} on, not '${String(given)}'`);
+  };
+}
+
+export const STORE_FLAGS = {
+  "key-file": { type: "string", requiresArg: true, describe: "the backups are encrypted with the key in this file" },
+  "patience-seconds": {
+    type: "string",
+    default: "60",
+    coerce: wholeFlag("patience-seconds", 0),
+    describe: "how long a store or a group that fails is waited for",
+  },
+} as const;
+
+export const PLACE = "a folder, or s3://bucket/path";
+
+export const CHOICE_FLAGS = {
+  backup: { type: "string", coerce: wholeFlag("backup", 1), describe: "its number, as backup.sh list shows it" },
+  "accept-loss": { type: "boolean", default: false, describe: "go on without what is damaged; reads all of it first" },
+} as const;
+
+export interface StoreFlags {
+  readonly keyFile?: string | undefined;
+  readonly patienceSeconds: number;
+}
+
+/** Makes no call to the store yet. */
+export async function repositoryOptions(
+  place: string,
+  flags: StoreFlags,
+  signal: AbortSignal,
+): Promise<RepositoryOptions> {
+  // An empty variable in a script must not stand for the current directory, or for no encryption.
+  if (place === "" || flags.keyFile === "")
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `${place === "" ? "the place of the backups" : "--key-file"} is empty`,
+    );
+  const { keyFile, patienceSeconds } = flags;
+  const key = keyFile === undefined ? undefined : keyOf(await MACHINE.disk.readFile(keyFile), keyFile);
+  const store = await openStore(place, { ...MACHINE, environment: process.env });
+  return { ...MACHINE, store, key, compression: zstdCompression, patienceMs: patienceSeconds * 1000, say, signal };
+}
+
+/** A command line whose mistakes end the program with `exitCode`. */
+export function commandLine(script: string, words: readonly string[], exitCode = 1) {
+  return yargs([...words])
+    .scriptName(script)
+    .parserConfiguration({ "duplicate-arguments-array": false })
+    .fail((message, error) => {
+      say(message || error.message);
+      say(`${script} --help explains all`);
+      process.exit(exitCode);
+    })
+    .help("help")
+    .version(VERSION)
+    .wrap(HELP_COLUMNS);
+}
+
+/** Runs a program until it ends, or is told to stop. An error ends it with `exitCode`. */
+export async function runUntilStopped(run: (signal: AbortSignal) => Promise<void>, exitCode = 1): Promise<void> {
+  const stop = new AbortController();
+  for (const name of ["SIGINT", "SIGTERM"])
+    process.once(name, () => stop.abort(new RingtideError("QUERY_CANCELLED", "interrupted")));
+  try {
+    await run(stop.signal);
+  } catch (error) {
+    const { code, message } = asDiskError(error);
+    say(stop.signal.aborted ? "stopped. Started again with the same words, it goes on" : `${code}: ${message}`);
+    process.exitCode = stop.signal.aborted ? EXIT_INTERRUPTED : exitCode;
+  }
+}

@@ -1,0 +1,106 @@
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Backup, Repository, readPart } from "@ringtide/backup";
+import { counted, RingtideError, splitPath } from "@ringtide/common";
+import {
+  askInTurn,
+  CREDENTIAL_FLAGS,
+  explainRefusal,
+  NODE_FLAGS,
+  nodesToAsk,
+  readCredentials,
+  readTls,
+  TLS_FLAGS,
+  withPasswordFlag,
+} from "@ringtide/common/node";
+import { parseTimestamp } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import {
+  CHOICE_FLAGS,
+  commandLine,
+  MACHINE,
+  PLACE,
+  print,
+  repositoryOptions,
+  STORE_FLAGS,
+  say,
+} from "../backup/program.ts";
+import { openSession } from "../open-session.ts";
+import { progressLines } from "../progress-lines.ts";
+import { PartWriter } from "./part-writer.ts";
+
+const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
+
+Writes the series and rows that a backup has below a path into a running cluster, beside what is there. Where both have a point of the same series and time, that of the backup wins. Running it again does no harm.`;
+const EPILOGUE = `A TIME is a number of ticks, or a date such as 2026-01-31T08:00+01:00. Without an offset it is in UTC.
+Exit code: 0 when all is written; 1 when something was left out, or it has stopped; 130 after Ctrl-C.`;
+
+function parse(words: readonly string[]) {
+  const text = { type: "string", requiresArg: true } as const;
+  return commandLine(
+    "restore.sh",
+    withPasswordFlag(words).map((word) => word.replace(/^-sg(?==|$)/, "--storage-group")),
+  )
+    .usage(USAGE)
+    .option("from", { ...text, demandOption: true, describe: PLACE })
+    .option("into", { ...text, demandOption: true, describe: "a node of the cluster: HOST or HOST:PORT" })
+    .option("storage-group", {
+      ...text,
+      demandOption: true,
+      describe: "also -sg; any path above or below one does too",
+    })
+    .option("as", { ...text, describe: "the path that it gets in the cluster (default: the same)" })
+    .option("since", { ...text, describe: "only rows at this time and later" })
+    .option("until", { ...text, describe: "only rows before this time" })
+    .option("work-dir", { ...text, default: tmpdir(), describe: "needs room for the files of the largest group" })
+    .options({ port: NODE_FLAGS.port, ...CREDENTIAL_FLAGS, ...TLS_FLAGS, ...STORE_FLAGS, ...CHOICE_FLAGS })
+    .example("$0 --from /mnt/backups --into 10.0.0.1 -sg root.plant --as root.old", "")
+    .epilogue(EPILOGUE)
+    .strict()
+    .parseAsync();
+}
+
+type Flags = Awaited<ReturnType<typeof parse>>;
+
+function timesOf({ since, until }: Flags, { cluster: { precision } }: Backup) {
+  const ticksOf = (text: string) => parseTimestamp(text, { precision, zone: "UTC" });
+  const from = since === undefined ? MIN_TIME : ticksOf(since);
+  const to = until === undefined ? MAX_TIME : ticksOf(until) - 1n;
+  if (from > to) throw new RingtideError("CONFIG_CONFLICT", "--since has to be before --until");
+  return { from, to };
+}
+
+export async function restoreInto(words: readonly string[], signal: AbortSignal): Promise<void> {
+  const flags = await parse(words);
+  const { storageGroup: path, as = path } = flags;
+  for (const one of [path, as]) splitPath(one);
+  const repository = await Repository.open(await repositoryOptions(flags.from, flags, signal));
+  const backup = await repository.choose(flags.backup);
+  const times = timesOf(flags, backup);
+  const credentials = await readCredentials(flags);
+  const nodes = nodesToAsk({ host: flags.into, port: flags.port });
+  const session = await askInTurn(nodes, say, (node) => openSession(node, credentials, readTls(flags)));
+  // An insert that waits for a cluster without a majority ends with the session.
+  signal.addEventListener("abort", () => void session.close());
+  let workDirectory: string | undefined;
+  try {
+    workDirectory = await mkdtemp(join(flags.workDir, "ringtide-restore-"));
+    const writer = new PartWriter({ session, path, as, ...times, precision: backup.cluster.precision, say });
+    const reading = { repository, backup, path, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
+    for await (const piece of readPart({ ...reading, disk: MACHINE.disk, progress: progressLines(say) })) {
+      signal.throwIfAborted();
+      await writer.take(piece);
+    }
+    const { points, series, leftOut } = await writer.end();
+    const rest = leftOut === 0 ? "" : `; ${leftOut} series were left out, wholly or in part`;
+    const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
+    print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
+    if (leftOut > 0) process.exitCode = 1;
+  } catch (error) {
+    throw explainRefusal(error, credentials);
+  } finally {
+    await session.close();
+    if (workDirectory !== undefined) await MACHINE.disk.removeDir(workDirectory);
+  }
+}

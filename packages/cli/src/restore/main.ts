@@ -1,0 +1,9 @@
+import { runUntilStopped } from "../backup/program.ts";
+import { restoreInto } from "./into.ts";
+import { restoreOwnNode } from "./node.ts";
+
+/* The program that restore.sh runs. */
+
+const words = process.argv.slice(2);
+const isPart = words.some((word) => /^(--into|-sg)(=|$)/.test(word));
+await runUntilStopped((signal) => (isPart ? restoreInto(words, signal) : restoreOwnNode(words, signal)));

@@ -1,0 +1,154 @@
+import { inLanes, type PartPiece } from "@ringtide/backup";
+import { type Session, sql } from "@ringtide/client";
+import {
+  asRingtideError,
+  assert,
+  durationText,
+  hasCode,
+  isPrefixPath,
+  type Precision,
+  splitSeries,
+} from "@ringtide/common";
+import { blockBatch, type Column, type ColumnBatch, sliceBatch, typeName } from "@ringtide/tsfile";
+import { batchOf, inPrecision, type Rows, withColumns } from "../load/rows.ts";
+import { Writer } from "../load/writer.ts";
+
+interface PartWriterOptions {
+  readonly session: Session;
+  /** What the backup has at `path` goes to `as`. */
+  readonly path: string;
+  readonly as: string;
+  /** In ticks of the backup's precision, both inclusive. */
+  readonly from: bigint;
+  readonly to: bigint;
+  readonly precision: Precision;
+  readonly say: (line: string) => void;
+}
+
+type Of<Kind> = Extract<PartPiece, { readonly kind: Kind }>;
+type Series = Of<"series">["series"][number];
+
+const CREATIONS_AT_ONCE = 32;
+const MAX_WAITING_SERIES = 4096;
+/** More series than this that are left out are only counted. */
+const MAX_NAMED = 100;
+
+/** Writes a part of a backup into a running cluster, as any client would. */
+export class PartWriter {
+  readonly #options: PartWriterOptions;
+  readonly #writer: Writer;
+  readonly #leftOut = new Set<string>();
+  /** Series that are still to be created. */
+  readonly #waiting: Series[] = [];
+  #series = 0;
+
+  constructor(options: PartWriterOptions) {
+    this.#options = options;
+    this.#writer = new Writer(options.session, (path, reason) => this.#leaveOut(path, reason));
+  }
+
+  #leaveOut(path: string, reason: string): void {
+    if (this.#leftOut.has(path)) return;
+    if (this.#leftOut.add(path).size <= MAX_NAMED) this.#options.say(`${path} is left out: ${reason}`);
+  }
+
+  #renamed(path: string): string {
+    return `${this.#options.as}${path.slice(this.#options.path.length)}`;
+  }
+
+  async take(piece: PartPiece): Promise<void> {
+    if (piece.kind === "storageGroup") return this.#createStorageGroup(piece);
+    if (piece.kind === "series") for (const one of piece.series) this.#waiting.push(one);
+    if (piece.kind === "rows" || this.#waiting.length >= MAX_WAITING_SERIES) await this.#createWaiting();
+    if (piece.kind === "rows") await this.#write(piece);
+  }
+
+  async end(): Promise<{ readonly points: number; readonly series: number; readonly leftOut: number }> {
+    await this.#createWaiting();
+    await this.#writer.drain();
+    return { points: this.#writer.points, series: this.#series, leftOut: this.#leftOut.size };
+  }
+
+  /** Its time to live is not set: the rows that somebody has asked for might vanish at once. */
+  async #createStorageGroup({ path, ttlMs }: Of<"storageGroup">): Promise<void> {
+    const { session, say, as } = this.#options;
+    // A part of a storage group that gets another name goes wherever the cluster puts it.
+    const target = isPrefixPath(this.#options.path, path)
+      ? this.#renamed(path)
+      : isPrefixPath(path, as)
+        ? path
+        : undefined;
+    if (target !== undefined)
+      await session.execute(sql`SET STORAGE GROUP TO ${sql.path(target)}`).catch((error: unknown) => {
+        if (hasCode(error, "NO_PERMISSION")) say(`the storage group ${target} is not created: ${error.message}`);
+        else if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
+      });
+    if (ttlMs !== undefined)
+      say(
+        `${path} had a time to live of ${durationText(ttlMs)}, which is not set: SET TTL TO ${target ?? as} ${ttlMs}`,
+      );
+    await this.#warnOfTtl(target ?? as);
+  }
+
+  async #warnOfTtl(target: string): Promise<void> {
+    const { session, say } = this.#options;
+    try {
+      for (const { values } of await (await session.execute("SHOW ALL TTL")).toArray()) {
+        const [path, ttlMs] = [String(values[0]), values[1]];
+        if (ttlMs !== null && isPrefixPath(path, target))
+          say(`${path} has a time to live of ${durationText(Number(ttlMs))} in the cluster: older rows will not show`);
+      }
+    } catch (error) {
+      if (!hasCode(error, "NO_PERMISSION")) throw error;
+      say(`whether ${target} has a time to live is not known: ${error.message}`);
+    }
+  }
+
+  async #createWaiting(): Promise<void> {
+    this.#series += this.#waiting.length;
+    await inLanes(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
+  }
+
+  /** So it has its encoding and compression, and is there even without a row. */
+  async #create({ device, measurement, type, encoding, compression }: Series): Promise<void> {
+    const path = this.#renamed(`${device}.${measurement}`);
+    const words = Object.entries({ DATATYPE: typeName(type), ENCODING: encoding, COMPRESSOR: compression });
+    const properties = words.filter(([, word]) => /^\w+$/.test(word)).map(([key, word]) => `${key}=${word}`);
+    try {
+      await this.#options.session.execute(`CREATE TIMESERIES ${sql.path(path).text} WITH ${properties.join(", ")}`);
+    } catch (thrown) {
+      // Some names only tablets can say. Their rows create them, as they did the first time.
+      if (hasCode(thrown, "SERIES_EXISTS", "PATH_INVALID")) return;
+      const error = asRingtideError(thrown);
+      if (error.spec.judges === undefined) throw error;
+      this.#leaveOut(path, `${error.code}: ${error.message}`);
+    }
+  }
+
+  async #write({ device, measurements, block }: Of<"rows">): Promise<void> {
+    const { path, precision, session } = this.#options;
+    const all = { device, measurements, batch: this.#inTime(blockBatch(block)) };
+    if (all.batch.rows === 0) return;
+    // The path may be that of one series.
+    const taken = measurements.flatMap((name, i) => (isPrefixPath(path, `${device}.${name}`) ? [i] : []));
+    const paths = taken.map((i) => splitSeries(this.#renamed(`${device}.${measurements[i]}`)));
+    if (paths[0] === undefined) return;
+    const names = paths.map(({ measurement }) => measurement);
+    const columns = taken.map((i) => all.batch.columns[i + 1] as Column);
+    const rows: Rows = { ...withColumns(all, names, columns), device: paths[0].device };
+    const fitting = inPrecision(rows, precision, session.cluster.precision as Precision);
+    if (fitting.batch.rows < rows.batch.rows)
+      for (const name of names)
+        this.#leaveOut(`${rows.device}.${name}`, "some of its times do not fit the cluster's precision");
+    if (fitting.batch.rows > 0) await this.#writer.add(fitting);
+  }
+
+  /** The rows between the times that were asked for, with their times as the first column. */
+  #inTime({ times, columns }: ColumnBatch): ColumnBatch {
+    const { from, to } = this.#options;
+    assert(times !== undefined, "a block of a data file has times");
+    const ticks = BigInt64Array.from(times.offsets, (offset) => times.base + BigInt(offset));
+    const [first, end] = [ticks.findIndex((time) => time >= from), ticks.findLastIndex((time) => time <= to) + 1];
+    return sliceBatch(batchOf(ticks, columns), first < 0 ? end : Math.min(first, end), end);
+  }
+}
