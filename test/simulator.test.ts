@@ -10,6 +10,8 @@ const SEEDS = amount(12, 500);
 const SYNC_SEEDS = amount(4, 200);
 /** Of a cluster whose rows are exported to tables. */
 const EXPORT_SEEDS = amount(2, 200);
+/** Of a cluster of which backups are made. */
+const BACKUP_SEEDS = amount(2, 200);
 /** A seed takes about four seconds of one core when the machine is also doing other work. */
 const LIMIT_MS = 20_000;
 
@@ -42,4 +44,10 @@ it(
   `${EXPORT_SEEDS} seeds with collectors and SyncTools bring every row into the tables, once`,
   () => keepsPromises("--export", "--seeds", String(EXPORT_SEEDS)),
   EXPORT_SEEDS * 3 * LIMIT_MS,
+);
+
+it(
+  `${BACKUP_SEEDS} seeds with backups and tidyings restore all that was acknowledged`,
+  () => keepsPromises("--backup", "--seeds", String(BACKUP_SEEDS)),
+  BACKUP_SEEDS * 3 * LIMIT_MS,
 );

@@ -7,6 +7,6 @@ export { type Backup, type Manifest, sizeOf } from "./manifest.ts";
 export { type PartOptions, type PartPiece, readPart } from "./part.ts";
 export type { Progress } from "./progress.ts";
 export { Repository, type RepositoryOptions } from "./repository.ts";
-export { contentOfDirectory, keysOf, restoreNode } from "./restore.ts";
+export { contentOfDirectory, keysOf, type RestoredNode, restoreNode } from "./restore.ts";
 export { tidy } from "./tidy.ts";
 export { type Fault, verify } from "./verify.ts";

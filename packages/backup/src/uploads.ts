@@ -1,4 +1,5 @@
 import { concatBytes, hasCode, RingtideError, randomId } from "@ringtide/common";
+import type { Content } from "@ringtide/object-store";
 import { BACKUP_READ_BYTES, type NamedFile } from "@ringtide/proto";
 import { createDigest } from "@ringtide/tsfile";
 import { identityOf } from "./manifest.ts";
@@ -122,7 +123,11 @@ export class Uploads {
         throw new RingtideError("DISK_CORRUPT", `${file.name} is damaged`, { details: { file: file.name } });
       const sealed = await seal.seal(`${key}-${piece}`, plain);
       const name = `${OBJECTS}/${id}-${piece}-${sealed.length}`;
-      await store.put(name, { sizeBytes: sealed.length, read: async (at, length) => sealed.subarray(at, at + length) });
+      const content: Content = {
+        sizeBytes: sealed.length,
+        read: async (at, length) => sealed.subarray(at, at + length),
+      };
+      await store.put(name, content);
       this.#add(name, sealed.length);
       await passed(sealed.length);
     }

@@ -1,4 +1,5 @@
 import { AGE_MUTATIONS } from "./catalogue/ages.ts";
+import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
@@ -30,6 +31,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...STRANGER_MUTATIONS,
   ...SYNC_MUTATIONS,
   ...EXPORT_MUTATIONS,
+  ...BACKUP_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];

@@ -107,6 +107,9 @@ export const EXPORT_FLOORS: Floors = {
   "group that has split": 110,
 };
 
+/** The same for seeds of which backups are made. */
+export const BACKUP_FLOORS: Floors = {};
+
 /** With fewer seeds, chance decides what happens at all. */
 const SEEDS_FOR_FLOORS = 100;
 

@@ -2,13 +2,15 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import { Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
+import { BACKUP_FLOORS, Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
 const DEFAULT_SEEDS = 500;
 /** Exit code for a wrong command line or an error of this program. 1 says that a seed failed. */
 const EXIT_MISTAKE = 2;
+
+const FLOORS_BY_FLAG = { sync: SYNC_FLOORS, export: EXPORT_FLOORS, backup: BACKUP_FLOORS, compare: undefined };
 
 const args = yargs(process.argv.slice(2))
   .scriptName("npm run sim --")
@@ -20,7 +22,8 @@ const args = yargs(process.argv.slice(2))
   .option("sync", { type: "boolean", describe: "two clusters a seed, of which one sends its rows to the other" })
   .option("compare", { type: "boolean", describe: "replicas are compared all the time, in every seed" })
   .option("export", { type: "boolean", describe: "a cluster a seed, whose rows are exported to tables" })
-  .conflicts({ sync: ["compare", "export"], compare: "export" })
+  .option("backup", { type: "boolean", describe: "a cluster a seed, of which backups are made, tidied and restored" })
+  .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
   .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "plants this bug first; exit code 1 says that it was caught" })
   .option("list-mutations", { type: "boolean", describe: "prints the names of all planted bugs", default: false })
@@ -41,7 +44,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export"] as const).find((name) => args[name] === true);
+const flagged = (["sync", "compare", "export", "backup"] as const).find((name) => args[name] === true);
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -82,7 +85,7 @@ function sayReplayed({ seed, virtualMs, events, operations, traceHash }: SeedRes
 
 /** Prints the coverage table. Returns whether every event happened often enough. */
 function sayCoverage(results: readonly SeedResult[]): boolean {
-  const coverage = new Coverage(args.sync ? SYNC_FLOORS : args.export ? EXPORT_FLOORS : undefined);
+  const coverage = new Coverage(flagged && FLOORS_BY_FLAG[flagged]);
   for (const result of results) coverage.merge(result.coverage);
   say(coverage.table(results.length));
   const missing = coverage.belowFloor(results.length);

@@ -1,5 +1,6 @@
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
+import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
@@ -11,6 +12,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   compare: (seed, options) => runSeed(seed, { ...options, alwaysCompares: true }),
   sync: runSyncSeed,
   export: runExportSeed,
+  backup: runBackupSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

@@ -7,7 +7,7 @@ import { supervise, writeOwnerFiles } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
-import { SimStore } from "./sim-store.ts";
+import { SimStore } from "../sim-store.ts";
 import type { TableRows } from "./table-reader.ts";
 
 export const LAKE = "s3://lake";

@@ -2,7 +2,7 @@ import { utf8Text } from "@ringtide/common";
 import type { Action } from "@ringtide/delta";
 import { RowReader } from "@ringtide/parquet";
 import { Violation } from "../checks/violation.ts";
-import type { SimStore } from "./sim-store.ts";
+import type { SimStore } from "../sim-store.ts";
 
 /** By device and time in microseconds, the values as `name=value`, sorted. */
 export type TableRows = ReadonlyMap<string, string>;

@@ -1,6 +1,6 @@
 import { type ErrorCode, RingtideError, sleep } from "@ringtide/common";
 import type { ObjectStore } from "@ringtide/object-store";
-import type { Process, World } from "../../ports/world.ts";
+import type { Process, World } from "../ports/world.ts";
 
 /** An object store in memory, for all processes of a world. A call may take effect after its caller has died or given up. */
 export class SimStore {
@@ -63,7 +63,8 @@ export class SimStore {
       async *list(folder) {
         const [all] = await call(() => [Array.from(objects)], "read");
         for (const [key, { length }] of all)
-          if (key.startsWith(`${url}/${folder}/`)) yield { name: key.slice(url.length + 1), sizeBytes: length };
+          if (key.startsWith(folder === "" ? `${url}/` : `${url}/${folder}/`))
+            yield { name: key.slice(url.length + 1), sizeBytes: length };
       },
     };
   }

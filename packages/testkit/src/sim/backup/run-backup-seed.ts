@@ -1,0 +1,137 @@
+import type { Session } from "@ringtide/client";
+import { META_GROUP, sleep } from "@ringtide/common";
+import { BACKUP_LINKS_MS } from "@ringtide/proto";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { besides } from "../besides.ts";
+import { Violation } from "../checks/violation.ts";
+import { Coverage } from "../coverage.ts";
+import {
+  type PlainFaultsOptions,
+  plainNemesis,
+  RECOVERY_LIMIT_MS,
+  settle,
+  splitGroups,
+  traceWorld,
+} from "../plain-cluster.ts";
+import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SimClient } from "../sim-cluster.ts";
+import { drawFlags, drawSizes } from "../simulation.ts";
+import { BackupPrograms } from "./backup-programs.ts";
+import { BackupSite } from "./backup-site.ts";
+import { judgeRestore, pointsOfBackup } from "./judge-restores.ts";
+import { PLANT, WrittenPoints } from "./written-points.ts";
+
+const FAULTS_MS = 70_000;
+const LIMIT_MS = 120_000;
+const CUT_WITHIN_MS = 15_000;
+/** Each is an entry in all groups. They are more than a log keeps in any case. */
+const FLUSHES = 15;
+/** Nodes join and leave in one of this many seeds, the first among them. */
+const ELASTIC_EVERY = 2;
+
+/**
+ * Runs a cluster, programs that make and tidy backups, and a store, under faults of all of them. Each backup has to have
+ * what was acknowledged before it began, and some are restored as new clusters. Never rejects.
+ */
+export async function runBackupSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const random = new SeededRandom(seed);
+  const coverage = new Coverage();
+  const site = new BackupSite({ seed, flags: drawFlags(random), changes: drawSizes(random) });
+  site.key = random.chance(0.5) ? random.bytes(32) : undefined;
+  traceWorld(site.cluster, options.trace);
+  const say = (line: string) => options.trace?.(`--- ${line}`);
+  let failure: SeedFailure | undefined;
+  try {
+    await story(site, random, { coverage, say, isElastic: seed % ELASTIC_EVERY === 1 });
+  } catch (error) {
+    failure = failureOf(seed, error);
+  }
+  coverage.add("answer of the store lost", site.store.lostAnswers);
+  coverage.add("group taken again", site.said.filter((line) => line.includes("is taken again")).length);
+  coverage.add("tidying came in between", site.said.filter((line) => line.includes("in between")).length);
+  const { nowMs: virtualMs, eventCount: events, trace } = site.cluster.world.scheduler;
+  const operations = coverage.get("backup made");
+  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+}
+
+async function story(site: BackupSite, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
+  const { cluster } = site;
+  const { coverage } = faults;
+  const written = new WrittenPoints(() => cluster.world.nowMs);
+  await cluster.form();
+  const first = await cluster.runFor(cluster.connect(), LIMIT_MS);
+  await cluster.runFor(first.session.execute(`SET STORAGE GROUP TO ${PLANT}`), LIMIT_MS);
+  const stop = new AbortController();
+  const client = async (step: (client: SimClient, random: SeededRandom) => Promise<void>, pauseMs: number) => {
+    const [own, connected] = [random.fork(), await cluster.connect()];
+    while (!stop.signal.aborted) {
+      await step(connected, own);
+      await sleep(connected.process.clock, own.between(0, pauseMs));
+    }
+  };
+  const change = ({ session, process }: SimClient, own: SeededRandom) => written.change(session, process.clock, own);
+  const other = ({ session, process: { clock } }: SimClient, own: SeededRandom) =>
+    besides({ session, clock, random: own, stop: stop.signal, timeoutMs: 10_000 }, otherStatement(own));
+  const work = Promise.all([client(change, 400), client(change, 400), client(other, 1000)]);
+  work.catch(() => undefined); // its errors are handled below
+  const nemesis = plainNemesis(cluster, random.fork(), (node, how) => site.join(node, how), faults);
+  const programs = new BackupPrograms(site, random.fork(), faults);
+  await cluster.run(random.between(500, 3000));
+  for (const part of [nemesis, programs]) part.start();
+  await cluster.run(FAULTS_MS);
+  for (const part of [nemesis, programs]) part.stop();
+  stop.abort();
+  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  await settle(cluster);
+  await cluster.run(10_000);
+  programs.end();
+  if (programs.failure !== undefined) throw programs.failure;
+  coverage.add("group that has split", splitGroups(cluster));
+  await requireHarmlessLinks(site, (await cluster.runFor(cluster.connect(), LIMIT_MS)).session);
+  for (const node of cluster.nodes) node.kill();
+  const reader = cluster.addClientProcess();
+  for (const made of programs.made)
+    written.check(await cluster.runFor(pointsOfBackup(site, reader, made), LIMIT_MS), made, `backup ${made.number}`);
+  if (programs.made.length > 0) await judgeRestore({ site, written, random, coverage }, random.pick(programs.made));
+}
+
+/** Storage groups come and go, and files are merged. */
+function otherStatement(random: SeededRandom): string {
+  const path = `root.passing${random.below(2)}`;
+  const kind = random.unit();
+  if (kind < 0.1) return "FULL MERGE";
+  return kind < 0.35
+    ? `DELETE STORAGE GROUP ${path}`
+    : `INSERT INTO ${path}.d${random.below(8)}(time, s) VALUES (1, 1)`;
+}
+
+/** The links of a slow backup hold no log, and go when their program is gone. */
+async function requireHarmlessLinks(site: BackupSite, session: Session): Promise<void> {
+  const { cluster } = site;
+  const machine = cluster.world.addMachine("slow");
+  const process = machine.start();
+  const linked = () => cluster.nodes.flatMap((node) => node.machine.disk.files("/data/backup"));
+  const replicas = () =>
+    cluster.nodes
+      .flatMap(({ node }) => node?.cluster.localStatus().replicas ?? [])
+      .filter(({ group }) => group !== META_GROUP);
+  let failure: unknown;
+  site.backUp(process, { store: site.store.open("s3://slow", process), bytesPerSecond: 1 }).catch((error: unknown) => {
+    failure = error;
+  });
+  await cluster.run(5000);
+  const reached = new Map(replicas().map(({ group, lastIndex }) => [group, lastIndex]));
+  for (let i = 0; i < FLUSHES; i++) await cluster.runFor(session.execute("FLUSH"), LIMIT_MS);
+  const uncut = () => replicas().find(({ group, firstIndex = 0 }) => firstIndex <= (reached.get(group) ?? -1) + 1);
+  const isCut = await cluster.world.scheduler.runUntil(
+    () => uncut() === undefined,
+    cluster.world.nowMs + CUT_WITHIN_MS,
+  );
+  if (failure !== undefined) throw failure;
+  if (linked().length === 0) throw new Violation("a backup that runs has links", "no node has one");
+  if (!isCut)
+    throw new Violation("the links of a backup hold no log", `${uncut()?.name} begins at ${uncut()?.firstIndex}`);
+  machine.kill();
+  await cluster.run(BACKUP_LINKS_MS + 5000);
+  if (linked().length > 0) throw new Violation("links go when their program is gone", `${linked()[0]?.path} is there`);
+}
