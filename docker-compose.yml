@@ -3,7 +3,7 @@ x-seeds: &seeds node1:9003:40010:55560,node2:9003:40010:55560,node3:9003:40010:5
 x-node: &node
   build: .
   image: ringtide
-  # After a failure and a reboot. Also for the first start: a node ends when the name of another one does not resolve yet.
+  # After a failure and a reboot.
   restart: unless-stopped
 
 services:

@@ -16,7 +16,7 @@ const UP_MS = 120_000;
 
 const nameOf = (node: number) => `node${node}`;
 
-/** As docker-compose.yml has it: the engine starts a node again that ends because another's name does not resolve yet. */
+/** As docker-compose.yml has it. */
 class NodeContainer extends GenericContainer {
   constructor(node: number, command: "start" | "add", network: StartedNetwork) {
     super(IMAGE);

@@ -17,6 +17,8 @@ export interface ScriptOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Standard input. Default: none. */
   readonly input?: string | Uint8Array;
+  /** A command that replaces itself with the script, such as `unshare --mount`. */
+  readonly through?: readonly string[];
 }
 
 export interface Finished {
@@ -33,7 +35,8 @@ export class Script {
   readonly #finished: Promise<Finished>;
 
   constructor(name: string, args: readonly string[], options: ScriptOptions = {}) {
-    const child = spawn(join(PROJECT, "sbin", name), args, {
+    const [command = "", ...others] = [...(options.through ?? []), join(PROJECT, "sbin", name), ...args];
+    const child = spawn(command, others, {
       cwd: options.cwd ?? tmpdir(),
       env: { ...process.env, ...options.env },
       stdio: ["pipe", "pipe", "pipe"],

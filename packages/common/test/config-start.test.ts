@@ -83,12 +83,12 @@ describe("checks at start", () => {
     });
   }
 
-  it("refuse a host name that does not resolve, and name it", async () => {
-    const seeds = "a.example:9003:40010:55560,b.example:9003:40010:55560";
-    const flags = { cluster_rpc_ip: "a.example", seed_nodes: seeds };
-    expect(await start(flags, { resolves: async (host) => host !== "b.example" })).toMatch(
-      /^HOST_UNRESOLVED: .*'b\.example'/,
-    );
+  it("refuse a bind_address that does not resolve, but leave the names of nodes to be waited for", async () => {
+    const flags = { cluster_rpc_ip: "a.example", seed_nodes: "a.example:9003:40010:55560,b.example:9003:40010:55560" };
+    const none = { resolves: async () => false };
+    expect(await start(flags, none)).toBe("starts");
+    expect(await start({ ...flags, bind_address: "a.example" }, none)).toBe("starts");
+    expect(await start({ ...flags, bind_address: "c.example" }, none)).toMatch(/^HOST_UNRESOLVED: .*'c\.example'/);
   });
 
   it("ignore the seed list if the directory has an identity", async () => {

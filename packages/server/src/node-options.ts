@@ -34,6 +34,8 @@ export interface NodeOptions {
   readonly join?: ClusterOptions["join"];
   /** Aborted to end the wait for the other seeds, or for the cluster that the node joins. */
   readonly signal: AbortSignal;
+  /** True when a host name resolves. With it, the node waits for its own name and those of its seeds. */
+  readonly resolves?: (host: string) => Promise<boolean>;
   /** Without them, the only door is that for Ringtide's own clients. */
   readonly sockets?: DoorSockets;
   /**

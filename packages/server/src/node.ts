@@ -1,10 +1,11 @@
 import { ClusterNode, type ClusterOptions, type RunningCluster } from "@ringtide/cluster";
-import { RingtideError } from "@ringtide/common";
+import { bindHostOf, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
 import { FragmentMemory } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
+import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { clusterOptions, clusterTimeouts, queryShareBytes, refuseUnbuilt, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
@@ -28,6 +29,7 @@ export class Node {
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
     const doors = new Doors(options, { net: ports.net, compression, readiness, metrics });
+    const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
     let sessions: SessionService | undefined;
     /** Ends the clients' calls first. Monitoring stays open to the end. */
@@ -40,16 +42,22 @@ export class Node {
       await doors.close("early", graceMs);
     };
     try {
+      await names.until(bindHostOf(config));
       await doors.open("early");
+      await names.until(config.clusterRpcIp);
       const onWait: ClusterOptions["onWait"] = async (wait) => {
         readiness.waitsFor(wait);
         await doors.open("clients");
+        await names.unresolvedOf(wait.missing);
       };
+      const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
       node = await ClusterNode.start(
-        { ...clusterOptions(options, queryMemory), onWait, doorAddresses: () => doors.addresses },
+        { ...clusterOptions(options, queryMemory), onWait, unresolvedOf, doorAddresses: () => doors.addresses },
         signal,
       );
       const { cluster } = node;
+      names.end();
+      readiness.waitsFor(undefined);
       reload?.follow((now) => cluster.changeTimeouts(clusterTimeouts(now)));
       sessions = openSessions(options, cluster);
       readiness.serves({ ...ports, cluster: node.cluster, sessions, config, settings: () => reload?.settings ?? [] });
@@ -57,7 +65,7 @@ export class Node {
       return new Node(node.cluster, () => stop(config.shutdownGraceMs));
     } catch (error) {
       await stop(0);
-      throw error;
+      throw names.explain(error);
     }
   }
 

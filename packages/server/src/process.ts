@@ -82,3 +82,10 @@ export function stopBySignal(
 function unclean(what: string): RingtideError {
   return new RingtideError("SHUTTING_DOWN", `${what}: it ends as in a crash, and its next start recovers`);
 }
+
+/** Keeps the process from ending before `work` has. A node that waits for its own name has no open port that would. */
+export function stayAliveUntil(work: Promise<unknown>): void {
+  const timer = setInterval(() => undefined, 60_000);
+  const end = () => clearInterval(timer);
+  work.then(end, end);
+}

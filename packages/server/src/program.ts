@@ -40,7 +40,7 @@ import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
-import { letGarbageWait, stopBySignal } from "./process.ts";
+import { letGarbageWait, stayAliveUntil, stopBySignal } from "./process.ts";
 import { ConfigReload } from "./reload.ts";
 
 /* The program that start-node.sh and add-node.sh run. */
@@ -81,11 +81,8 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const sockets = new RealSockets(config, rules, environment);
   const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
   const net = createNet({ ...environment, ...rules.net, guestsOf });
-  await checkStart(config, {
-    mode: args.join === undefined ? "seed" : "add",
-    firstFormation,
-    resolves: (host) => net.resolves(host),
-  });
+  const resolves = (host: string) => net.resolves(host);
+  await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   await checkDirectories(args.home, config);
   // From here on stop-node.sh can stop this process: the wait for other seeds may take long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
@@ -106,6 +103,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     onRemoved: removal.resolve,
     join: args.join,
     signal: stop.signal,
+    resolves,
     sockets,
   });
   // A holding clock keeps the process alive: it must not end as if stopped cleanly while only a timer is left.
@@ -126,6 +124,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     },
     (error: unknown) => die(logger, error),
   );
+  stayAliveUntil(node);
   const { cluster } = await node;
   giveUp?.cancel();
   writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));

@@ -20,6 +20,7 @@ const NAMED_SEEDS = 10;
 export class Readiness {
   readonly #since: string;
   #wait: SeedWait | undefined;
+  #reason: string | undefined;
   #serving: Serving | undefined;
   #isStopping = false;
 
@@ -27,8 +28,13 @@ export class Readiness {
     this.#since = new Date(clock.wallMs()).toISOString();
   }
 
-  waitsFor(wait: SeedWait): void {
+  waitsFor(wait: SeedWait | undefined): void {
     this.#wait = wait;
+  }
+
+  /** What else the start waits for. Undefined: nothing any more. */
+  waitsBecause(reason: string | undefined): void {
+    this.#reason = reason;
   }
 
   /** Call when the cluster has formed and this node is a member. */
@@ -70,8 +76,12 @@ export class Readiness {
 
   #notFormed(): RingtideError {
     const since = this.#since;
+    const reason = this.#reason;
     if (this.#wait === undefined)
-      return new RingtideError("NOT_FORMED", `this node is starting, since ${since}: its log says what it does`);
+      return new RingtideError(
+        "NOT_FORMED",
+        `this node is starting, since ${since}: ${reason ?? "its log says what it does"}`,
+      );
     const heard = this.#wait.heard.map(addressText);
     const missing = this.#wait.missing.map(addressText);
     const waits = `this node waits for the other seeds to form the cluster, since ${since}`;
@@ -79,7 +89,9 @@ export class Readiness {
       missing.length === 0
         ? `${waits}: all of them answer, and the first of seed_nodes is about to form it`
         : `${waits}: no answer from ${listOf(missing)}${heard.length === 0 ? "" : `; heard from ${listOf(heard)}`}`;
-    return new RingtideError("NOT_FORMED", text, { details: { waiting: { since, missing, heard } } });
+    return new RingtideError("NOT_FORMED", reason === undefined ? text : `${text}; ${reason}`, {
+      details: { waiting: { since, missing, heard } },
+    });
   }
 }
 

@@ -194,6 +194,7 @@ export const START_CASES: readonly StartCase[] = [
   flag("a host that does not resolve", "HOST_UNRESOLVED", /no-such-host\.invalid/, (place) => ({
     cluster_rpc_ip: "no-such-host.invalid",
     seed_nodes: seed(place, "no-such-host.invalid"),
+    formation_timeout_ms: "5000",
   })),
   occupied("an occupied meta port", 0, 0),
   occupied("an occupied data heartbeat port", 1, 1),

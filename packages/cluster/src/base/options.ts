@@ -120,6 +120,8 @@ export interface ClusterOptions {
   readonly runFragment: (fragment: Uint8Array, reader: EngineReader, signal: AbortSignal) => AsyncIterable<Uint8Array>;
   /** Called repeatedly while the node waits for other seeds. The node awaits the promise before it goes on. */
   readonly onWait?: (wait: SeedWait) => Promise<void>;
+  /** The host names of these seeds that do not resolve yet. A node that joins waits for them, until this throws. */
+  readonly unresolvedOf?: (seeds: readonly NodeAddresses[]) => Promise<readonly string[]>;
   /** The node was removed from the cluster: the process should stop cleanly. */
   readonly onRemoved?: (error: Error) => void;
   /** The node cannot go on, for example because a disk failed: the process has to end. */

@@ -13,6 +13,7 @@ import {
 } from "@ringtide/common";
 import { decodeMessage, encodeMessage, JoinRequest, JsonText } from "@ringtide/proto";
 import { addressText, type FormationRecord, type NodeAddresses } from "../base/members.ts";
+import type { ClusterOptions } from "../base/options.ts";
 import { checkFormation, type KnownMembers } from "./identity.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
@@ -36,12 +37,13 @@ export interface JoinOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  readonly unresolvedOf?: ClusterOptions["unresolvedOf"];
 }
 
 /** An admission is a write of the meta group, which may first have to elect a leader. */
 const ASK_TIMEOUT_MS = 15_000;
 const PAUSE_MS = 500;
-/** Seeds that cannot be reached, or a cluster without a leader, are waited for this long. */
+/** Seeds that cannot be reached, or a cluster without a leader, are waited for this long once all seeds have names. */
 const PATIENCE_MS = 10_000;
 
 /**
@@ -54,7 +56,7 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
   const seeds = options.seeds.filter((seed) => addressText(seed) !== own);
   if (seeds.length === 0)
     throw new RingtideError("CONFIG_CONFLICT", "seed_nodes names no other node: list nodes of the running cluster");
-  const deadline = new Deadline(clock, PATIENCE_MS);
+  let deadline = new Deadline(clock, PATIENCE_MS);
   const start = randomBelow(random, seeds.length);
   for (let attempt = 0; ; attempt++) {
     const seed = seeds[(start + attempt) % seeds.length] as NodeAddresses;
@@ -64,12 +66,17 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
       signal.throwIfAborted();
       const known = asRingtideError(error);
       const { code, message } = known;
-      if (!known.spec.retryable || deadline.isOver) throw new RingtideError(code, `${addressText(seed)}: ${message}`);
-      logger.warn("a node of the cluster could not take this node in: the next one is asked", {
-        code,
-        seed: addressText(seed),
-        reason: message,
-      });
+      const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
+      if (unresolved.length > 0) deadline = new Deadline(clock, PATIENCE_MS);
+      // A cluster that this node has waited for may have formed just now, and not have agreed on its version yet.
+      const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && attempt > 0);
+      if (!mayPass || deadline.isOver) throw new RingtideError(code, `${addressText(seed)}: ${message}`);
+      if (!unresolved.includes(seed.host))
+        logger.warn("a node of the cluster could not take this node in: the next one is asked", {
+          code,
+          seed: addressText(seed),
+          reason: message,
+        });
     }
     await sleep(clock, PAUSE_MS, signal);
   }

@@ -10,22 +10,23 @@ export interface StartChecks {
   readonly resolves: (host: string) => Promise<boolean>;
 }
 
-/** Refuses a start that cannot succeed. CONFIG_CONFLICT or HOST_UNRESOLVED name the values. */
+/**
+ * Refuses a start that cannot succeed. CONFIG_CONFLICT or HOST_UNRESOLVED name the values. The names of the node and
+ * its seeds may come later: the node waits for them.
+ */
 export async function checkStart(config: Config, checks: StartChecks): Promise<void> {
   if (isUnspecified(config.clusterRpcIp))
     throw conflict(
       `cluster_rpc_ip ${config.clusterRpcIp} is no address that others can reach: set the node's own, and bind_address=${config.clusterRpcIp}`,
     );
-  const hosts = new Set([config.clusterRpcIp]);
-  if (config.bindAddress !== "") hosts.add(config.bindAddress);
-  if (checks.firstFormation) {
-    checkSeeds(config, checks.mode);
-    for (const seed of config.seedNodes) hosts.add(seed.host);
-  }
-  for (const host of hosts) {
-    if (!(await checks.resolves(host)))
-      throw new RingtideError("HOST_UNRESOLVED", `host name '${host}' does not resolve`, { details: { host } });
-  }
+  if (checks.firstFormation) checkSeeds(config, checks.mode);
+  const host = config.bindAddress;
+  if (host !== "" && host !== config.clusterRpcIp && !(await checks.resolves(host)))
+    throw new RingtideError(
+      "HOST_UNRESOLVED",
+      `host name '${host}' of bind_address does not resolve: name an address of this machine`,
+      { details: { host } },
+    );
 }
 
 /** The part of `checkStart` that needs no other machine. */

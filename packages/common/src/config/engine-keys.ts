@@ -232,7 +232,7 @@ const PACE = {
     { min: 0, max: ANY_DELAY.max },
     {
       unit: "ms",
-      help: "A starting node gives up when it has waited this long for the other seeds. 0: it waits without limit.",
+      help: "A starting node gives up when it has waited this long for the other seeds, or for a host name to resolve. 0: it waits without limit.",
     },
   ),
   shutdown_grace_ms: integer(10000, ANY_DELAY, {

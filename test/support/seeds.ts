@@ -1,0 +1,88 @@
+import { rmSync } from "node:fs";
+import type { NodePorts } from "@ringtide/cli";
+import { onTestFinished } from "vitest";
+import { eventually } from "./cluster.ts";
+import { portsFor } from "./ports.ts";
+import { PROJECT, Script, type ScriptOptions, temporaryDirectory } from "./scripts.ts";
+
+const READY_MS = 60_000;
+
+interface StartOptions extends ScriptOptions {
+  readonly script?: "start-node.sh" | "add-node.sh";
+  readonly flags?: Readonly<Record<string, string | number>>;
+}
+
+/** Nodes that a test starts one by one, to see them before they serve. They count from 0, and end with the test. */
+export class Seeds {
+  readonly directory = temporaryDirectory();
+  readonly #hosts: readonly string[];
+  readonly #seeds: number;
+  readonly #ports: readonly NodePorts[];
+  readonly #started: Script[] = [];
+
+  private constructor(hosts: readonly string[], seeds: number, ports: readonly NodePorts[]) {
+    this.#hosts = hosts;
+    this.#seeds = seeds;
+    this.#ports = ports;
+    onTestFinished(async () => {
+      for (const node of this.#started) await node.end();
+      rmSync(this.directory, { recursive: true });
+    });
+  }
+
+  /** A node for each of the hosts, which all stand for 127.0.0.1. The first ones are the seeds. */
+  static async of(hosts: readonly string[], seeds = hosts.length): Promise<Seeds> {
+    return new Seeds(hosts, seeds, await portsFor(hosts.length));
+  }
+
+  portsOf(node: number): NodePorts {
+    const ports = this.#ports[node];
+    if (ports === undefined) throw new Error(`there is no node ${node}`);
+    return ports;
+  }
+
+  start(node: number, { script = "start-node.sh", flags, ...options }: StartOptions = {}): Script {
+    const { meta, data, rpc } = this.portsOf(node);
+    const seeds = this.#ports
+      .slice(0, this.#seeds)
+      .map((ports, i) => `${this.#hosts[i]}:${ports.meta}:${ports.data}:${ports.rpc}`);
+    const all = {
+      home: `${this.directory}/${node}`,
+      conf: `${PROJECT}/conf`,
+      cluster_rpc_ip: this.#hosts[node],
+      internal_meta_port: meta,
+      internal_data_port: data,
+      cluster_rpc_port: rpc,
+      http_port: rpc + 1,
+      rpc_port: 0,
+      seed_nodes: seeds.join(","),
+      default_replica_num: this.#seeds,
+      ...flags,
+    };
+    const args = Object.entries(all).flatMap(([key, value]) => [`--${key}`, `${value}`]);
+    const started = new Script(script, args, options);
+    this.#started.push(started);
+    return started;
+  }
+
+  /** Status and text of a page of http_port. Empty while that is closed. */
+  async page(node: number, path: string): Promise<string> {
+    const answer = await fetch(`http://127.0.0.1:${this.portsOf(node).rpc + 1}${path}`).catch(() => undefined);
+    return answer === undefined ? "" : `${answer.status} ${(await answer.text()).trim()}`;
+  }
+
+  /** Waits until /ready has these words. */
+  says(node: number, words: string): Promise<void> {
+    return eventually(`node ${node} says '${words}'`, READY_MS, async () =>
+      (await this.page(node, "/ready")).includes(words),
+    );
+  }
+}
+
+/** Waits until a node has printed these words. Fails at once when it has ended. */
+export function prints(node: Script, words: string): Promise<void> {
+  return eventually(`a node prints '${words}'`, READY_MS, async () => {
+    if (node.child.exitCode !== null) throw new Error(`the node has ended: ${node.err}`);
+    return `${node.out}${node.err}`.includes(words);
+  });
+}
