@@ -13,6 +13,8 @@ that belongs to a cluster restarts from disk. It runs in the foreground until SI
   --KEY VALUE           overrides a key of the configuration files; docs/configuration.md has all keys
   --version             prints the version and ends
 
+RINGTIDE_ROOT_PASSWORD_FILE names a file with the password that root gets if it has none yet. Until then the node serves nobody.
+
 Examples:
   sbin/start-node.sh
   sbin/start-node.sh -c /etc/ringtide --data_dirs /var/lib/ringtide

@@ -27,6 +27,8 @@ export interface NodeOptions {
   readonly audit: Audit;
   /** What the owner of the data directory may use as the password of root. */
   readonly ownerKey?: string;
+  /** Reads the password that root gets if it has none. With it, the node never serves an open cluster. */
+  readonly firstPassword?: () => string;
   readonly onFatal: (error: Error) => void;
   /** Called when the cluster has removed the node: it should be closed. */
   readonly onRemoved?: ClusterOptions["onRemoved"];

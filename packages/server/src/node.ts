@@ -4,6 +4,7 @@ import { zstdCompression } from "@ringtide/common/node";
 import { FragmentMemory } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
+import { setFirstPassword } from "./first-password.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
@@ -58,6 +59,7 @@ export class Node {
       const { cluster } = node;
       names.end();
       readiness.waitsFor(undefined);
+      await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeTimeouts(clusterTimeouts(now)));
       sessions = openSessions(options, cluster);
       readiness.serves({ ...ports, cluster: node.cluster, sessions, config, settings: () => reload?.settings ?? [] });

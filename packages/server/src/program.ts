@@ -36,6 +36,7 @@ import { readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { openDoorRules } from "./doors/door-rules.ts";
 import { RealSockets } from "./doors/sockets.ts";
+import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
@@ -83,6 +84,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const net = createNet({ ...environment, ...rules.net, guestsOf });
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
+  const firstPassword = firstPasswordOption(firstFormation);
   await checkDirectories(args.home, config);
   // From here on stop-node.sh can stop this process: the wait for other seeds may take long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
@@ -98,6 +100,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     ports: wrap({ ...MACHINE, net, compute: createCompute({ threads: 1 }), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     ownerKey,
+    ...firstPassword,
     ...accessOptions(args.home, config, logger),
     onFatal: (error) => die(logger, error),
     onRemoved: removal.resolve,

@@ -1,0 +1,59 @@
+import { ROOT_USER, type RunningCluster } from "@ringtide/cluster";
+import { asRingtideError, CLUSTER_SESSION, knows, type RequestId, sleep } from "@ringtide/common";
+import type { NodeOptions } from "./node-options.ts";
+import type { Readiness } from "./readiness.ts";
+import { unlessAborted } from "./unless-aborted.ts";
+
+const PAUSE_MS = 200;
+const REPORT_EVERY_MS = 10_000;
+
+/**
+ * All nodes send the same request, so only the first takes effect. That of a slow node would otherwise undo a change
+ * which somebody has made since.
+ */
+const ONCE: RequestId = { session: CLUSTER_SESSION, sequence: 1, acknowledged: 0, retry: false };
+
+/**
+ * Gives root its first password, and returns when this node knows that root has one. The node serves only after that.
+ * Each start looks, so a crash between forming and this step leaves no open cluster.
+ */
+export async function setFirstPassword(
+  cluster: RunningCluster,
+  { firstPassword, passwords, ports, signal }: NodeOptions,
+  readiness: Readiness,
+): Promise<void> {
+  if (firstPassword === undefined) return;
+  const { metaState, coordinator } = cluster;
+  const { clock, logger } = ports;
+  let reportAtMs = 0;
+  const waits = (why: string) => {
+    readiness.waitsBecause(`it serves nobody until root has its first password, ${why}`);
+    if (clock.monotonicMs() < reportAtMs) return;
+    reportAtMs = clock.monotonicMs() + REPORT_EVERY_MS;
+    logger.info("waiting for the first password of root", { reason: why });
+  };
+  if (!metaState.access.isOpen) return;
+  waits("which needs a majority of the nodes");
+  while (metaState.access.isOpen) {
+    try {
+      // This node may be behind, and root may have had a password for long.
+      await unlessAborted(coordinator.confirmMeta(), signal);
+      if (!metaState.access.isOpen) break;
+      if (knows(metaState, "users")) {
+        const credential = await passwords.credentialOf(firstPassword());
+        await unlessAborted(
+          coordinator.writeMeta(ONCE, { kind: "setCredential", user: ROOT_USER, credential }),
+          signal,
+        );
+        if (metaState.access.credentialOf(ROOT_USER) === credential) logger.info("root has its first password");
+      } else waits("which needs all nodes to run a version that has users");
+    } catch (error) {
+      signal.throwIfAborted();
+      const { spec, message } = asRingtideError(error);
+      if (!spec.retryable && spec.outcomeKnown) throw error;
+      waits(`which needs a majority of the nodes: ${message}`);
+    }
+    if (metaState.access.isOpen) await sleep(clock, PAUSE_MS, signal);
+  }
+  readiness.waitsBecause(undefined);
+}
