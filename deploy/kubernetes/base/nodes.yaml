@@ -1,0 +1,108 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: ringtide
+spec:
+  serviceName: ringtide-nodes
+  # No seed is ready before all of them run.
+  podManagementPolicy: Parallel
+  # Time for a node to take up its groups again, before an update stops the next one.
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: ringtide
+      app.kubernetes.io/component: node
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: ringtide
+        app.kubernetes.io/component: node
+    spec:
+      automountServiceAccountToken: false
+      # Kubernetes would set variables that begin with RINGTIDE_.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        # One node a machine: two on the same one could take a majority with them.
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: ringtide
+                  app.kubernetes.io/component: node
+      containers:
+        - name: node
+          image: ringtide
+          command: [sh, /etc/ringtide/start.sh]
+          workingDir: /ringtide
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
+            # Exists only while a pod whose volume is lost is replaced.
+            - name: REPLACED_POD
+              valueFrom:
+                configMapKeyRef: { name: ringtide-replace, key: pod, optional: true }
+            - { name: SETTINGS, value: /etc/ringtide }
+            - { name: SECRETS, value: /etc/ringtide-secrets }
+            - { name: RINGTIDE_ROOT_PASSWORD_FILE, value: /etc/ringtide-secrets/root-password }
+          ports:
+            - { name: clients, containerPort: 55560 }
+            - { name: iotdb, containerPort: 6667 }
+            - { name: http, containerPort: 18080 }
+          # Answers while the node waits for names, seeds or replicas, which a restart would not bring.
+          livenessProbe:
+            httpGet: { path: /health, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 2
+          resources:
+            requests: { cpu: "1", memory: 1536Mi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: home, mountPath: /ringtide }
+            - { name: data, mountPath: /ringtide/data }
+            - { name: settings, mountPath: /etc/ringtide, readOnly: true }
+            - { name: secrets, mountPath: /etc/ringtide-secrets, readOnly: true }
+      volumes:
+        - name: home
+          emptyDir: {}
+        - name: settings
+          configMap: { name: ringtide }
+        - name: secrets
+          secret:
+            secretName: ringtide
+            # 0440: the group is fsGroup.
+            defaultMode: 288
+            items:
+              - { key: root-password, path: root-password }
+              - { key: internal-secret, path: internal-secret }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 50Gi }
