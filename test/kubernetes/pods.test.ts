@@ -2,7 +2,7 @@ import type { StatusReport } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canTest } from "../robustness/support/capabilities.ts";
 import { eventually } from "../support/cluster.ts";
-import { Pods } from "./pods.ts";
+import { Pods, STORE } from "./pods.ts";
 import { hasTools } from "./tools.ts";
 
 const WHAT = "the pods of the manifests";
@@ -124,5 +124,42 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     await pods.start(1);
     await pods.ready(1);
     await expectRows(1);
+  });
+
+  it("the job makes an encrypted backup, and pods with empty volumes restore it, with its password", async () => {
+    await sql(0, [
+      "CREATE USER backup 'a long password'",
+      "GRANT USER backup PRIVILEGES MAINTAIN, READ_TIMESERIES ON root",
+    ]);
+    const dest = `${STORE}/plant`;
+    pods.secrets.set("ringtide-backup", { DEST: dest, RINGTIDE_USER: "backup", RINGTIDE_PASSWORD: "a long password" });
+    pods.secrets.set("ringtide-backup-key", { key: `${"5a".repeat(32)}\n` });
+    expect(await pods.runJob()).toMatchObject({ code: 0 });
+    expect((await pods.exec(0, "ringtide", "backup", "list", "--from", dest)).err).toContain("encrypted");
+
+    for (const seed of SEEDS) await pods.lose(seed);
+    pods.configMaps.set("ringtide-restore", { from: dest, backup: "1" });
+    pods.apply("restore", "restored");
+    pods.publish();
+    for (const seed of SEEDS) await pods.start(seed);
+    pods.publish(...SEEDS, 3);
+    await pods.ready(...SEEDS);
+    await expectRows(1);
+    const first = await pods.exec(0, "env", `RINGTIDE_PASSWORD=${FIRST_PASSWORD}`, "ringtide", "nodetool", "status");
+    expect(first.err).toMatch(/^UNAUTHENTICATED: /);
+  });
+
+  it("the init container leaves a later pod and a used volume alone, and can be taken out", async () => {
+    await write(0);
+    expect(await pods.start(3)).toEqual([{ code: 0, out: "", err: "" }]);
+    await pods.ready(3);
+    await whole(...SEEDS, 3);
+    for (const folder of ["restore", "base"] as const) {
+      pods.apply(folder, "restored");
+      expect((await pods.stop(2)).code).toBe(0);
+      await pods.start(2);
+      await pods.ready(2);
+      await expectRows(2);
+    }
   });
 });

@@ -18,7 +18,7 @@ import { MANIFESTS, render } from "./tools.ts";
 const MOST_PODS = 4;
 const UP_MS = 120_000;
 /** A folder that all pods have beside the volumes of the manifests. It stands for a store of backups. */
-const STORE = "/backups";
+export const STORE = "/backups";
 
 type Entries = Readonly<Record<string, string>>;
 
@@ -57,8 +57,9 @@ export class Pods {
   }
 
   /** Pods that start from now on are those of this folder of the manifests. */
-  apply(folder: "base" | "restore"): void {
-    this.#resources = resourcesOf(render(`${MANIFESTS}/${folder}`));
+  apply(folder: "base" | "restore", clusterName = "default"): void {
+    const yaml = render(`${MANIFESTS}/${folder}`);
+    this.#resources = resourcesOf(yaml.replace("cluster_name=default", `cluster_name=${clusterName}`));
     for (const { kind, metadata, data = {} } of this.#resources)
       if (kind === "ConfigMap") this.configMaps.set(metadata.name, data);
   }
