@@ -1,5 +1,5 @@
 # Writes the configuration of this pod to conf/, where the node and the tools look for it.
-# Scripts source this file. It sets `seeds`, and `role` to seed, added or replaced.
+# Scripts source this file. It sets `role` to seed, added or replaced.
 domain="ringtide-nodes.$POD_NAMESPACE.svc"
 seeds=""
 role=added

@@ -11,13 +11,12 @@ spec:
           command:
             - sh
             - -euc
-            # Later pods join, and get their replicas from the seeds.
+            # Seeds and name are those of the configuration. Later pods join, and get their replicas from the seeds.
             - |
               . "$SETTINGS/configure.sh"
               [ "$role" = seed ] || exit 0
-              name=$(sed -n 's/^ *cluster_name *= *\([A-Za-z0-9_.-]*\).*/\1/p' conf/ringtide-cluster.properties)
               [ ! -e /etc/ringtide-backup/key ] || set -- --key-file /etc/ringtide-backup/key
-              exec ringtide restore --from "$FROM" --backup "$BACKUP" --seeds "$seeds" --name "$name" --if-empty "$@"
+              exec ringtide restore --from "$FROM" --backup "$BACKUP" --if-empty "$@"
           workingDir: /ringtide
           envFrom:
             # AWS_* for S3.
