@@ -66,8 +66,8 @@ export const SNAPSHOT_MUTATIONS: readonly Mutation[] = [
   {
     name: "requests-left-out-of-an-install",
     file: "packages/engine/src/snapshot/install.ts",
-    pattern: '"other data files");\n  return entries;',
-    replacement: '"other data files");\n  return entries.filter(([key]) => key[0] !== KeyTag.requests);',
+    pattern: "  return entries.filter((entry) => !isLost(entry));",
+    replacement: "  return entries.filter((entry) => !isLost(entry) && entry[0][0] !== KeyTag.requests);",
     what: "a replica that was installed from a snapshot does not know which requests took effect before",
   },
   {

@@ -24,8 +24,10 @@ import { PLANT, WrittenPoints } from "./written-points.ts";
 const FAULTS_MS = 70_000;
 const LIMIT_MS = 120_000;
 const CUT_WITHIN_MS = 15_000;
-/** Each is an entry in all groups. They are more than a log keeps in any case. */
-const FLUSHES = 15;
+/** Each is an entry in all groups. */
+const FLUSHES = 4;
+/** Until then, snapshots for replicas that have caught up hold logs. */
+const SNAPSHOTS_GONE_MS = 80_000;
 /** Nodes join and leave in one of this many seeds, the first among them. */
 const ELASTIC_EVERY = 2;
 
@@ -87,6 +89,7 @@ async function story(site: BackupSite, random: SeededRandom, faults: PlainFaults
   programs.end();
   if (programs.failure !== undefined) throw programs.failure;
   coverage.add("group that has split", splitGroups(cluster));
+  await cluster.run(SNAPSHOTS_GONE_MS);
   await requireHarmlessLinks(site, (await cluster.runFor(cluster.connect(), LIMIT_MS)).session);
   for (const node of cluster.nodes) node.kill();
   const reader = cluster.addClientProcess();
