@@ -90,6 +90,12 @@ const MANIFEST = fields<Manifest>({
   ...{ beganMs: whole(0, LAST_MS), meta: text(), groups: listOf(GROUP) },
 });
 
+/** What the programs use of it. */
+const META = fields<Pick<RestoredMeta, "storageGroups" | "ttls" | "lastPart">>({
+  ...{ storageGroups: listOf(text()), lastPart: optional(whole(0, 2 ** 32 - 1)) },
+  ttls: listOf(fields({ path: text(), ttlMs: whole(1) })),
+});
+
 const TIDYING = fields<Tidying>({ kind: text(), id: text(), keeps: listOf(whole()), removes: listOf(text()) });
 
 /** FORMAT_UNKNOWN for what a newer release has written, FRAME_MALFORMED for what is no step. */
@@ -107,7 +113,7 @@ export function checkStep(value: unknown): Step {
     if (group.state.name !== STATE_FILE || bytesOf(group.stateParts) !== group.state.sizeBytes)
       throw malformed("manifest", `has not all of the state of group ${group.group}`);
   }
-  metaOf(manifest);
+  META(metaOf(manifest), "manifest.meta");
   return manifest;
 }
 

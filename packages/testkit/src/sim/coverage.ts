@@ -108,7 +108,18 @@ export const EXPORT_FLOORS: Floors = {
 };
 
 /** The same for seeds of which backups are made. */
-export const BACKUP_FLOORS: Floors = {};
+export const BACKUP_FLOORS: Floors = {
+  "backup made": 1100,
+  "backup removed": 800,
+  "backup restored": 95,
+  "restore cut off": 30,
+  "group taken again": 180,
+  "group that has split": 180,
+  "tidying came in between": 260,
+  "freed number taken": 2,
+  "program killed": 280,
+  "program paused": 450,
+};
 
 /** With fewer seeds, chance decides what happens at all. */
 const SEEDS_FOR_FLOORS = 100;
