@@ -124,6 +124,7 @@ describe("the installed command", () => {
       "sync",
       "stop-sync",
       "load",
+      ...["backup", "restore"],
       ...["export", "collector", "stop-collector", "synctool", "stop-synctool"],
     ].map((name) => ringtide(name, "--help"));
     for (const text of await Promise.all(helps)) {

@@ -10,6 +10,7 @@ import { isFull } from "../support/amount.ts";
 import { caughtUp, eventually, statusOf } from "../support/cluster.ts";
 import { IotdbClient } from "../support/iotdb-client.ts";
 import { portsFor } from "../support/ports.ts";
+import { runScript } from "../support/scripts.ts";
 import { Exporter } from "./support/exporter.ts";
 import { Load } from "./support/load.ts";
 import { compareNodes } from "./support/mixed-state.ts";
@@ -190,6 +191,10 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       const exporter = await Exporter.start(dirname(first.dataDirectory), nodes);
       cleanups.push(() => exporter.end());
       expect((await exporter.create()).err).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
+      const backUp = (at: UpgradableNode) =>
+        runScript("backup.sh", ["--to", join(dirname(first.dataDirectory), "backups"), "-h", at.address]);
+      for (const at of [first, second])
+        expect((await backUp(at)).err).toBe("UNSUPPORTED: backups can be made once all nodes have this version\n");
       await replace(third, "released");
       await replace(second, "today");
       await compare("two");
@@ -216,6 +221,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await exporter.follows(2);
       await exporter.end();
       say("a table follows the cluster");
+      expect(await backUp(second)).toMatchObject({ code: 0 });
 
       const joining = all[SEEDS] as UpgradableNode;
       await joining.start("today");

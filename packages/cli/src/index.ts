@@ -1,6 +1,7 @@
 export { parseAddress as addressOf } from "@ringtide/client";
 export { addNode, removeNode } from "./local-cluster/elastic.ts";
 export {
+  commandOf,
   destroyCluster,
   killNode,
   restartNode,

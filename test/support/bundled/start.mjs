@@ -14,6 +14,8 @@ const BUNDLES = {
   "packages/cli/src/quickstart/main.ts": "quickstart.js",
   "packages/cli/src/certs/main.ts": "certs.js",
   "packages/cli/src/sync-client/main.ts": "sync.js",
+  "packages/cli/src/backup/main.ts": "backup.js",
+  "packages/cli/src/restore/main.ts": "restore.js",
   "packages/nodetool/src/main.ts": "nodetool.js",
   "packages/testkit/src/failpoints/main.ts": "failpoints.js",
 };

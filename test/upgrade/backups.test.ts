@@ -1,0 +1,48 @@
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { startCluster } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import { expect, it, onTestFinished } from "vitest";
+import { restoreCluster, succeeded } from "../support/backups.ts";
+import { endTestCluster, rpcAddresses } from "../support/cluster.ts";
+import { portsFor } from "../support/ports.ts";
+import { runScript, temporaryDirectory } from "../support/scripts.ts";
+import { sameAgain } from "./support/answers.ts";
+import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
+
+/** Backups as a release has made them, with the answers of their cluster. They are never made anew. */
+const BACKUPS = join(import.meta.dirname, "backups");
+
+async function answersOf(state: Parameters<typeof rpcAddresses>[0], like: Parameters<typeof sameAgain>[1]) {
+  const session = await connect({ addresses: rpcAddresses(state) });
+  return sameAgain(session, like).finally(() => session.close());
+}
+
+it.for(releasedDirectories().filter(({ name }) => name.includes("three-nodes")))(
+  "$name is upgraded, backed up, and restored with every row",
+  async (released) => {
+    const store = temporaryDirectory();
+    onTestFinished(() => rmSync(store, { recursive: true }));
+    const asItWasMade = { nodes: undefined, replicas: undefined, basePort: undefined, flags: {} };
+    const upgraded = await startCluster({ directory: copyOf(released, await portsFor(MAX_NODES)), ...asItWasMade });
+    onTestFinished(() => endTestCluster(upgraded));
+    await succeeded(runScript("backup.sh", ["--to", store, "-h", rpcAddresses(upgraded).join(",")]));
+    await endTestCluster(upgraded);
+    const restored = await restoreCluster({ nodes: 1, words: ["--from", store], flags: upgraded.flags });
+    onTestFinished(() => endTestCluster(restored));
+    expect(await answersOf(restored, released.answers)).toEqual(released.answers);
+    const identity = readFileSync(`${restored.nodes[0]?.dataDirectory}/identity.json`, "utf8");
+    expect(identity, "clients of IoTDB name series as they did in the old cluster").not.toContain("formedAtVersion");
+  },
+);
+
+it.for(readdirSync(BACKUPS))("the backup %s passes verify, and restores with every row", async (name) => {
+  const words = ["--from", join(BACKUPS, name, "store"), "--key-file", join(BACKUPS, name, "key")];
+  await succeeded(runScript("backup.sh", ["verify", "--deep", ...words]));
+  const restored = await restoreCluster({ nodes: 1, words });
+  onTestFinished(() => endTestCluster(restored));
+  const { answers = [] } =
+    releasedDirectories().find((one) => one.name === readFileSync(join(BACKUPS, name, "of"), "utf8").trim()) ?? {};
+  expect(answers.length).toBeGreaterThan(0);
+  expect(await answersOf(restored, answers)).toEqual(answers);
+});
