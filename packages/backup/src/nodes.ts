@@ -47,17 +47,17 @@ export function isPassing(error: RingtideError): boolean {
 export class Nodes {
   readonly #options: NodesOptions;
   readonly #connections = new Map<string, Connection>();
-  /** Where each node is reached. The address that the user has named wins: the node's own may be of another network. */
+  /** The address of each node, as the cluster knows it. */
   readonly #addresses = new Map<NodeId, string>();
-  readonly #named: readonly string[];
+  /** Who has answered last at an address that the user has named. That one wins: the node's own may be of another network. */
+  readonly #answering = new Map<string, NodeId>();
   /** The node that has answered last is asked first. */
   #asked: readonly string[];
   #clusterUuid: string | undefined;
 
   constructor(options: NodesOptions) {
     this.#options = options;
-    this.#named = options.addresses.map(addressText);
-    this.#asked = this.#named;
+    this.#asked = options.addresses.map(addressText);
   }
 
   async plan(): Promise<BackupPlan> {
@@ -66,9 +66,8 @@ export class Nodes {
     this.#clusterUuid ??= plan.cluster.uuid;
     if (plan.cluster.uuid !== this.#clusterUuid)
       throw new RingtideError("CLUSTER_MISMATCH", `${address} is in another cluster than the backup began with`);
-    for (const { node, address: own } of plan.nodes)
-      if (!this.#named.includes(this.#addresses.get(node) ?? "")) this.#addresses.set(node, own);
-    this.#addresses.set(plan.self, address);
+    for (const { node, address: own } of plan.nodes) this.#addresses.set(node, own);
+    this.#answering.set(address, plan.self);
     // Others that the user has named may be in another cluster by mistake. Only a plan would tell.
     this.#asked = [...new Set([address, ...plan.nodes.map(({ node }) => this.#addressOf(node))])];
     return plan;
@@ -117,7 +116,8 @@ export class Nodes {
   }
 
   #addressOf(node: NodeId): string {
-    const address = this.#addresses.get(node);
+    const address =
+      this.#answering.entries().find(([, answering]) => answering === node)?.[0] ?? this.#addresses.get(node);
     if (address === undefined) throw new RingtideError("NODE_UNKNOWN", `node ${node} is lost`);
     return address;
   }
