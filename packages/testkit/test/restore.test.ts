@@ -15,7 +15,7 @@ describe("a restored cluster", () => {
     await at.during(
       coordinator.writeMeta(undefined, { kind: "createFeed", id: 7, name: "centre", settings: { kind: "sync" } }),
     );
-    await at.during(coordinator.nextRange({ group: 16, id: 7, has: undefined, everyMs: 1000 }));
+    await at.during(coordinator.nextRange({ group: 16, id: 7, has: undefined, note: undefined, everyMs: 1000 }));
     await at.backUp();
     await at.backUp();
     const restored = await at.restored(3);
