@@ -223,6 +223,16 @@ groups:
             The disks were filling up while they waited to be sent. nodetool sync names the times, until --acknowledge. More disk or a better link keeps
             the next ones.
 
+      # The youngest that any node knows: one that is cut off has not heard of the last backups.
+      - alert: RingtideBackupOld
+        expr: min by (job) (ringtide_backup_age_seconds) > max by (job) (ringtide_backup_max_age_seconds > 0)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last good backup is older than backup_max_age_hours"
+          description: >-
+            Look at the log of what makes the backups, such as journalctl -u ringtide-backup. If this cluster needs none any more, set the key to 0.
+
       - alert: RingtideVersionsMixed
         expr: count by (job) (count by (job, version) (ringtide_build_info)) > 1
         for: 1d

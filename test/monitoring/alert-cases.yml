@@ -129,6 +129,23 @@ tests:
           - { labels: '{alertname="RingtideCopyBehind", copy="hq"}', value: 1 }
           - { labels: '{alertname="RingtideCopyLosesRows", copy="new"}', value: 1 }
 
+  - name: backups that have stopped, that go on beside a node which does not know it, and that nobody wants
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_backup_age_seconds{job="stopped", instance="a"}', values: "3000+60x30" }
+      - { series: 'ringtide_backup_max_age_seconds{job="stopped", instance="a"}', values: "3600x30" }
+      - { series: 'ringtide_backup_age_seconds{job="fine", instance="a"}', values: "600x30" }
+      - { series: 'ringtide_backup_age_seconds{job="fine", instance="b"}', values: "9000+60x30" }
+      - { series: 'ringtide_backup_max_age_seconds{job="fine", instance="a"}', values: "3600x30" }
+      - { series: 'ringtide_backup_age_seconds{job="off", instance="a"}', values: "9000+60x30" }
+      - { series: 'ringtide_backup_max_age_seconds{job="off", instance="a"}', values: "0x30" }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="RingtideBackupOld"})', eval_time: 9m, exp_samples: [] }
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="RingtideBackupOld", job="stopped"}', value: 1 }
+
   - name: replicas that differ for long, one that stays out, a state that was replaced, an older copy
     interval: 1m
     input_series:
