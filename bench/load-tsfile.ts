@@ -1,16 +1,14 @@
 /** Loads a TsFile that IoTDB's library has written, in turns with a program that sends as many points as tablets. Needs Java and Maven. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { addressOf, destroyCluster, startCluster } from "@ringtide/cli";
 import { fetchJars, run } from "../test/compat/tsfiles/libraries.ts";
-import { PROJECT } from "../test/support/scripts.ts";
 import { printTable, range, short } from "./support/figures.ts";
 import { printHeader } from "./support/header.ts";
 import { generate, Loader } from "./support/load.ts";
 import { inRunDirectory } from "./support/run-directory.ts";
+import { runScript } from "./support/run-script.ts";
 import { runBoth } from "./support/turns.ts";
 import { loadAverage } from "./support/usage.ts";
 
@@ -20,7 +18,6 @@ const { values: args } = parseArgs({
 /** See WriteTsFile.java. */
 const POINTS_PER_FLUSH = 5e6;
 const FLUSHES = { small: 2, large: 20 };
-const LOOK_MS = 100;
 
 printHeader();
 const data = generate();
@@ -51,15 +48,7 @@ async function onNewCluster<T>(directory: string, write: (addresses: readonly st
 async function load(file: string, [address = ""]: readonly string[]): Promise<number> {
   const { host, port } = addressOf(address);
   const words = ["-h", host, "-p", String(port), "--progress", `${file}.json`, file];
-  const child = spawn(join(PROJECT, "sbin/load-tsfile.sh"), words, { stdio: ["ignore", "ignore", "inherit"] });
-  let mostMb = 0;
-  const timer = setInterval(() => {
-    const kilobytes = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))?.[1];
-    mostMb = Math.max(mostMb, Math.round(Number(kilobytes ?? 0) / 1024));
-  }, LOOK_MS);
-  const [code] = await once(child, "exit").finally(() => clearInterval(timer));
-  if (code !== 0) throw new Error(`load-tsfile.sh has ended with ${code}`);
-  return mostMb;
+  return (await runScript("load-tsfile.sh", words)).mostMb;
 }
 
 async function sendTablets(addresses: readonly string[]): Promise<number> {

@@ -1,0 +1,102 @@
+import { existsSync, readdirSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { makeBackup, parseKeep, Repository, sizeOf, tidy } from "@ringtide/backup";
+import { nullLogger, parseAddress } from "@ringtide/common";
+import { createDisk, createMetrics, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
+import { type ObjectStore, openStore } from "@ringtide/object-store";
+import { createNet } from "@ringtide/rpc";
+import { printTable, range, short } from "./support/figures.ts";
+import { printHeader } from "./support/header.ts";
+import { endPlants, Plant } from "./support/plant.ts";
+import { inRunDirectory } from "./support/run-directory.ts";
+import { diskBytes } from "./support/usage.ts";
+
+/* The rows of a day, as fast as they can be written, with a backup after those of each ten minutes. */
+
+const { values: args } = parseArgs({ options: { dir: { type: "string", default: ".bench" } } });
+const RUNS = 144;
+const DEVICES = 100;
+/** A row a second. */
+const ROWS_A_RUN = 600;
+/** S3 lists so many objects in one request. */
+const LISTED_AT_ONCE = 1000;
+const MACHINE = { clock: holdingClock, random: systemRandom, disk: createDisk() };
+
+printHeader();
+const mb = (bytes: number) => short(bytes / 1e6);
+const text = (values: readonly number[]) => Object.values(range(values)).map(short).join(" / ");
+
+/** Counts the calls of a store, as S3 would its requests. */
+function counting(store: ObjectStore, count: () => void): ObjectStore {
+  const counted =
+    <Words extends unknown[], T>(call: (...words: Words) => T) =>
+    (...words: Words) => {
+      count();
+      return call(...words);
+    };
+  return {
+    ...{ url: store.url, read: counted(store.read.bind(store)), create: counted(store.create.bind(store)) },
+    ...{ put: counted(store.put.bind(store)), remove: counted(store.remove.bind(store)) },
+    async *list(folder) {
+      const all = await Array.fromAsync(store.list(folder));
+      for (let page = 0; page === 0 || page * LISTED_AT_ONCE < all.length; page++) count();
+      yield* all;
+    },
+  };
+}
+
+/** Writes the day. Returns what the first node has at its end, and the most that its log had. */
+async function day(directory: string, afterRun: (plant: Plant) => Promise<void>) {
+  const plant = await Plant.start(directory);
+  const data = plant.state.nodes[0]?.dataDirectory ?? "";
+  let mostLogBytes = 0;
+  for (let run = 0; run < RUNS; run++) {
+    await plant.write(DEVICES, ROWS_A_RUN);
+    await afterRun(plant);
+    mostLogBytes = Math.max(mostLogBytes, diskBytes(`${data}/log`));
+  }
+  await plant.rest();
+  const links = existsSync(`${data}/backup`) ? readdirSync(`${data}/backup`).length : 0;
+  const files = readdirSync(`${data}/groups`, { recursive: true }).filter((name) =>
+    `${name}`.endsWith(".tsfile"),
+  ).length;
+  const has = `${mb(diskBytes(`${data}/groups`))} MB in ${files} files; log at most ${mb(mostLogBytes)} MB; ${links} links`;
+  await plant.end();
+  return has;
+}
+
+async function run(directory: string): Promise<void> {
+  let requests = 0;
+  const store = counting(await openStore(`${directory}/store`, { ...MACHINE, environment: {} }), () => requests++);
+  const signal = new AbortController().signal;
+  const options = {
+    ...MACHINE,
+    store,
+    key: undefined,
+    compression: zstdCompression,
+    patienceMs: 60_000,
+    say: console.log,
+    signal,
+  };
+  const net = createNet({ ...MACHINE, logger: nullLogger, metrics: createMetrics(), callsStrangers: true });
+  const runs: { requests: number; sentBytes: number; sizeBytes: number }[] = [];
+  const withBackups = await day(`${directory}/with`, async ({ addresses }) => {
+    requests = 0;
+    const { backup, sent } = await makeBackup({ ...options, net, addresses: addresses.map(parseAddress) });
+    runs.push({ requests, sentBytes: sent.storedBytes, sizeBytes: sizeOf(backup) });
+  });
+  const storeBytes = diskBytes(`${directory}/store`);
+  await tidy(await Repository.open(options), parseKeep("1d"));
+  printTable([
+    [`${RUNS} backups of ${short((RUNS * DEVICES * ROWS_A_RUN * 10) / 1e6)} M points`, "smallest / median / largest"],
+    ["requests of a run", text(runs.map((one) => one.requests))],
+    ["MB that a run sends", text(runs.map(({ sentBytes }) => sentBytes / 1e6))],
+    ["MB of the last backup", mb(runs.at(-1)?.sizeBytes ?? 0)],
+    ["MB in the store with all of them", mb(storeBytes)],
+    ["the same after tidy --keep 1d", mb(diskBytes(`${directory}/store`))],
+    ["a node with backups", withBackups],
+    ["a node without", await day(`${directory}/without`, async () => undefined)],
+  ]);
+}
+
+await inRunDirectory(args.dir, run, endPlants);

@@ -1,0 +1,32 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
+
+export const PROJECT = resolve(import.meta.dirname, "../..");
+const LOOK_MS = 50;
+
+export interface ScriptRun {
+  readonly seconds: number;
+  /** The most memory that it had. */
+  readonly mostMb: number;
+  readonly out: string;
+}
+
+/** Runs a script of `sbin` to its end. Rejects with what it has said when it fails. */
+export async function runScript(name: string, words: readonly string[]): Promise<ScriptRun> {
+  const sinceMs = performance.now();
+  const child = spawn(`${PROJECT}/sbin/${name}`, words, { stdio: ["ignore", "pipe", "pipe"] });
+  const said = { out: "", err: "" };
+  child.stdout.on("data", (text) => (said.out += text));
+  child.stderr.on("data", (text) => (said.err += text));
+  let mostMb = 0;
+  const timer = setInterval(() => {
+    const kilobytes = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))?.[1];
+    mostMb = Math.max(mostMb, Math.round(Number(kilobytes ?? 0) / 1024));
+  }, LOOK_MS);
+  child.once("exit", () => clearInterval(timer));
+  const [code] = await once(child, "close");
+  if (code !== 0) throw new Error(`${name} has ended with ${code}: ${said.err}`);
+  return { seconds: (performance.now() - sinceMs) / 1000, mostMb, out: said.out };
+}
