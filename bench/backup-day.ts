@@ -56,7 +56,7 @@ async function day(directory: string, afterRun: (plant: Plant) => Promise<void>)
     mostLogBytes = Math.max(mostLogBytes, diskBytes(`${data}/log`));
   }
   await plant.rest();
-  const links = existsSync(`${data}/backup`) ? readdirSync(`${data}/backup`).length : 0;
+  const links = existsSync(`${data}/backup-links`) ? readdirSync(`${data}/backup-links`).length : 0;
   const files = readdirSync(`${data}/groups`, { recursive: true }).filter((name) =>
     `${name}`.endsWith(".tsfile"),
   ).length;

@@ -109,7 +109,7 @@ export class Snapshots {
     });
     this.backups = new BackupLinks({
       ...options,
-      directory: `${dataDirectory}/backup`,
+      directory: `${dataDirectory}/backup-links`,
       confirmState: (group, timeoutMs) => this.confirmState(group, timeoutMs),
       onRotten: (group, name) => this.#verify(group, name),
     });

@@ -113,7 +113,7 @@ async function requireHarmlessLinks(site: BackupSite, session: Session): Promise
   const { cluster } = site;
   const machine = cluster.world.addMachine("slow");
   const process = machine.start();
-  const linked = () => cluster.nodes.flatMap((node) => node.machine.disk.files("/data/backup"));
+  const linked = () => cluster.nodes.flatMap((node) => node.machine.disk.files("/data/backup-links"));
   const replicas = () =>
     cluster.nodes
       .flatMap(({ node }) => node?.cluster.localStatus().replicas ?? [])
