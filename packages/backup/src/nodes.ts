@@ -61,14 +61,10 @@ export class Nodes {
   }
 
   async plan(): Promise<BackupPlan> {
-    const isFirst = this.#clusterUuid === undefined;
-    const [plan, address] = await this.#askAny<BackupPlan>({ do: "plan", isFirst });
+    const [plan, address] = await this.#askAny<BackupPlan>({ do: "plan" });
     this.#clusterUuid ??= plan.cluster.uuid;
-    if (plan.cluster.uuid !== this.#clusterUuid)
-      throw new RingtideError("CLUSTER_MISMATCH", `${address} is in another cluster than the backup began with`);
     for (const { node, address: own } of plan.nodes) this.#addresses.set(node, own);
     this.#answering.set(address, plan.self);
-    // Others that the user has named may be in another cluster by mistake. Only a plan would tell.
     this.#asked = [...new Set([address, ...plan.nodes.map(({ node }) => this.#addressOf(node))])];
     return plan;
   }
@@ -85,10 +81,11 @@ export class Nodes {
         return [await this.#ask<T>(address, command), address];
       } catch (error) {
         last = asRingtideError(error);
-        if (!isPassing(last)) throw last;
+        if (!isPassing(last) && !hasCode(last, "CLUSTER_MISMATCH")) throw last;
         // It may be cut off from the others. If it is only a group that does not answer, the next node would wait as long.
         this.#asked = [...this.#asked.filter((other) => other !== address), address];
-        if (!hasCode(last, "NET_UNREACHABLE", "NET_CLOSED", "SHUTTING_DOWN", "NOT_FORMED")) throw last;
+        if (!hasCode(last, "NET_UNREACHABLE", "NET_CLOSED", "SHUTTING_DOWN", "NOT_FORMED", "CLUSTER_MISMATCH"))
+          throw last;
       }
     throw last;
   }
@@ -105,7 +102,9 @@ export class Nodes {
   }
 
   async #ask<T>(address: string, command: BackupCommand): Promise<T> {
-    const request = encodeMessage(OperateRequest, { json: JSON.stringify(command) });
+    // A restored cluster has the same users and groups, and may have the address of a dead member.
+    const json = JSON.stringify({ ...command, clusterUuid: this.#clusterUuid });
+    const request = encodeMessage(OperateRequest, { json });
     // Links are given back after Ctrl-C, too.
     const isShort = command.do === "keep" || command.do === "unlink";
     const call = isShort

@@ -3,7 +3,7 @@ import type { Precision, SlotStrategy } from "@ringtide/common";
 /** What a program that makes a backup asks of a node. Beside each command stands the type of its answer. */
 export type BackupCommand =
   /** `BackupPlan`. The first one of a run is named in the audit. */
-  | { readonly do: "plan"; readonly isFirst: boolean }
+  | { readonly do: "plan" }
   /** `ClosedGroup`: the group closes its newest rows into a file, if it has any. */
   | { readonly do: "close"; readonly group: number }
   /** `LinkedGroup`: this node links the files of its replica, once they reach the log index. */

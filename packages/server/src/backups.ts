@@ -8,7 +8,7 @@ import {
   encodeMessage,
 } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
-import { type Fields, fieldsOf, flagOf, numberOf, textOf } from "./fields.ts";
+import { type Fields, fieldsOf, numberOf, textOf } from "./fields.ts";
 import type { Serving } from "./readiness.ts";
 
 /** A backup has all rows, and what the cluster knows of its users. */
@@ -47,13 +47,17 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
   if (answer === undefined)
     throw new RingtideError("UNSUPPORTED", `this node knows no command '${String(fields["do"])}' of backups`);
   const act = async () => {
+    if ((fields["clusterUuid"] ?? cluster.record.clusterUuid) !== cluster.record.clusterUuid)
+      throw new RingtideError("CLUSTER_MISMATCH", "this node is in another cluster than the backup began with");
     // A node that has just started may not know yet that all have this version.
     if (!knows(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
     if (!knows(cluster.metaState, "backups"))
       throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version");
     return (await answer(serving, fields)) ?? {};
   };
-  if (fields["do"] === "plan" && flagOf(fields, "isFirst")) return sessions.order(principal, "backup", act, NEEDS);
+  // A plan has the hashes of all passwords, and links lead to all rows.
+  const opensFiles = fields["do"] === "link" && !cluster.snapshots.backups.hasLinksOf(numberOf(fields, "run"));
+  if (fields["do"] === "plan" || opensFiles) return sessions.order(principal, "backup", act, NEEDS);
   await sessions.require(principal, NEEDS, "backup");
   return act();
 }

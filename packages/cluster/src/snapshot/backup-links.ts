@@ -207,6 +207,10 @@ export class BackupLinks {
     for (const held of this.#held) if (held.run === run) held.touchedMs = this.#options.clock.monotonicMs();
   }
 
+  hasLinksOf(run: number): boolean {
+    return this.#held.values().some((held) => held.run === run);
+  }
+
   /** The run has ended. Resolves when its links are gone. */
   unlink(run: number): Promise<void> {
     for (const held of this.#held) if (held.run === run) this.#drop(held, "the backup has ended");
