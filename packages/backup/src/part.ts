@@ -3,7 +3,7 @@ import { RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
 import type { LinkedFile } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { Fetching, type FetchingOptions, freeBytesAt, stateBytesOf } from "./fetching.ts";
-import { type BackedUpGroup, bytesOf, identityOf, metaOf } from "./manifest.ts";
+import { type BackedUpGroup, bytesOf, filesOf, identityOf, metaOf } from "./manifest.ts";
 import { requireRoom } from "./progress.ts";
 import { refused } from "./repository.ts";
 
@@ -17,9 +17,10 @@ export interface PartOptions extends FetchingOptions {
   readonly workDirectory: string;
 }
 
-/** All storage groups come first. The series of a device come before its rows. */
+/** All storage groups come first. The series of a device come before its rows. A loss that was accepted comes last. */
 export type PartPiece =
   | { readonly kind: "storageGroup"; readonly path: string; readonly ttlMs: number | undefined }
+  | { readonly kind: "loss" }
   | { readonly kind: "series"; readonly series: readonly Series[] }
   | {
       readonly kind: "rows";
@@ -39,11 +40,12 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
       `backup ${backup.number} has no storage group at ${path}, and has ${some}. --backup names an older one`,
     );
   }
-  const fetching = await Fetching.open(options);
-  const isNeeded = (file: LinkedFile) => !fetching.isLost(file) && BigInt(file.from) <= to && BigInt(file.to) >= from;
-  const groups = backup.groups
+  const isNeeded = (file: LinkedFile) => BigInt(file.from) <= to && BigInt(file.to) >= from;
+  const needed = backup.groups.map((group) => ({ ...group, files: group.files.filter(isNeeded) }));
+  const fetching = await Fetching.open({ ...options, backup: { ...backup, groups: needed } });
+  const groups = needed
     .filter((group) => fetching.hasState(group))
-    .map((group) => ({ ...group, files: group.files.filter(isNeeded) }));
+    .map((group) => ({ ...group, files: group.files.filter((file) => !fetching.isLost(file)) }));
   const sizes = groups.map((group) => bytesOf(group.files) + stateBytesOf([group]));
   requireRoom(`the largest group, in ${workDirectory},`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
   fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
@@ -51,6 +53,7 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
     yield { kind: "storageGroup", path: one, ttlMs: meta.ttls.find((ttl) => ttl.path === one)?.ttlMs };
   const takes = (series: string) => isPrefixPath(path, series) && meta.isInStorageGroup(series);
   for (const group of groups) yield* readGroup(options, fetching, group, takes);
+  if (filesOf(needed).some((file) => fetching.isLost(file))) yield { kind: "loss" };
 }
 
 async function* readGroup(

@@ -75,6 +75,11 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
   const flags = await parse(words);
   const { storageGroup: path, as = path } = flags;
   for (const one of [path, as]) splitPath(one);
+  if (flags.acceptLoss && as === path)
+    throw new RingtideError(
+      "CONFIG_CONFLICT",
+      "--accept-loss needs --as with another path: where a lost file had newer values, older ones would overwrite those of the cluster",
+    );
   const repository = await Repository.open(await repositoryOptions(flags.from, flags, signal));
   const backup = await repository.choose(flags.backup);
   const times = timesOf(flags, backup);
@@ -88,15 +93,18 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
     workDirectory = await mkdtemp(join(flags.workDir, "ringtide-restore-"));
     const writer = new PartWriter({ session, path, as, ...times, precision: backup.cluster.precision, say });
     const reading = { repository, backup, path, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
+    let lacksFiles = false;
     for await (const piece of readPart({ ...reading, disk: MACHINE.disk, progress: progressLines(say) })) {
       signal.throwIfAborted();
-      await writer.take(piece);
+      if (piece.kind === "loss") lacksFiles = true;
+      else await writer.take(piece);
     }
     const { points, series, leftOut } = await writer.end();
     const rest = leftOut === 0 ? "" : `; ${leftOut} series were left out, wholly or in part`;
     const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
     print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
-    if (leftOut > 0) process.exitCode = 1;
+    if (series + leftOut === 0) say(`backup ${backup.number} has no series at ${path}`);
+    if (leftOut > 0 || series === 0 || lacksFiles) process.exitCode = 1;
   } catch (error) {
     throw explainRefusal(error, credentials);
   } finally {

@@ -56,7 +56,7 @@ export class PartWriter {
     return `${this.#options.as}${path.slice(this.#options.path.length)}`;
   }
 
-  async take(piece: PartPiece): Promise<void> {
+  async take(piece: Exclude<PartPiece, { kind: "loss" }>): Promise<void> {
     if (piece.kind === "storageGroup") return this.#createStorageGroup(piece);
     if (piece.kind === "series") for (const one of piece.series) this.#waiting.push(one);
     if (piece.kind === "rows" || this.#waiting.length >= MAX_WAITING_SERIES) await this.#createWaiting();
