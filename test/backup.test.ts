@@ -25,7 +25,7 @@ const directory = temporaryDirectory();
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const keyFile = join(directory, "backup.key");
-writeFileSync(keyFile, `${randomBytes(32).toString("hex")}\n`);
+writeFileSync(keyFile, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600 });
 
 const at = ({ nodes: [node] }: LocalClusterState) => ["-h", node?.rpc ?? ""];
 const rowsOf = async (session: Session, statement: string) =>
@@ -107,11 +107,12 @@ describe("with one node", () => {
       await rowsOf(session, "SHOW TIMESERIES root.plant"),
     ];
     expect((await backUp(store)).err).toMatch(/^the backup is not encrypted: .*hashes of all passwords/);
+    expect(statSync(store).mode & 0o007, "others may not read it").toBe(0);
     await session.execute("DELETE STORAGE GROUP root.plant");
     await succeeded(backUp(store));
     await session.execute("INSERT INTO root.plant.pump(time, speed) VALUES (9, 90)");
     const { out: listed } = await runScript("backup.sh", ["list", "--from", store]);
-    expect(listed).toMatch(/^backup +has all up to +size +cluster\n +1 .* MiB +default .*\n +2 /);
+    expect(listed).toMatch(/^backup +has all up to +and deletions up to +size +cluster\n +1 .* MiB +default .*\n +2 /);
     expect((await into(store, "-sg", "root.plant")).err).toMatch(
       /^BACKUP_REFUSED: backup 2 has no storage group at root.plant, and has root.noise/,
     );
@@ -148,6 +149,33 @@ describe("with one node", () => {
     expect(await rowsOf(session, "SELECT * FROM root.one.**")).toEqual(["1 10"]);
   });
 
+  it("a part with a lost file never overwrites the cluster's values, and says that it is not whole", async () => {
+    const store = newStore();
+    const write = (value: number) => session.execute(`INSERT INTO root.v.d(time, s) VALUES (5000000, ${value})`);
+    await write(1);
+    await succeeded(backUp(store));
+    const before = objectsIn(store);
+    await write(2);
+    await succeeded(backUp(store));
+    const added = objectsIn(store).filter((path) => !before.includes(path));
+    // One of them is the new data file. Its rows are named when it is missing.
+    for (const path of added) {
+      const bytes = readFileSync(path);
+      rmSync(path);
+      if (/with 1 point /.test((await runScript("backup.sh", ["verify", "--newest", "--from", store])).out)) break;
+      writeFileSync(path, bytes);
+    }
+    expect((await into(store, "-sg", "root.v")).err).toContain("BACKUP_DAMAGED");
+    expect((await into(store, "-sg", "root.v", "--accept-loss")).err).toMatch(/^CONFIG_CONFLICT: .* needs --as/);
+    expect(await into(store, "-sg", "root.v", "--accept-loss", "--as", "root.w")).toMatchObject({ code: 1 });
+    expect(await rowsOf(session, "SELECT s FROM root.v.d, root.w.d")).toEqual(["5000000 2 1"]);
+    await succeeded(into(store, "-sg", "root.v", "--until", "100"));
+    expect(await into(store, "-sg", "root.v.mistyped", "--backup", "1")).toMatchObject({
+      code: 1,
+      err: "backup 1 has no series at root.v.mistyped\n",
+    });
+  });
+
   it("a backup that is stopped is not listed, gives its links back, and the next one uses what is there", async () => {
     const store = newStore();
     await session.execute("INSERT INTO root.small.d(time, s) VALUES (1, 1)");
@@ -158,7 +186,7 @@ describe("with one node", () => {
     await eventually("a piece is sent", 60_000, async () => hasPiece());
     slow.child.kill("SIGINT");
     expect(await slow.finished()).toMatchObject({ code: 130, err: expect.stringContaining("it goes on") });
-    expect(readdirSync(`${state.nodes[0]?.dataDirectory}/backup`)).toEqual([]);
+    expect(readdirSync(`${state.nodes[0]?.dataDirectory}/backup-links`)).toEqual([]);
     expect(JSON.parse((await runScript("backup.sh", ["list", "--from", store, "--json"])).out)).toEqual({
       backups: [],
     });
@@ -210,7 +238,7 @@ describe("with one node", () => {
     expect(await rowsOf(other, statement)).toEqual(await rowsOf(session, statement));
     expect(await runScript("local-cluster.sh", start)).toMatchObject({
       code: 1,
-      err: expect.stringContaining("belongs to a node"),
+      err: expect.stringContaining("--from needs a new --dir"),
     });
     const own = ["--from", store, "-c", `${PROJECT}/conf`, "--data_dirs", `${look}/node-1/data`];
     expect(await runScript("restore.sh", [...own, "--if-empty"])).toMatchObject({
@@ -236,6 +264,8 @@ describe("with one node", () => {
       reader: expect.stringMatching(/^1 false NO_PERMISSION: .*MAINTAIN/),
       admin: expect.stringMatching(/^1 false NO_PERMISSION: .*READ_TIMESERIES/),
     });
+    const audited = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8").match(/^.*"keeper".*audit: order.*$/gm);
+    await eventually("two plans and the links are audited", 10_000, async () => (audited()?.length ?? 0) >= 3);
   });
 
   it("takes the top of a file system, and refuses other folders and empty words", async () => {
@@ -250,6 +280,8 @@ describe("with one node", () => {
     expect(err).toMatch(/^BACKUP_REFUSED: .* has other files, such as My Pictures\//);
     expect(err).not.toContain("\u001b");
     expect(readdirSync(photos)).toEqual(["My Pictures"]);
+    const inside = await backUp(`${state.nodes[0]?.dataDirectory}/backups/plant`);
+    expect(inside.err).toMatch(/^BACKUP_REFUSED: .* is the data directory of a node/);
     expect((await backUp("")).err).toMatch(/is empty|Not enough arguments/);
     expect((await backUp(top, "--key-file", "")).err).toMatch(/is empty|Not enough arguments/);
   });

@@ -38,8 +38,9 @@ spec:
                 - |
                   [ ! -e /etc/ringtide-backup/key ] || set -- --key-file /etc/ringtide-backup/key
                   ringtide backup --to "$DEST" -h ringtide -p 55560 -u "$RINGTIDE_USER" "$@"
-                  ringtide backup verify --from "$DEST" "$@"
+                  ringtide backup verify --newest --from "$DEST" "$@"
                   ringtide backup tidy --from "$DEST" --keep 7d,4w,12m "$@"
+                  ringtide backup verify --from "$DEST" "$@"
               workingDir: /ringtide
               envFrom:
                 # DEST, RINGTIDE_USER, RINGTIDE_PASSWORD, and AWS_* for S3.

@@ -1,7 +1,7 @@
 import { asRingtideError, groupName, hasCode, RingtideError, randomId, sleep, VERSION } from "@ringtide/common";
 import type { BackupPlan } from "@ringtide/proto";
 import { Links } from "./links.ts";
-import { type Backup, checkStep, coversAll, FORMAT, type Manifest, sizeOf } from "./manifest.ts";
+import { type Backup, checkStep, coversAll, FORMAT, type Manifest, metaOf, sizeOf } from "./manifest.ts";
 import { isPassing, Nodes, type NodesOptions } from "./nodes.ts";
 import { MIN_ATTEMPTS, patiently } from "./patient-store.ts";
 import { requireRoom } from "./progress.ts";
@@ -36,6 +36,10 @@ export async function makeBackup(options: BackupOptions): Promise<BackupResult> 
     const mayPass = (error: RingtideError) => isPassing(error) && !hasCode(error, "NET_UNREACHABLE");
     const plan = await patiently(options, mayPass, () => nodes.plan());
     const repository = await Repository.openOrBegin(options);
+    if (options.key === undefined)
+      options.say(
+        "the backup is not encrypted: whoever can read it has all rows, and the hashes of all passwords. See --key-file",
+      );
     const result = await new Run(options, repository, nodes, links).run(plan);
     const { beganMs } = result.backup;
     await patiently(options, isPassing, () =>
@@ -73,10 +77,10 @@ class Run {
     const history = await this.#repository.history();
     await this.#requireSameRows(history, first);
     let uploads = await Uploads.list(this.#repository, history);
-    let { meta } = first;
+    let last = first;
     for (let round = 0; round < MAX_ROUNDS; round++) {
       // After the links: it has to know all storage groups and all drops that the groups know.
-      if (await this.#links.take(round === 0 ? first : await this.#plan())) meta = (await this.#plan()).meta;
+      if (await this.#links.take(round === 0 ? first : await this.#plan())) last = await this.#plan();
       if (round === 0) await this.#requireRoom(uploads);
       await this.#sending.send(uploads);
       const groups = this.#links.taken.map(({ node: _, ...group }) => group);
@@ -86,13 +90,24 @@ class Run {
       }
       const id = newId(this.#options.random);
       const { tidying } = uploads;
-      const manifest = { kind: "backup", id, tidying, release: VERSION, cluster, beganMs, meta, groups } as const;
+      const when = { beganMs, beganAfter: history.newest, takenMs: last.nowMs };
+      const { meta } = last;
+      const manifest = { kind: "backup", id, tidying, release: VERSION, cluster, ...when, meta, groups } as const;
       const ended = await this.#commit(manifest, first);
-      if (typeof ended === "number") return { backup: { ...manifest, number: ended }, sent: this.#sending.sent };
+      if (typeof ended === "number") {
+        this.#warnOfDrops(first, last);
+        return { backup: { ...manifest, number: ended }, sent: this.#sending.sent };
+      }
       this.#options.say("a tidying has come in between: what it has removed is sent again");
       uploads = await Uploads.list(this.#repository, ended);
     }
     throw this.#incomplete();
+  }
+
+  #warnOfDrops(first: BackupPlan, last: BackupPlan): void {
+    const left = new Set(metaOf(last).storageGroups);
+    for (const path of metaOf(first).storageGroups)
+      if (!left.has(path)) this.#options.say(`${path} was deleted while the backup ran, and is not in it`);
   }
 
   #plan(): Promise<BackupPlan> {

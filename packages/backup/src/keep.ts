@@ -1,13 +1,12 @@
 import { RingtideError } from "@ringtide/common";
+import { type Begun, latestFirst } from "./manifest.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** 1970 began on a Thursday. */
 const DAYS_SINCE_MONDAY = 3;
 
-interface Dated {
-  readonly number: number;
-  readonly beganMs: number;
+export interface Dated extends Begun {
   readonly cluster: { readonly uuid: string };
 }
 
@@ -38,11 +37,11 @@ export function parseKeep(text: string): Keep {
 
 /**
  * The numbers of the backups that stay: the last one of each of the last periods that have one. Periods without a backup do not
- * count, and no clock is asked. So neither a long pause nor one wrong date makes all others go. A cluster and one that was
- * restored from it each keep theirs.
+ * count, and no clock is asked. So neither a long pause nor one wrong date makes all others go. In a period with backups of
+ * a cluster and of one that was restored from it, each keeps one.
  */
 export function backupsToKeep(backups: readonly Dated[], keep: Keep): readonly number[] {
-  const newestFirst = backups.toSorted((a, b) => b.number - a.number);
+  const newestFirst = backups.toSorted(latestFirst);
   const kept = keep.flatMap(({ count, unit }) => {
     const periods = Map.groupBy(newestFirst, PERIODS[unit]).values().take(count);
     const ofClusters = periods.flatMap((some) => Map.groupBy(some, ({ cluster }) => cluster.uuid).values());

@@ -33,6 +33,10 @@ export interface Manifest {
   readonly cluster: BackedUpCluster;
   /** It has all that was acknowledged before this time. */
   readonly beganMs: number;
+  /** The number of the last step when it began. Of runs that overlap, the one that ends last may have the older rows. */
+  readonly beganAfter: number;
+  /** When all groups were taken. What was deleted until then may be missing. */
+  readonly takenMs: number;
   /** The state of the meta group after all groups were taken, as JSON. */
   readonly meta: string;
   readonly groups: readonly BackedUpGroup[];
@@ -42,6 +46,8 @@ export interface Backup extends Manifest {
   /** Its place among the steps of its repository. */
   readonly number: number;
 }
+
+export type Begun = Pick<Backup, "number" | "beganAfter" | "beganMs">;
 
 /** Says what goes, before anything is removed. */
 export interface Tidying {
@@ -87,7 +93,8 @@ const CLUSTER = fields<BackedUpCluster>({
 
 const MANIFEST = fields<Manifest>({
   ...{ kind: text(/^backup$/), id: text(), tidying: whole(), release: text(), cluster: CLUSTER },
-  ...{ beganMs: whole(0, LAST_MS), meta: text(), groups: listOf(GROUP) },
+  ...{ beganMs: whole(0, LAST_MS), beganAfter: whole(), takenMs: whole(0, LAST_MS) },
+  ...{ meta: text(), groups: listOf(GROUP) },
 });
 
 /** What the programs use of it. */
@@ -121,13 +128,18 @@ export function ofNewerRelease(why: string): RingtideError {
   return new RingtideError("FORMAT_UNKNOWN", `${why}, which is newer than this release ${VERSION}: use the newer one`);
 }
 
+/** Sorts backups by their beginning, the latest first. Clocks are asked only about runs that overlap. */
+export function latestFirst(a: Begun, b: Begun): number {
+  return b.beganAfter - a.beganAfter || b.beganMs - a.beganMs || b.number - a.number;
+}
+
 /** True when the groups have each slot once. */
 export function coversAll(groups: readonly Pick<BackedUpGroup, "slots">[], slotCount: number): boolean {
   const runs = groups.flatMap(({ slots }) => slots).sort(([a], [b]) => a - b);
   return runs.every(([from], i) => from === (runs[i - 1]?.[1] ?? 0)) && runs.at(-1)?.[1] === slotCount;
 }
 
-export function metaOf({ meta }: Manifest, how?: { readonly withoutTtl: boolean }): RestoredMeta {
+export function metaOf({ meta }: Pick<Manifest, "meta">, how?: { readonly withoutTtl: boolean }): RestoredMeta {
   return new RestoredMeta(meta, how);
 }
 

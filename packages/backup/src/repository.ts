@@ -9,7 +9,7 @@ import {
   utf8Text,
 } from "@ringtide/common";
 import { type ObjectStore, requireConditions } from "@ringtide/object-store";
-import { type Backup, checkStep, FORMAT, ofNewerRelease, type Step, type Tidying } from "./manifest.ts";
+import { type Backup, checkStep, FORMAT, latestFirst, ofNewerRelease, type Step, type Tidying } from "./manifest.ts";
 import { type Patience, PatientStore } from "./patient-store.ts";
 import { SEAL_BYTES, Seal } from "./seal.ts";
 import { fields, optional, text, whole } from "./shapes.ts";
@@ -132,16 +132,28 @@ export class Repository {
     return step?.kind === "backup" ? { ...step, number } : undefined;
   }
 
-  /** The backup with this number, or the newest. BACKUP_REFUSED when there is none. */
+  /** The backup with this number, or the one that began last. BACKUP_REFUSED when there is none. */
   async choose(asked: number | undefined): Promise<Backup> {
     const { backups } = await this.history();
     const number = asked ?? backups.at(-1) ?? 0;
     const backup = backups.includes(number) ? await this.backup(number) : undefined;
-    if (backup !== undefined) return backup;
+    if (backup !== undefined) return asked === undefined ? this.#latestBeside(backup, backups) : backup;
     const { url } = this.store;
     throw refused(
       asked === undefined ? `${url} has no backup yet` : `${url} has no backup ${asked}: 'backup.sh list' names them`,
     );
+  }
+
+  /** A faster run may have begun after the one that ended last. */
+  async #latestBeside(last: Backup, numbers: readonly number[]): Promise<Backup> {
+    let latest = last;
+    for (const number of numbers.toReversed().slice(1)) {
+      if (number <= latest.beganAfter) break;
+      const step = await this.#stepOrDamage(number);
+      if (step !== "damaged" && step?.kind === "backup" && latestFirst({ ...step, number }, latest) < 0)
+        latest = { ...step, number };
+    }
+    return latest;
   }
 
   async history(): Promise<History> {

@@ -154,7 +154,7 @@ function warnOfTtls({ backup, repository, ports }: NodeRestoreOptions): void {
     const before = ticksOf(beforeMs, backup.cluster.precision);
     if (!files.some(({ from }) => BigInt(from) < before)) continue;
     repository.options.say(
-      `${path} has a time to live of ${durationText(ttlMs)}: its rows before ${new Date(beforeMs).toJSON()} will not show, and are deleted after a day. --without-ttl keeps them`,
+      `${path} has a time to live of ${durationText(ttlMs)}: any rows of it before ${new Date(beforeMs).toJSON()} will not show, and are deleted after a day. --without-ttl keeps them`,
     );
   }
 }

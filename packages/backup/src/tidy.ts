@@ -1,8 +1,8 @@
 import { hasCode, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
-import { backupsToKeep, type Keep } from "./keep.ts";
+import { backupsToKeep, type Dated, type Keep } from "./keep.ts";
 import { inLanes } from "./lanes.ts";
-import { type Backup, filesOf } from "./manifest.ts";
+import { filesOf } from "./manifest.ts";
 import { type History, newId, type Repository } from "./repository.ts";
 import { type Upload, Uploads } from "./uploads.ts";
 
@@ -51,12 +51,13 @@ export async function tidy(repository: Repository, keep: Keep, { isTrial = false
 
 /** Undefined when another tidying has removed a backup meanwhile. */
 async function planOf(repository: Repository, history: History, keep: Keep): Promise<Plan | undefined> {
-  const dated: Pick<Backup, "number" | "beganMs" | "cluster">[] = [];
+  const dated: Dated[] = [];
   // All are read twice, because there may be too many to hold them.
   for (const number of history.backups) {
     const step = await repository.step(number).catch(throwWithAdvice);
     if (step === undefined) return undefined;
-    if (step.kind === "backup") dated.push({ number, beganMs: step.beganMs, cluster: step.cluster });
+    if (step.kind === "backup")
+      dated.push({ number, beganAfter: step.beganAfter, beganMs: step.beganMs, cluster: step.cluster });
   }
   const kept = backupsToKeep(dated, keep);
   const listed = await Uploads.list(repository, history);

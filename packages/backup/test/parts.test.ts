@@ -70,7 +70,7 @@ describe.each([
 
 describe("--keep", () => {
   const dated = (times: readonly number[], uuid = "one", first = 1) =>
-    times.map((beganMs, i) => ({ number: first + i, beganMs, cluster: { uuid } }));
+    times.map((beganMs, i) => ({ number: first + i, beganAfter: first + i - 1, beganMs, cluster: { uuid } }));
   /** Two a day, for 400 days up to Sunday, 27 December 2026. */
   const twiceADay = dated(Array.from({ length: 800 }, (_, i) => Date.UTC(2026, 11, 27, 18) - ((799 - i) * DAY_MS) / 2));
   const kept = (keep: string, backups = twiceADay) =>

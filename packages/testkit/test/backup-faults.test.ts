@@ -22,7 +22,7 @@ function held({ store, process }: Site, kind: "put" | "create", folder: string) 
   return { store: { ...opened, [kind]: calls[kind] }, reached: reached.promise, goOn: gate.resolve };
 }
 
-const linksOf = ({ cluster }: Site) => cluster.nodes.flatMap(({ machine }) => machine.disk.files("/data/backup"));
+const linksOf = ({ cluster }: Site) => cluster.nodes.flatMap(({ machine }) => machine.disk.files("/data/backup-links"));
 
 describe("a backup", () => {
   it("sends only what is new, closes no file in vain, takes followers, and leaves no links", async () => {
@@ -38,7 +38,7 @@ describe("a backup", () => {
     const third = at.site.backUp(at.process, gate);
     await at.during(gate.reached);
     for (const { machine, node } of at.cluster.nodes)
-      for (const { path } of machine.disk.files("/data/backup"))
+      for (const { path } of machine.disk.files("/data/backup-links"))
         expect(node?.cluster.replica(Number.parseInt(path.split("/")[3] ?? "", 10))?.status().role).toBe("follower");
     expect(linksOf(at).length).toBeGreaterThan(0);
     gate.goOn();
@@ -63,6 +63,35 @@ describe("a backup", () => {
       new Set([true, false]),
     );
     expect(await (await at.connect(await at.restored(2))).rows()).toEqual(rows);
+  });
+
+  it("says until when deletions count, if it has to take a group again after one", async () => {
+    const at = await backingUp();
+    await at.sql("INSERT INTO root.b.d(time, s) VALUES (1, 1)");
+    const gate = held(at, "put", "objects");
+    const running = at.site.backUp(at.process, gate);
+    await at.during(gate.reached);
+    for (const node of at.cluster.nodes) node.kill();
+    for (const node of at.cluster.nodes) node.start();
+    await at.sql("DELETE STORAGE GROUP root.b");
+    const deletedMs = at.process.clock.wallMs();
+    gate.goOn();
+    const { backup } = await at.during(running);
+    expect(at.site.said).toContain("root.b was deleted while the backup ran, and is not in it");
+    expect([backup.beganMs < deletedMs, deletedMs <= backup.takenMs]).toEqual([true, true]);
+  });
+
+  it("that began last is the newest, also when a slower one ends after it", async () => {
+    const at = await backingUp();
+    const gate = held(at, "create", "steps");
+    const slow = at.site.backUp(at.process, gate);
+    await at.during(gate.reached);
+    await at.write(2);
+    const fast = await at.backUp();
+    gate.goOn();
+    expect([fast.backup.number, (await at.during(slow)).backup.number]).toEqual([1, 2]);
+    expect(await (await at.connect(await at.restored(1))).rows()).toEqual(await at.rows());
+    for (const keep of ["1d", "1"]) expect((await at.tidy(keep)).kept).toEqual([1]);
   });
 
   it("names a group without a majority at the end, and keeps what it has sent of the others", async () => {
@@ -253,7 +282,7 @@ describe("a tidying", () => {
     const { backup, sent } = await at.during(running);
     expect(sent.files).toBe(2);
     expect(await at.verify()).toEqual({ backups: [3 * tidyings, backup.number], faults: [] });
-    expect(await (await at.connect(await at.restored(1))).rows()).toEqual(rows);
+    expect(await (await at.connect(await at.restored(1, { number: backup.number }))).rows()).toEqual(rows);
   });
 
   it("that has slept removes nothing on which a later backup counts", async () => {

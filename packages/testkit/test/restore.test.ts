@@ -1,7 +1,9 @@
-import { META_GROUP, utf8Bytes, utf8Text } from "@ringtide/common";
+import { META_GROUP, parseAddress, utf8Bytes, utf8Text } from "@ringtide/common";
+import { CLIENT_SERVICE, encodeMessage, OperateRequest } from "@ringtide/proto";
 import { describe, expect, it } from "vitest";
 import { EPOCH_MS, type SimCluster } from "../src/index.ts";
 import { SAFE } from "../src/sim/backup/backup-site.ts";
+import { clientAddress } from "../src/sim/sim-config.ts";
 import { backingUp, DEVICES, refusal } from "./support/backing-up.ts";
 
 const HOUR_MS = 3_600_000;
@@ -86,11 +88,11 @@ describe("a restored cluster", () => {
       return { restored, ...(await at.connect(restored)) };
     };
     const kept = await later(1, { withoutTtl: true });
-    expect(at.site.said).toEqual([]);
+    expect(at.site.said).toEqual([expect.stringContaining("not encrypted")]);
     expect(await kept.rows("SELECT s FROM root.b.d")).toHaveLength(1);
     const { restored, rows, sql } = await later(1);
-    expect(at.site.said).toEqual([
-      expect.stringMatching(/^root.b has a time to live of 60 min: its rows before .* --without-ttl keeps them$/),
+    expect(at.site.said.slice(1)).toEqual([
+      expect.stringMatching(/^root.b has a time to live of 60 min: any rows of it before .* --without-ttl keeps them$/),
     ]);
     expect(await rows("SELECT s FROM root.b.d")).toEqual([]);
     const deletable = () => at.during(restored.node(0).node?.cluster.expiry.deletable() ?? expect.unreachable());
@@ -254,4 +256,18 @@ describe("nodes that were restored", () => {
       "DATA_DIR_FOREIGN: /data was restored with cluster_name 'default', and the configuration says 'other'",
     ]);
   });
+});
+
+it("a restored cluster gives nothing to a backup that began with the old one", async () => {
+  const at = await backingUp({ nodes: 1 });
+  const { backup } = await at.backUp();
+  const restored = await at.restored(1);
+  const how = { service: CLIENT_SERVICE, maxMessageBytes: 1_000_000, connectTimeoutMs: 5000, metadata: {} };
+  const connection = at.process.net.connect(parseAddress(clientAddress(restored.node(0).name)), how);
+  const [{ group = 0, epoch = 0, index = 0 } = {}] = backup.groups;
+  for (const command of ["plan", "close", "link"]) {
+    const json = JSON.stringify({ do: command, run: 1, group, epoch, index, clusterUuid: backup.cluster.uuid });
+    const call = connection.unary("Backup", encodeMessage(OperateRequest, { json }), { timeoutMs: 60_000 });
+    expect(await refusal(at.during(call))).toMatch(/^CLUSTER_MISMATCH/);
+  }
 });

@@ -54,15 +54,18 @@ export async function list(words: readonly string[], signal: AbortSignal): Promi
       return undefined;
     });
     if (backup === undefined) continue;
-    const { cluster, release, beganMs, groups } = backup;
-    const facts = { time: new Date(beganMs).toJSON(), sizeBytes: sizeOf(backup), groups: groups.length };
+    const { cluster, release, beganMs, takenMs, groups } = backup;
+    const times = { time: new Date(beganMs).toJSON(), deletionsTime: new Date(takenMs).toJSON() };
+    const facts = { ...times, sizeBytes: sizeOf(backup), groups: groups.length };
     backups.push({ backup: number, ...facts, cluster: cluster.name, clusterUuid: cluster.uuid, release });
   }
   if (flags.json) return printJson({ backups });
-  print(`${"backup".padStart(6)}  ${"has all up to".padEnd(24)}  ${"size".padStart(10)}  cluster`);
-  for (const { backup, time, sizeBytes, cluster, clusterUuid } of backups)
+  print(
+    `${"backup".padStart(6)}  ${"has all up to".padEnd(24)}  ${"and deletions up to".padEnd(24)}  ${"size".padStart(10)}  cluster`,
+  );
+  for (const { backup, time, deletionsTime, sizeBytes, cluster, clusterUuid } of backups)
     print(
-      `${String(backup).padStart(6)}  ${time}  ${bytesText(sizeBytes).padStart(10)}  ${cluster} (${clusterUuid.slice(0, 8)})`,
+      `${String(backup).padStart(6)}  ${time}  ${deletionsTime}  ${bytesText(sizeBytes).padStart(10)}  ${cluster} (${clusterUuid.slice(0, 8)})`,
     );
 }
 
@@ -70,10 +73,13 @@ export async function verifyAll(words: readonly string[], signal: AbortSignal): 
   const flags = await withStore("verify", words, VERIFY, 2)
     .option("deep", { type: "boolean", default: false, describe: "read all files, and compare their checksums" })
     .option("backup", { ...CHOICE_FLAGS.backup, describe: "only the one with this number" })
+    .option("newest", { type: "boolean", conflicts: "backup", describe: "only the newest one" })
     .parseAsync();
-  const how = { isDeep: flags.deep, number: flags.backup, progress: progressLines(say) };
+  const how = { isDeep: flags.deep, progress: progressLines(say) };
+  const numberIn = async (repository: Repository) =>
+    flags.newest === true ? (await repository.choose(undefined)).number : flags.backup;
   const { backups, faults } = await open(flags, signal)
-    .then((repository) => verify(repository, how))
+    .then(async (repository) => verify(repository, { ...how, number: await numberIn(repository) }))
     .catch((error: unknown) => {
       if (!hasCode(error, "BACKUP_DAMAGED")) throw error;
       return { backups: [] as number[], faults: [{ text: error.message, backups: [] as number[] }] };

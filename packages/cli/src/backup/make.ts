@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
 import { bytesText, counted, durationText, hasCode, nullLogger, RingtideError } from "@ringtide/common";
@@ -25,6 +27,16 @@ list names the backups, verify checks them, and tidy removes old ones. Each has 
 const EPILOGUE = `For S3, the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL count, or AWS_PROFILE.
 Exit code: 0 when the backup exists; 1 when it does not; 130 after Ctrl-C.`;
 
+/** The permissions of those who are neither the owner of a file nor in its group. */
+const OTHERS = 0o007;
+
+/** A node removes what it does not need in its directory, and a backup there would be lost with it. */
+function refuseDataDirectory(folder: string): void {
+  for (let path = resolve(folder); path !== dirname(path); path = dirname(path))
+    if (existsSync(`${path}/identity.json`) && existsSync(`${path}/kv`))
+      throw new RingtideError("BACKUP_REFUSED", `${path} is the data directory of a node: take a place outside of it`);
+}
+
 function parse(words: readonly string[]) {
   return commandLine("backup.sh", withPasswordFlag(words))
     .usage(USAGE)
@@ -49,6 +61,9 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
   const credentials = await readCredentials(flags);
   const tls = readTls(flags);
   const { url } = options.store;
+  // Without a key, only the permissions of a folder keep the other users of the machine out.
+  if (options.key === undefined) process.umask(process.umask(OTHERS) | OTHERS);
+  if (url.startsWith("file:")) refuseDataDirectory(fileURLToPath(url));
   const beganMs = performance.now();
   const { backup, sent } = await makeBackup({
     ...{ ...options, ...credentials, addresses: nodesToAsk(flags), bytesPerSecond: flags.bytesPerSecond },
@@ -65,10 +80,6 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
     if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) throw explainRefusal(error, credentials);
     throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
   });
-  if (options.key === undefined)
-    say(
-      "the backup is not encrypted: whoever can read it has all rows, and the hashes of all passwords. See --key-file",
-    );
   const { number, groups } = backup;
   const [time, sizeBytes] = [new Date(backup.beganMs).toJSON(), sizeOf(backup)];
   if (flags.json) {

@@ -1,3 +1,4 @@
+import { constants, statSync } from "node:fs";
 import { keyOf, type RepositoryOptions } from "@ringtide/backup";
 import { printable, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError, createDisk, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
@@ -59,6 +60,8 @@ export async function repositoryOptions(
     );
   const { keyFile, patienceSeconds } = flags;
   const key = keyFile === undefined ? undefined : keyOf(await MACHINE.disk.readFile(keyFile), keyFile);
+  if (keyFile !== undefined && (statSync(keyFile).mode & constants.S_IROTH) !== 0)
+    say(`all users of this machine may read the key ${keyFile}: chmod 600 makes it yours alone`);
   const store = await openStore(place, { ...MACHINE, environment: process.env });
   return { ...MACHINE, store, key, compression: zstdCompression, patienceMs: patienceSeconds * 1000, say, signal };
 }

@@ -1,9 +1,12 @@
+import { resolve } from "node:path";
 import { keysOf, Repository } from "@ringtide/backup";
+import { RingtideError } from "@ringtide/common";
 import { readConfigFiles } from "@ringtide/common/node";
 import { repositoryOptions, type StoreFlags, say } from "../backup/program.ts";
 import { HOME } from "../installation.ts";
 import { restoreAs } from "../restore/node.ts";
 import { commandOf, type StartOptions } from "./local-cluster.ts";
+import { readState } from "./state.ts";
 
 export interface BackupFlags extends StoreFlags {
   readonly backup: number | undefined;
@@ -13,6 +16,8 @@ export interface BackupFlags extends StoreFlags {
 
 /** The same start, with the rows of a backup. */
 export async function fromBackup(start: StartOptions, place: string, flags: BackupFlags): Promise<StartOptions> {
+  if (readState(resolve(start.directory)) !== undefined)
+    throw new RingtideError("CONFIG_CONFLICT", `${start.directory} has a cluster already: --from needs a new --dir`);
   const repository = await Repository.open(await repositoryOptions(place, flags, new AbortController().signal));
   const backup = await repository.choose(flags.backup);
   const chosen = { repository, backup, acceptsLoss: flags.acceptLoss, withoutTtl: flags.withoutTtl };

@@ -91,7 +91,9 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
   };
   const given = readConfigFiles({ directory: flags.conf, flags: keys }).config;
   const place = placeOf(given, home);
-  if (flags.ifEmpty && ["node", "restored"].includes((await contentOfDirectory(place)).is))
+  // Without a number, "the newest" may be another one by now. With one, a directory of another plan is refused below.
+  const isDone = ["node", ...(flags.backup === undefined ? ["restored"] : [])];
+  if (flags.ifEmpty && isDone.includes((await contentOfDirectory(place)).is))
     return print(`${place.dataDirectory} has the data of a node: nothing is restored`);
   // There are never more replicas than nodes.
   const replicas = Math.min(given.defaultReplicaNum, given.seedNodes.length);
