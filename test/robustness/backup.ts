@@ -21,7 +21,8 @@ are merged. Each backup that is listed is verified and restored. In the end all 
 nodes. Exit code 1 when something is missing or differs, 2 when it could not be run.`;
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.plant.d${i}`);
-const ROWS_A_TABLET = 200;
+/** The writers remember each row, and a run takes a quarter of an hour. */
+const ROWS_A_TABLET = 10;
 const DOWN_MS = 1000;
 /** A program has not begun its work before. */
 const START_MS = 400;
