@@ -36,6 +36,8 @@ interface LinksOptions {
   readonly signal: AbortSignal;
 }
 
+/** Inserts wait when all groups close a file at once. So groups take turns, but a slow one holds the next up only so long. */
+const TURN_MS = 500;
 const GROUPS_AT_ONCE = 32;
 const KEEP_EVERY_MS = BACKUP_LINKS_MS / 4;
 
@@ -75,13 +77,22 @@ export class Links {
     const missing = plan.groups.filter((group) => group.slots.length > 0 && isMissing(group));
     const before = new Map(this.troubles);
     this.troubles.clear();
-    await inLanes(missing, GROUPS_AT_ONCE, (planned) =>
-      this.#take(planned, plan).catch((thrown: unknown) => {
+    let turn = Promise.resolve();
+    await inLanes(missing, GROUPS_AT_ONCE, async (planned) => {
+      const [mine, next] = [turn, Promise.withResolvers<void>()];
+      turn = next.promise;
+      await mine;
+      const timer = this.#options.clock.setTimer(TURN_MS, next.resolve);
+      try {
+        await this.#take(planned, plan);
+      } catch (thrown) {
         this.#options.signal.throwIfAborted();
-        const error = asRingtideError(thrown);
-        this.#trouble(planned.group, error, before.get(planned.group));
-      }),
-    );
+        this.#trouble(planned.group, asRingtideError(thrown), before.get(planned.group));
+      } finally {
+        timer.cancel();
+        next.resolve();
+      }
+    });
     return this.#taken.size > taken.length;
   }
 
