@@ -19,6 +19,8 @@ const { values: args } = parseArgs({
     turns: { type: "string", default: "3" },
     /** Of the small cluster. The large one has ten times as many. */
     points: { type: "string", default: "100e6" },
+    /** speed, inserts or large. Default: all. */
+    only: { type: "string" },
   },
 });
 const turns = Array.from({ length: Number(args.turns) }, (_, turn) => turn);
@@ -26,14 +28,17 @@ const DEVICES = 1000;
 const ROWS = Number(args.points) / DEVICES / 10;
 const GROUPS = 3;
 const STEADY_POINTS_PER_SECOND = 1e6;
-const WINDOW_MS = 15_000;
+const WINDOW_MS = 10_000;
 const WARM_MS = 3000;
+/** As in conf/systemd/ringtide-backup.service. */
+const TIMER_NICE = 10;
+const isAsked = (part: string) => (args.only ?? part) === part;
 
 printHeader();
 const text = (values: readonly number[]) => Object.values(range(values)).map(short).join(" / ");
 
-async function backUp({ addresses }: Plant, store: string, ...words: string[]) {
-  const run = await runScript("backup.sh", ["--to", store, "-h", addresses.join(","), "--json", ...words]);
+async function backUp({ addresses }: Plant, store: string, nice = 0) {
+  const run = await runScript("backup.sh", ["--to", store, "-h", addresses.join(","), "--json"], nice);
   return { ...run, ...(JSON.parse(run.out) as { sizeBytes: number; sentBytes: number }) };
 }
 
@@ -149,28 +154,38 @@ async function steady(plant: Plant, name: string, work: () => Promise<unknown>):
   ]);
 }
 
-async function run(directory: string): Promise<void> {
-  const plant = await Plant.start(`${directory}/plant`);
-  await plant.write(DEVICES, ROWS);
-  await plant.rest();
-  const store = await ofSize(plant, directory);
-  await plant.write(DEVICES, ROWS / 100);
-  const second = await backUp(plant, store);
-  printTable([
-    ["a second backup after 1 % of new rows, % of the bytes", short((100 * second.sentBytes) / second.sizeBytes)],
-  ]);
-  const first = (...words: string[]) => {
-    rmSync(`${directory}/first`, { recursive: true, force: true });
-    return backUp(plant, `${directory}/first`, ...words);
+async function besideInserts(plant: Plant, directory: string): Promise<void> {
+  const store = `${directory}/beside`;
+  const first = () => {
+    rmSync(store, { recursive: true, force: true });
+    return backUp(plant, store, TIMER_NICE);
   };
-  await steady(plant, "first backup", () => first());
-  await steady(plant, "first backup at 10 MB/s", () => first("--bytes-per-second", "10000000"));
-  await steady(plant, "a later backup in 15 s", () => Promise.all([backUp(plant, store), sleep(WINDOW_MS)]));
-  await plant.end();
-  const large = await Plant.start(`${directory}/plant`);
-  await large.write(DEVICES, 10 * ROWS);
-  await large.rest();
-  await ofSize(large, directory);
+  const inWindow = (work: Promise<unknown>) => Promise.all([work, sleep(WINDOW_MS)]);
+  await steady(plant, "first backup", first);
+  await steady(plant, "a later backup in 10 s", () => inWindow(backUp(plant, store, TIMER_NICE)));
+  await steady(plant, "FLUSH in 10 s, no backup", () => inWindow(plant.flush()));
+}
+
+async function plantOf(directory: string, rows: number): Promise<Plant> {
+  const plant = await Plant.start(`${directory}/plant`);
+  await plant.write(DEVICES, rows);
+  await plant.rest();
+  return plant;
+}
+
+async function run(directory: string): Promise<void> {
+  if (isAsked("speed") || isAsked("inserts")) {
+    const plant = await plantOf(directory, ROWS);
+    if (isAsked("speed")) {
+      const store = await ofSize(plant, directory);
+      await plant.write(DEVICES, ROWS / 100);
+      const { sentBytes, sizeBytes } = await backUp(plant, store);
+      printTable([["a second backup after 1 % of new rows, % of the bytes", short((100 * sentBytes) / sizeBytes)]]);
+    }
+    if (isAsked("inserts")) await besideInserts(plant, directory);
+    await plant.end();
+  }
+  if (isAsked("large")) await ofSize(await plantOf(directory, 10 * ROWS), directory);
   printTable([["machine load at the end", loadAverage()]]);
 }
 

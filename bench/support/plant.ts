@@ -66,9 +66,13 @@ export class Plant {
     }
   }
 
+  async flush(): Promise<void> {
+    await this.#session.execute("FLUSH");
+  }
+
   /** Resolves when all rows are in files, and none is being merged. */
   async rest(): Promise<void> {
-    await this.#session.execute("FLUSH");
+    await this.flush();
     const names = () =>
       this.state.nodes
         .flatMap(({ dataDirectory }) => readdirSync(`${dataDirectory}/groups`, { recursive: true, encoding: "utf8" }))

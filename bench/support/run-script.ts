@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { setPriority } from "node:os";
 import { resolve } from "node:path";
 
 export const PROJECT = resolve(import.meta.dirname, "../..");
@@ -14,9 +15,10 @@ export interface ScriptRun {
 }
 
 /** Runs a script of `sbin` to its end. Rejects with what it has said when it fails. */
-export async function runScript(name: string, words: readonly string[]): Promise<ScriptRun> {
+export async function runScript(name: string, words: readonly string[], nice = 0): Promise<ScriptRun> {
   const sinceMs = performance.now();
   const child = spawn(`${PROJECT}/sbin/${name}`, words, { stdio: ["ignore", "pipe", "pipe"] });
+  if (child.pid !== undefined && nice > 0) setPriority(child.pid, nice);
   const said = { out: "", err: "" };
   child.stdout.on("data", (text) => (said.out += text));
   child.stderr.on("data", (text) => (said.err += text));
