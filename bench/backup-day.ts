@@ -68,6 +68,7 @@ async function day(directory: string, afterRun: (plant: Plant) => Promise<void>)
 async function run(directory: string): Promise<void> {
   let requests = 0;
   const store = counting(await openStore(`${directory}/store`, { ...MACHINE, environment: {} }), () => requests++);
+  const said = new Set<string>();
   const signal = new AbortController().signal;
   const options = {
     ...MACHINE,
@@ -75,7 +76,7 @@ async function run(directory: string): Promise<void> {
     key: undefined,
     compression: zstdCompression,
     patienceMs: 60_000,
-    say: console.log,
+    say: (line: string) => void said.add(line),
     signal,
   };
   const net = createNet({ ...MACHINE, logger: nullLogger, metrics: createMetrics(), callsStrangers: true });
@@ -87,6 +88,7 @@ async function run(directory: string): Promise<void> {
   });
   const storeBytes = diskBytes(`${directory}/store`);
   await tidy(await Repository.open(options), parseKeep("1d"));
+  for (const line of said) console.log(line);
   printTable([
     [`${RUNS} backups of ${short((RUNS * DEVICES * ROWS_A_RUN * 10) / 1e6)} M points`, "smallest / median / largest"],
     ["requests of a run", text(runs.map((one) => one.requests))],
