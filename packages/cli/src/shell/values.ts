@@ -13,7 +13,7 @@ const FLOAT_DIGITS_MIN = 6;
 const FLOAT_DIGITS_MAX = 9;
 
 function shortestFloat(value: number): number {
-  if (!Number.isFinite(value)) return value;
+  if (!Number.isFinite(value) || value === 0) return value; // toPrecision would lose the sign of -0
   for (let digits = FLOAT_DIGITS_MIN; digits < FLOAT_DIGITS_MAX; digits++) {
     const shorter = Number(value.toPrecision(digits));
     if (Math.fround(shorter) === value) return shorter;
