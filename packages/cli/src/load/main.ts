@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, bytesText, counted, type Disk, hasCode, printable, RingtideError } from "@ringtide/common";
+import { asRingtideError, bytesText, counted, type Disk, printable, RingtideError } from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
 import { openSession } from "../open-session.ts";
 import { progressLines } from "../progress-lines.ts";
+import { storageGroupsOf } from "../storage-groups.ts";
 import { dispose, shortName } from "./afterwards.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { Load, type Outcome } from "./load.ts";
@@ -17,16 +18,6 @@ const EXIT_INTERRUPTED = 130;
 /** Names in files are anybody's text. */
 const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);
 const sizeOf = (files: readonly FoundFile[]) => files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-
-/** None for a user who may not list them. */
-async function storageGroupsOf(session: Session): Promise<readonly string[]> {
-  try {
-    return (await (await session.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => String(values[0]));
-  } catch (error) {
-    if (hasCode(error, "NO_PERMISSION")) return [];
-    throw error;
-  }
-}
 
 /** Returns what has become of each file. */
 async function loadAll(disk: Disk, session: Session, flags: Flags, files: readonly FoundFile[], signal: AbortSignal) {

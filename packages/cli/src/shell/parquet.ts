@@ -1,7 +1,7 @@
-import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
 import { type Precision, RingtideError } from "@ringtide/common";
 import { type ParquetColumn, RowWriter, timeColumn, valueColumn } from "@ringtide/parquet";
 import { timeAt, valuesIn } from "@ringtide/tsfile";
+import { type Append, writeWhole } from "../whole-file.ts";
 import type { Rows } from "./format.ts";
 import type { Print } from "./statement.ts";
 
@@ -18,34 +18,14 @@ export function parquetPrinter(path: string): Print {
         "CONFIG_INVALID_VALUE",
         `${path} has the result of the statement before this one: a Parquet file has only one`,
       );
-    await requireReplaceable(path);
-    const newPath = `${path}.${process.pid}.new`;
-    const file = await open(newPath, "w");
-    try {
-      const rows = await writeRows(result, precision, file, signal);
-      await file.close();
-      await rename(newPath, path);
-      isWritten = true;
-      return rows;
-    } catch (error) {
-      await file.close();
-      await unlink(newPath);
-      throw error;
-    }
+    const rows = await writeWhole(path, (append) => writeRows(result, precision, append, signal));
+    isWritten = true;
+    return rows;
   };
 }
 
-/** A device or a pipe would be replaced by a file. */
-async function requireReplaceable(path: string): Promise<void> {
-  const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
-  if (found?.isFile() === false)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `--output: ${path} is there, and is no ordinary file`);
-}
-
-async function writeRows(result: Rows, precision: Precision, file: FileHandle, signal: AbortSignal): Promise<number> {
-  const writer = new RowWriter(columnsOf(result, precision), (bytes) => file.writeFile(bytes));
+async function writeRows(result: Rows, precision: Precision, append: Append, signal: AbortSignal): Promise<number> {
+  const writer = new RowWriter(columnsOf(result, precision), append);
   for await (const { rows, times, columns } of result.batches()) {
     signal.throwIfAborted();
     const ticks = times && Array.from({ length: rows }, (_, row) => timeAt(times, row));

@@ -5,7 +5,7 @@ export * from "./compute.ts";
 export * from "./config-files.ts";
 export * from "./credentials.ts";
 export * from "./disk.ts";
-export { asDiskError } from "./disk-errors.ts";
+export { asDiskError, diskError } from "./disk-errors.ts";
 export * from "./kv.ts";
 export { decodeSnappy } from "./kv-format.ts";
 export * from "./logger.ts";

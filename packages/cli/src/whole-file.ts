@@ -1,0 +1,30 @@
+import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { RingtideError } from "@ringtide/common";
+import { diskError } from "@ringtide/common/node";
+
+export type Append = (content: string | Uint8Array) => Promise<void>;
+
+/** Has `fill` write a file. It gets its name when it is whole, and then takes the place of an older one. */
+export async function writeWhole<T>(path: string, fill: (append: Append) => Promise<T>): Promise<T> {
+  const failed = (error: unknown): never => {
+    throw diskError("write", path, error);
+  };
+  // A device or a pipe would be replaced by a file.
+  const older = await stat(path).catch((error: NodeJS.ErrnoException) =>
+    error.code === "ENOENT" ? undefined : failed(error),
+  );
+  if (older?.isFile() === false)
+    throw new RingtideError("CONFIG_INVALID_VALUE", `${path} is there, and is no ordinary file`);
+  const newPath = `${path}.${process.pid}.new`;
+  const file: FileHandle = await open(newPath, "w", older?.mode).catch(failed);
+  try {
+    const result = await fill((content) => file.writeFile(content).catch(failed));
+    await file.close().catch(failed);
+    await rename(newPath, path).catch(failed);
+    return result;
+  } catch (error) {
+    await file.close();
+    await rm(newPath, { force: true });
+    throw error;
+  }
+}
