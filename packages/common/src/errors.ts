@@ -86,6 +86,16 @@ export const ERRORS = {
     400,
     "A file of IoTDB is open, cut, damaged, too old or something else. The message says which. See docs/load-tsfile.md.",
   ),
+  CSV_UNREADABLE: wrongInput(
+    1017,
+    400,
+    "A file is no CSV, or its encoding, titles or times cannot be read. See docs/csv.md.",
+  ),
+  CSV_AMBIGUOUS: wrongInput(
+    1018,
+    400,
+    "The dates or numbers of a CSV file can be read in two ways. The message names the flag that decides.",
+  ),
 
   PATH_NOT_FOUND: wrongData(2001, 304, "There is no series of that name."),
   STORAGE_GROUP_NOT_FOUND: wrongData(

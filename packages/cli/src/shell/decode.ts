@@ -127,7 +127,7 @@ class LineDecoder {
 }
 
 /** The encoding that a byte order mark names, if there is one. */
-function markedEncoding(start: Uint8Array): string | undefined {
+export function markedEncoding(start: Uint8Array): string | undefined {
   const [first, second, third] = start;
   if (first === 0xef && second === 0xbb && third === 0xbf) return "utf-8";
   if (first === 0xff && second === 0xfe) return "utf-16le";

@@ -1,0 +1,105 @@
+import { parseInt64 } from "@ringtide/sql";
+import type { DataTypeName, Value } from "@ringtide/tsfile";
+import { isMissing, plainNumber } from "./numbers.ts";
+import { type DecimalSign, Refusal, shown } from "./options.ts";
+import type { TimeReader } from "./times.ts";
+
+/** The types that a title may name and the cluster can keep. */
+export type TitleType = DataTypeName | "STRING" | "DATE" | "TIMESTAMP";
+
+/** Null: the row has no value in this column. */
+export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
+
+/** How the values of a column are written. */
+export interface ValueForm {
+  readonly decimal: DecimalSign;
+  /** All its texts stand in quotes, so a `null` without them is none. */
+  readonly hasNullWord: boolean;
+  /** The file has a space behind each separator, which is no part of a text. */
+  readonly isPadded: boolean;
+}
+
+const STORED = { STRING: "TEXT", DATE: "INT32", TIMESTAMP: "INT64" } as const;
+const BOOLEANS = new Map([
+  ["true", true],
+  ["false", false],
+  ["1", true],
+  ["0", false],
+]);
+const FLOAT_DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+
+/** The types that the cluster does not have are kept as load-tsfile.sh keeps them. */
+export function storedType(type: TitleType): DataTypeName {
+  return type === "STRING" || type === "DATE" || type === "TIMESTAMP" ? STORED[type] : type;
+}
+
+export function valueReader(type: TitleType, form: ValueForm, times: TimeReader): ValueReader {
+  const { decimal, hasNullWord, isPadded } = form;
+  if (type === "TEXT" || type === "STRING")
+    return (field, isQuoted) => {
+      if (isQuoted) return field;
+      const text = isPadded && field.startsWith(" ") ? field.slice(1) : field;
+      return text === "" || (hasNullWord && text === "null") ? null : text;
+    };
+  const read = readerOf(type, decimal, times);
+  return (field) => {
+    const text = field.trim();
+    return isMissing(text) ? null : (read(text) ?? new Refusal(`${shown(text)} is no ${type}`));
+  };
+}
+
+function readerOf(
+  type: Exclude<TitleType, "TEXT" | "STRING">,
+  decimal: DecimalSign,
+  times: TimeReader,
+): (text: string) => Value | Refusal | undefined {
+  switch (type) {
+    case "BOOLEAN":
+      return (text) => BOOLEANS.get(text.toLowerCase());
+    case "INT32":
+      return (text) => int32Of(plainNumber(text, decimal));
+    case "INT64":
+      return (text) => int64Of(plainNumber(text, decimal));
+    case "FLOAT":
+      return (text) => floatOf(plainNumber(text, decimal));
+    case "DOUBLE":
+      return (text) => doubleOf(plainNumber(text, decimal));
+    case "DATE":
+      return dayOf;
+    case "TIMESTAMP":
+      return (text) => (/^-?\d+$/.test(text) ? parseInt64(text) : times.ticksOf(text));
+  }
+}
+
+function int32Of(plain: string | undefined): number | undefined {
+  const value = Number(plain);
+  return (value | 0) === value ? value : undefined;
+}
+
+function int64Of(plain: string | undefined): bigint | undefined {
+  const digits = /^([+-]?\d+)(?:\.0*)?$/.exec(plain ?? "")?.[1];
+  if (digits !== undefined) return parseInt64(digits);
+  return /e/i.test(plain ?? "") && Number.isSafeInteger(Number(plain)) ? BigInt(Number(plain)) : undefined;
+}
+
+function doubleOf(plain: string | undefined): number | undefined {
+  if (plain === undefined) return undefined;
+  const value = Number(plain);
+  return Number.isFinite(value) || !/\d/.test(plain) ? value : undefined;
+}
+
+/** A FLOAT may round fractions. A whole number must come back as it was written. */
+function floatOf(plain: string | undefined): number | undefined {
+  const value = doubleOf(plain);
+  if (value === undefined || !Number.isFinite(value)) return value;
+  const rounded = Math.fround(value);
+  if (rounded === value || !Number.isSafeInteger(value)) return Number.isFinite(rounded) ? rounded : undefined;
+  return FLOAT_DIGITS.some((digits) => Number(rounded.toPrecision(digits)) === value) ? rounded : undefined;
+}
+
+/** 2026-01-31 is 20260131. */
+function dayOf(text: string): number | undefined {
+  const [, year, month, day] = /^(\d{4})-?(\d\d)-?(\d\d)$/.exec(text) ?? [];
+  const exists = new Date(`${year}-${month}-${day}T00:00:00Z`).getUTCDate() === Number(day);
+  return exists ? Number(`${year}${month}${day}`) : undefined;
+}
