@@ -155,6 +155,7 @@ run_program() {
       backup) program="$RINGTIDE_HOME/packages/cli/src/backup/main.ts" ;;
       restore) program="$RINGTIDE_HOME/packages/cli/src/restore/main.ts" ;;
       load) program="$RINGTIDE_HOME/packages/cli/src/load/main.ts" ;;
+      import-csv | export-csv) program="$RINGTIDE_HOME/packages/cli/src/$1/main.ts" ;;
       export) program="$RINGTIDE_HOME/packages/nodetool/src/export-helper/main.ts" ;;
     esac
   fi

@@ -124,6 +124,7 @@ describe("the installed command", () => {
       "sync",
       "stop-sync",
       "load",
+      ...["import-csv", "export-csv"],
       ...["backup", "restore"],
       ...["export", "collector", "stop-collector", "synctool", "stop-synctool"],
     ].map((name) => ringtide(name, "--help"));

@@ -23,6 +23,8 @@ const ENTRIES = {
   synctool: "packages/cli/src/synctool/main.ts",
   export: "packages/nodetool/src/export-helper/main.ts",
   load: "packages/cli/src/load/main.ts",
+  "import-csv": "packages/cli/src/import-csv/main.ts",
+  "export-csv": "packages/cli/src/export-csv/main.ts",
   backup: "packages/cli/src/backup/main.ts",
   restore: "packages/cli/src/restore/main.ts",
   "compute-worker": "packages/common/src/node/compute-worker.ts",
@@ -69,6 +71,8 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "stop-synctool.sh": "ringtide stop-synctool",
   "synctool-helper.sh": "ringtide export",
   "load-tsfile.sh": "ringtide load",
+  "import-csv.sh": "ringtide import-csv",
+  "export-csv.sh": "ringtide export-csv",
   "backup.sh": "ringtide backup",
   "restore.sh": "ringtide restore",
 };

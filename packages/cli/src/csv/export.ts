@@ -1,0 +1,103 @@
+import { counted, RingtideError, skipBlank } from "@ringtide/common";
+import { type ColumnBatch, DataType, timeAt } from "@ringtide/tsfile";
+import type { Rows } from "../shell/format.ts";
+import { shownValue, textOf } from "../shell/values.ts";
+import { writeWhole } from "../whole-file.ts";
+import { shown } from "./options.ts";
+import type { Quotes } from "./records.ts";
+import { type Report, rateText } from "./report.ts";
+
+const CHARACTERS_A_WRITE = 256 * 1024;
+const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r" };
+
+export interface ExportParts {
+  /** The path of each file, from 0 on. */
+  readonly pathOf: (number: number) => string;
+  readonly rowsPerFile: number;
+  readonly hasTypes: boolean;
+  readonly quotes: Quotes;
+  readonly timeOf: (ticks: bigint) => string;
+  readonly report: Report;
+  readonly signal: AbortSignal;
+}
+
+/** Refuses a statement that would change something, before it is run. */
+export function requireQuery(sql: string): void {
+  if (/^(?:select|show|count|list)\b/i.test(sql.slice(skipBlank(sql, 0)))) return;
+  throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: an export takes SELECT, SHOW, COUNT and LIST`);
+}
+
+/** Writes a result so that an import reads it back without loss. Each file has the titles. */
+export async function exportRows(result: Rows, parts: ExportParts): Promise<{ rows: number; files: number }> {
+  const { pathOf, rowsPerFile, report, signal } = parts;
+  const batches = result.batches();
+  const hasDevices = result.columns[0]?.name === "Device";
+  const beganMs = performance.now();
+  let [rows, files, row] = [0, 0, 0];
+  let batch: ColumnBatch | undefined;
+  const hasMore = async () => {
+    while (batch === undefined || row === batch.rows) {
+      const next = await batches.next();
+      if (next.done === true) return false;
+      [batch, row] = [next.value, 0];
+    }
+    return true;
+  };
+  try {
+    do {
+      await writeWhole(pathOf(files++), async (append) => {
+        await append(titlesOf(result, parts));
+        for (let left = rowsPerFile; left > 0 && (await hasMore()); ) {
+          let text = "";
+          for (; batch !== undefined && row < batch.rows && left > 0 && text.length < CHARACTERS_A_WRITE; left--) {
+            text += lineOf(batch, row++, hasDevices, parts);
+            rows++;
+          }
+          await append(text);
+          signal.throwIfAborted();
+          report.progress(() => `${counted(rows, "row")}, ${rateText(rows, beganMs)}`);
+        }
+      });
+    } while (await hasMore());
+  } finally {
+    report.clear();
+    await batches.return(undefined);
+  }
+  return { rows, files };
+}
+
+function titlesOf({ columns, hasTime }: Rows, { hasTypes, quotes }: ExportParts): string {
+  const titles = columns.map(({ name, type }, i) =>
+    hasTypes && hasTime && !(i === 0 && name === "Device") ? `${name}(${type})` : name,
+  );
+  return `${[...(hasTime ? ["Time"] : []), ...titles].map((title) => bare(title, quotes)).join(",")}\n`;
+}
+
+function lineOf({ times, columns }: ColumnBatch, row: number, hasDevices: boolean, parts: ExportParts): string {
+  const { quotes, timeOf } = parts;
+  let line = "";
+  for (const column of columns) {
+    const value = shownValue(column, row);
+    if (value === null) line += ",";
+    else if (hasDevices && line === "") line += `,${bare(textOf(value), quotes)}`;
+    else line += column.type === DataType.TEXT ? `,${inQuotes(value as string, quotes)}` : `,${textOf(value)}`;
+  }
+  if (times === undefined) return `${line.slice(1)}\n`;
+  const time = timeOf(timeAt(times, row));
+  // IoTDB's tool never has a time in quotes. So an import knows that these backslashes escape nothing.
+  return `${quotes === "doubled" && line.includes("\\") ? inQuotes(time, quotes) : bare(time, quotes)}${line}\n`;
+}
+
+/** Texts always have quotes: so "", "null" and "12" stay texts. */
+function inQuotes(text: string, quotes: Quotes): string {
+  return `"${quotes === "doubled" ? text.replaceAll('"', '""') : escaped(text)}"`;
+}
+
+function bare(text: string, quotes: Quotes): string {
+  if (quotes === "backslash") return escaped(text);
+  return /[",\r\n\\]/.test(text) ? inQuotes(text, quotes) : text;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll(/[\\,\r\n]/g, (sign) => ESCAPES[sign] ?? `\\${sign}`);
+}

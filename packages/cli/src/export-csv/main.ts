@@ -1,0 +1,57 @@
+import { existsSync } from "node:fs";
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { counted, type Precision, printable, RingtideError, skipBlank } from "@ringtide/common";
+import { diskError } from "@ringtide/common/node";
+import { splitStatements } from "@ringtide/sql";
+import { exportRows, requireQuery } from "../csv/export.ts";
+import { type Running, runProgram } from "../csv/program.ts";
+import { piecesOf } from "../csv/text.ts";
+import { timeWriter } from "../csv/time-format.ts";
+import { decodeLines } from "../shell/decode.ts";
+import { parseFlags } from "./flags.ts";
+
+/* The program that export-csv.sh runs. */
+
+const flags = await parseFlags(process.argv.slice(2));
+
+/** IoTDB's files have a query in each line, and need no semicolons. */
+async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
+  let text = flags.query ?? "";
+  if (flags.sqlFile !== undefined)
+    for await (const lines of decodeLines(piecesOf(flags.sqlFile, signal), undefined)) text += lines;
+  const { statements, rest } = splitStatements(text);
+  const all = statements.length === 0 && flags.sqlFile !== undefined ? text.split("\n") : [...statements, rest];
+  const queries = all.filter((sql) => skipBlank(sql, 0) < sql.length);
+  if (queries.length === 0) throw new RingtideError("SQL_SYNTAX", `${flags.sqlFile ?? "-q"} has no query`);
+  for (const sql of queries) requireQuery(sql);
+  return queries;
+}
+
+async function exportQuery(sql: string, number: number, { session, report, signal }: Running): Promise<void> {
+  const { target, prefixFileName, linesPerFile, timeout, quotes } = flags;
+  const pathOf = (part: number) =>
+    join(target, `${prefixFileName}${number}${linesPerFile === undefined ? "" : `_${part}`}.csv`);
+  const timeOf = timeWriter(flags.timeFormat, session.cluster.precision as Precision, flags.zone ?? "UTC");
+  const result = await session.execute(sql, { signal, ...(timeout > 0 && { timeoutMs: timeout }) });
+  const parts = { pathOf, rowsPerFile: linesPerFile ?? Infinity, hasTypes: flags.datatype, quotes, timeOf };
+  const { rows, files } = await exportRows(result, { ...parts, report, signal }).catch((error: unknown) => {
+    report.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
+    throw error;
+  });
+  for (const note of result.notes) report.say(`note: ${note}`);
+  if (["local", "replica"].includes(result.served))
+    report.say("note: served by a replica that may be behind the leader");
+  if (linesPerFile !== undefined && existsSync(pathOf(files)))
+    report.say(`note: the files from ${pathOf(files)} on are of an earlier export`);
+  const paths = files === 1 ? pathOf(0) : `${files} files, ${pathOf(0)} to ${pathOf(files - 1)}`;
+  process.stdout.write(`${printable(`exported ${counted(rows, "row")} to ${paths}`)}\n`);
+}
+
+await runProgram(flags, async (running) => {
+  const queries = await queriesOf(running.signal);
+  await mkdir(flags.target, { recursive: true }).catch((error: unknown) => {
+    throw diskError("create", flags.target, error);
+  });
+  for (const [number, sql] of queries.entries()) await exportQuery(sql, number, running);
+});

@@ -1,0 +1,54 @@
+import { VERSION } from "@ringtide/common";
+import yargs from "yargs";
+import { BATCH_FIELDS } from "../csv/import.ts";
+import { checkCount, checkShared, HELP_COLUMNS, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
+import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
+
+const NAMES = {
+  ...READ_NAMES,
+  "-fd": "fail-dir",
+  "-batch": "batch",
+  "--batch_size": "batch",
+  "-lpf": "lines-per-failed-file",
+  "-linesPerFailedFile": "lines-per-failed-file",
+  "-tn": "thread-num",
+};
+const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE] FILE|DIR…
+
+Imports CSV files. Their titles are Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with or without types, or any names together with --into. Encoding, separator and the forms of dates and numbers are found in the file. Rejected rows go to FILE.failed.csv. An import that was stopped goes on when it is started again with the same arguments.`;
+const EPILOGUE = `Exit code: 0 when all is imported; 1 when something was rejected or left out, or the import has stopped; 130 after Ctrl-C.
+The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -aligned, -lpf, -tn.`;
+
+export function parseFlags(argv: readonly string[]) {
+  // The flag for a path may be repeated, as paths without it.
+  return yargs(withOwnNames(argv, NAMES).filter((word) => !["-s", "-f", "--source"].includes(word)))
+    .scriptName("import-csv.sh")
+    .usage(USAGE)
+    .options(SHARED_FLAGS)
+    .options(READ_FLAGS)
+    .option("fail-dir", { type: "string", describe: "also -fd: for rejected rows and progress (default: beside FILE)" })
+    .option("batch", {
+      type: "number",
+      default: BATCH_FIELDS,
+      describe: "also -batch: most fields that are sent at once",
+    })
+    .option("lines-per-failed-file", { type: "number", hidden: true }) // all rejected rows are in one file
+    .option("thread-num", { type: "number", hidden: true }) // files are imported in their order
+    .help("help")
+    .example("$0 dump0.csv", "what export-csv.sh or IoTDB's tool has written")
+    .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "a table of a spreadsheet")
+    .epilogue(EPILOGUE)
+    .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
+    .check((flags) => {
+      if (flags._.length === 0) throw new Error("name a CSV file or a folder");
+      checkShared(flags);
+      checkCount("-batch", flags.batch);
+      readOptionsOf(flags);
+      return true;
+    })
+    .strictOptions()
+    .showHelpOnFail(false, "import-csv.sh --help explains all")
+    .version(VERSION)
+    .wrap(HELP_COLUMNS)
+    .parseAsync();
+}

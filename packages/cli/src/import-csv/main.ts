@@ -1,0 +1,46 @@
+import { readdir, stat } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { hasCode, printable, RingtideError } from "@ringtide/common";
+import { diskError } from "@ringtide/common/node";
+import { importFile } from "../csv/import.ts";
+import { runProgram } from "../csv/program.ts";
+import { readOptionsOf } from "../csv/read-flags.ts";
+import { REJECTS_SUFFIX } from "../csv/rejects.ts";
+import { unreadable } from "../csv/text.ts";
+import { parseFlags } from "./flags.ts";
+
+/* The program that import-csv.sh runs. */
+
+/** The file itself, or those of a folder. dump0_10.csv comes after dump0_9.csv. */
+async function filesOf(path: string): Promise<readonly string[]> {
+  let names: readonly string[];
+  try {
+    if (!(await stat(path)).isDirectory()) return [path];
+    names = await readdir(path);
+  } catch (error) {
+    throw diskError("read", path, error);
+  }
+  const found = names.filter((name) => /^[^.].*\.(?:csv|tsv|txt)$/is.test(name) && !name.endsWith(REJECTS_SUFFIX));
+  if (found.length === 0) throw unreadable(path, "the folder has no file that ends with .csv, .tsv or .txt");
+  return found.sort(new Intl.Collator("en", { numeric: true }).compare).map((name) => join(path, name));
+}
+
+const flags = await parseFlags(process.argv.slice(2));
+await runProgram(flags, async (running) => {
+  const files = (await Promise.all(flags._.map((path) => filesOf(String(path))))).flat();
+  if (flags.failDir !== undefined && new Set(files.map((path) => basename(path))).size < files.length)
+    throw new RingtideError("CONFIG_INVALID_VALUE", "-fd: files of the same name would share one for rejected rows");
+  const parts = { ...running, options: readOptionsOf(flags), directory: flags.failDir, batchFields: flags.batch };
+  for (const path of files) {
+    try {
+      const { summary, isWhole } = await importFile(path, parts);
+      process.stdout.write(`${printable(summary)}\n`);
+      if (!isWhole) process.exitCode = 1;
+    } catch (error) {
+      // These concern one file. Others would meet the next file too.
+      if (!hasCode(error, "CSV_UNREADABLE", "CSV_AMBIGUOUS")) throw error;
+      running.report.say(`${error.code}: ${error.message}`);
+      process.exitCode = 1;
+    }
+  }
+});
