@@ -177,3 +177,13 @@ it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected ro
   expect(await rowsOf("SELECT count(v) FROM root.a.d")).toEqual([expect.arrayContaining([29_700n])]);
   expect(existsSync(`${cwd}/long.csv.progress`)).toBe(false);
 });
+
+it("has the shell write its answers to --output, which a failure leaves as it was", async () => {
+  await session.execute("INSERT INTO root.a.d(time, v) VALUES (1, 1.5)");
+  const words = ["-e", "SELECT v FROM root.a.d", "--output", "rows"];
+  expect(await succeeds("start-cli.sh", ...words, "--format", "json")).toBe("");
+  expect(textOf("rows")).toBe('{"Time":1,"root.a.d.v":1.5}\n');
+  const { code, err } = await run("start-cli.sh", ...words, "--format", "csv", "-e", "SELECT");
+  expect([code, err]).toEqual([1, expect.stringContaining("rows was not written")]);
+  expect([readdirSync(cwd), textOf("rows")]).toEqual([["rows"], '{"Time":1,"root.a.d.v":1.5}\n']);
+});

@@ -72,6 +72,22 @@ export function terminalCases(shared: () => Shared): void {
       await terminal.sees(PROMPT);
     });
 
+    it("imports and exports CSV files, and stays open after their errors", async () => {
+      const { directory, session } = shared();
+      writeFileSync(`${directory}/meter.csv`, "Date;kWh\n03/04/2026;1,5\n");
+      const command = "\\import ~/meter.csv INTO root.csv.meter";
+      expect(await answerTo(command)).toContain("CSV_AMBIGUOUS");
+      expect(await answerTo(`${command} --days`)).toContain("Unknown argument: days");
+      expect(await answerTo(`${command} --dates dmy`)).toContain("imported 1 row");
+      expect(await answerTo("\\export '~/the rows.csv' SELECT * FROM root.csv.meter")).toContain("1 row, ");
+      expect(readFileSync(`${directory}/the rows.csv`, "utf8")).toBe(
+        "Time,root.csv.meter.kWh(DOUBLE)\n2026-04-03T00:00:00.000Z,1.5\n",
+      );
+      expect(await answerTo("\\export x.csv DELETE STORAGE GROUP root.csv")).toContain("is no query");
+      expect(await answerTo("\\export SELECT * FROM root")).toContain("write \\export FILE SELECT");
+      await session.execute("DELETE STORAGE GROUP root.csv");
+    });
+
     it("has short forms for what there is", async () => {
       expect(await answerTo("\\l")).toMatch(/│ Database +│.*│ root\.plant +│/s);
       expect(await answerTo("\\d")).toMatch(/│ devices +│.*│ root\.plant\.hall +│/s);

@@ -13,7 +13,7 @@ it("refuses invalid flags", async () => {
     [["--format", "xml"], "Invalid values"],
     [["--encoding", "klingon"], "--encoding: 'klingon' is not known"],
     [["--format", "parquet"], "needs a file: --output FILE"],
-    [["--output", "rows.csv", "--format", "csv"], "Other formats go to standard output"],
+    [["--format", "csv", "--output"], "--output needs the name of a file"],
     [["--exact", "--for-spreadsheets"], "exclude each other"],
     [["--nothing"], "Unknown argument: nothing"],
     [["a statement"], "Unknown argument: a statement"],

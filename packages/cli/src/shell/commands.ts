@@ -6,6 +6,8 @@ export type Command =
   | { readonly kind: "describe"; readonly path: string }
   /** Undefined: plot the last query. */
   | { readonly kind: "plot"; readonly sql: string | undefined }
+  /** `rest`: how the file is read, or the query whose rows it gets. */
+  | { readonly kind: "import" | "export"; readonly file: string; readonly rest: string }
   /** Undefined: switch to the other state. */
   | { readonly kind: "pager"; readonly isOn: boolean | undefined }
   | { readonly kind: "unknown"; readonly message: string };
@@ -17,6 +19,8 @@ export const COMMANDS: ReadonlyMap<string, string> = new Map([
   ["\\?", ""],
   ["\\d", "SHOW TIMESERIES "],
   ["\\dd", "SHOW DEVICES "],
+  ["\\export", ""],
+  ["\\import", ""],
   ["\\l", "SHOW DATABASES "],
   ["\\pager", ""],
   ["\\plot", ""],
@@ -33,6 +37,10 @@ Short forms, on one line and without a semicolon:
   \\dd [PATH]        devices
   \\d PATH           the series of a device, or below a path; without a path: devices
   \\plot SELECT ...  draws the answer; alone: that of the last SELECT
+  \\import FILE [INTO DEVICE]
+                    imports a CSV file: docs/csv.md
+  \\export FILE SELECT ...
+                    writes the answer to a CSV file
   \\pager [on|off]   whether long answers go through a pager
   \\?                this text; also: help
   \\q                leaves; also: exit, quit, Ctrl-D
@@ -56,6 +64,10 @@ export function commandOf(line: string): Command {
       return rest === "" ? { kind: "run", sql: "SHOW DEVICES" } : { kind: "describe", path: rest };
     case "\\plot":
       return { kind: "plot", sql: rest === "" ? undefined : rest };
+    case "\\import":
+      return fileCommand("import", rest);
+    case "\\export":
+      return fileCommand("export", rest);
     case "\\pager":
       if (rest === "") return { kind: "pager", isOn: undefined };
       if (rest === "on" || rest === "off") return { kind: "pager", isOn: rest === "on" };
@@ -63,4 +75,13 @@ export function commandOf(line: string): Command {
     default:
       return { kind: "unknown", message: `${name} is no command; \\? lists them` };
   }
+}
+
+/** A name with blanks stands in quotes. */
+function fileCommand(kind: "import" | "export", text: string): Command {
+  const [, single, double, bare, rest = ""] = /^(?:'([^']+)'|"([^"]+)"|(\S+))\s*(.*)$/s.exec(text) ?? [];
+  const file = single ?? double ?? bare;
+  const isWhole = kind === "import" || (rest !== "" && !/^select$/i.test(bare ?? ""));
+  if (file !== undefined && isWhole) return { kind, file, rest };
+  return { kind: "unknown", message: `write \\${kind} FILE ${kind === "import" ? "[INTO DEVICE]" : "SELECT ..."}` };
 }

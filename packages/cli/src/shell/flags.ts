@@ -31,7 +31,7 @@ export function parserOf(flags: readonly string[]) {
       default: "table" as const,
       describe: "how rows are printed",
     })
-    .option("output", { alias: "o", type: "string", describe: "parquet: the file that gets the rows" })
+    .option("output", { alias: "o", type: "string", describe: "the file that gets the rows, in any format" })
     .option("for-spreadsheets", {
       type: "boolean",
       default: false,
@@ -87,6 +87,5 @@ export type Flags = Awaited<ReturnType<ReturnType<typeof parserOf>["parseAsync"]
 
 function checkOutput(format: string, output: string | undefined): void {
   if (format === "parquet" && (output ?? "") === "") throw new Error("--format parquet needs a file: --output FILE");
-  if (format !== "parquet" && output !== undefined)
-    throw new Error("--output is for --format parquet. Other formats go to standard output: > FILE");
+  if (output === "") throw new Error("--output needs the name of a file");
 }

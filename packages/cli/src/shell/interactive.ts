@@ -204,6 +204,12 @@ class Shell {
         if (this.#lastQuery === undefined) return say("there is no last SELECT yet: \\plot SELECT ... draws one\n");
         return this.#execute(this.#lastQuery, signal, { print: plotPrinter(this.#screen.rows, signsFor(process.env)) });
       }
+      case "import":
+      case "export": {
+        if (this.#bytes.spoiled(line)) return say(NOT_UTF8);
+        const { runCsvCommand } = await import("./csv-commands.ts"); // only now: a shell has to start at once
+        return runCsvCommand(this.#session, command, this.#options, signal);
+      }
       case "pager":
         this.#usesPager = command.isOn ?? !this.#usesPager;
         return say(`the pager is ${this.#usesPager ? "on" : "off"}\n`);

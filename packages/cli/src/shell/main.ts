@@ -2,6 +2,7 @@ import type { Session } from "@ringtide/client";
 import { asRingtideError, type Precision, printable, printableMessage, RingtideError } from "@ringtide/common";
 import { explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { openSession } from "../open-session.ts";
+import { writeWhole } from "../whole-file.ts";
 import { interruption, plainAnswer } from "./answer.ts";
 import { one, takeStatements, typedStatements } from "./arguments.ts";
 import { runBatch } from "./batch.ts";
@@ -63,8 +64,23 @@ async function batch(session: Session, options: ShellOptions, { statements, enco
   else if (run > 1 || statements === undefined) say(`stopped at statement ${run}; --continue goes on after an error\n`);
 }
 
-async function printOf({ output }: Flags): Promise<Print> {
-  if (output === undefined) return printRows;
+/** Like `batch`, with all answers in one file. An older file stays unless the statements have run to their end. */
+async function batchInto(path: string, session: Session, options: ShellOptions, input: Input): Promise<void> {
+  const stopped = new Error("the statements have not run to their end");
+  try {
+    await writeWhole(path, async (append) => {
+      const answer = () => ({ ...plainAnswer(), write: append });
+      await batch(session, { ...options, style: { ...options.style, width: 0 }, answer }, input);
+      if (process.exitCode === EXIT_INTERRUPTED || (process.exitCode === 1 && !input.goOn)) throw stopped;
+    });
+  } catch (error) {
+    if (error !== stopped) throw error;
+    say(`${printable(path)} was not written\n`);
+  }
+}
+
+async function printOf({ output, format }: Flags): Promise<Print> {
+  if (output === undefined || format !== "parquet") return printRows;
   const { parquetPrinter } = await import("./parquet.ts"); // only then: a shell has to start at once
   return parquetPrinter(output);
 }
@@ -79,6 +95,11 @@ async function run(argv: readonly string[]): Promise<void> {
     throw new RingtideError("CONFIG_INVALID_VALUE", "--encoding is for -e and standard input: a terminal sends UTF-8");
   if (isInteractive && args.format === "parquet")
     throw new RingtideError("CONFIG_INVALID_VALUE", "--format parquet is for one statement: -e SQL");
+  if (isInteractive && args.output !== undefined)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      "--output is for -e and standard input: at a terminal, use \\export",
+    );
   leaveWithReader();
   const credentials = await readCredentials(args);
   const tls = readTls(args);
@@ -115,7 +136,9 @@ async function run(argv: readonly string[]): Promise<void> {
       );
       await runInteractive(session, options, args.pager);
     } else {
-      await batch(session, options, { statements, encoding, goOn: args.continue });
+      const input = { statements, encoding, goOn: args.continue };
+      if (args.output === undefined || args.format === "parquet") await batch(session, options, input);
+      else await batchInto(args.output, session, options, input);
       if (hasFormulas && !args.exact && !args.forSpreadsheets) say(FORMULA_NOTE);
     }
   } finally {

@@ -1,0 +1,64 @@
+import { homedir } from "node:os";
+import type { Session } from "@ringtide/client";
+import { printable, RingtideError } from "@ringtide/common";
+import yargs from "yargs";
+import { exportRows, requireQuery } from "../csv/export.ts";
+import { importFile } from "../csv/import.ts";
+import type { ReadOptions } from "../csv/options.ts";
+import { withOwnNames } from "../csv/program.ts";
+import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
+import { Report } from "../csv/report.ts";
+import { timeWriter } from "../csv/time-format.ts";
+import type { Command } from "./commands.ts";
+import { runStatement, type ShellOptions } from "./statement.ts";
+
+/* \import and \export. */
+
+/** Runs the command and prints its outcome, or its error. */
+export async function runCsvCommand(
+  session: Session,
+  { kind, file, rest }: Extract<Command, { kind: "import" | "export" }>,
+  options: ShellOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = file.replace(/^~(?=\/)/, homedir);
+  const report = new Report();
+  try {
+    if (kind === "import") {
+      const { summary } = await importFile(path, { session, options: optionsOf(rest, options), report, signal });
+      return report.say(summary);
+    }
+    requireQuery(rest);
+    const timeOf = timeWriter("ISO8601", options.style.precision, options.style.zone);
+    const parts = { pathOf: () => path, rowsPerFile: Infinity, hasTypes: true, timeOf, report, signal };
+    await runStatement(session, rest, options, signal, {
+      print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled" })).rows,
+    });
+  } catch (error) {
+    const { code, message } = options.explained(error);
+    report.clear();
+    options.say(`${code}: ${printable(message)}\n`);
+  }
+}
+
+/** Of `INTO root.plant.d1 --dates dmy`. */
+function optionsOf(text: string, { style }: ShellOptions): ReadOptions {
+  const words = (text.match(/(?:'[^']*'|"[^"]*"|`[^`]*`|\S)+/g) ?? []).map((word) =>
+    /^into$/i.test(word) ? "--into" : word.replace(/^(["'])(.*)\1$/, "$2"),
+  );
+  try {
+    const flags = yargs(withOwnNames(words, READ_NAMES))
+      .options(READ_FLAGS)
+      .parserConfiguration({ "duplicate-arguments-array": false })
+      .help(false)
+      .version(false)
+      .strict()
+      .fail(false)
+      .parseSync();
+    // The shell shows times in UTC too, unless it was given a zone.
+    return readOptionsOf({ ...flags, zone: flags.zone ?? (style.zone === "UTC" ? undefined : style.zone) });
+  } catch (error) {
+    if (error instanceof RingtideError || !(error instanceof Error)) throw error;
+    throw new RingtideError("CONFIG_INVALID_VALUE", `\\import: ${error.message.replaceAll(/\s+/g, " ")}`);
+  }
+}
