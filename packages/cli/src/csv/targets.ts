@@ -52,7 +52,9 @@ export class Targets {
     if (this.#known.size > MAX_KNOWN_DEVICES) this.#known.clear();
     const keys = new Set(records.map((record) => this.#keyOf(record)).filter((key) => !this.#known.has(key)));
     await someAtOnce([...keys], async (key) => {
-      this.#known.set(key, await this.#find(key));
+      // A part of a text would keep the whole piece of the file in memory.
+      const copy = Buffer.from(key).toString();
+      this.#known.set(copy, await this.#find(copy));
     });
   }
 
