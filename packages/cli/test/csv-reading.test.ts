@@ -92,6 +92,13 @@ it.each<[string, ReadOptions, string]>([
   expect(await read(`Time,root.a.d.v\n${time},1\n`, options)).toEqual([[at(expected), 1]]);
 });
 
+it("keeps all digits of a time in a cluster of nanoseconds", () => {
+  const times = new TimeReader({ order: "dmy", hasDates: true }, {}, "ns");
+  expect(times.ticksOf("1677-09-21T00:12:43.145224192Z")).toBe(-(2n ** 63n));
+  expect(times.ticksOf("1970-01-01T00:00:59.9Z")).toBe(59_900_000_000n);
+  expect(times.ticksOf("2262-04-11T23:47:16.854775808Z")).toBeInstanceOf(Refusal);
+});
+
 it("decides dates by the whole column, also by its last row", async () => {
   const rows = await read(`Time,v\n${"03/04/2026,1\n".repeat(10_000)}04/13/2026,2\n`);
   expect(rows[0]).toEqual([at("2026-03-04T00:00Z"), 1]);

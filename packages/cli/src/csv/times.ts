@@ -11,6 +11,7 @@ const WHOLE = /^-?\d{1,18}$/;
 /** The minute, the seconds, their fraction, and the offset. */
 const ISO = /^(-?\d{4}-\d\d-\d\d[T ]\d\d:\d\d):([0-5]\d)(?:\.(\d+))?(Z|[+\u2212-][\d:]{2,8})?$/;
 const NANOS = { s: 1_000_000_000n, ms: 1_000_000n, us: 1000n, ns: 1n } as const;
+const DIGITS = { ms: 3, us: 6, ns: 9 } as const;
 const DAY_MS = 86_400_000;
 /** The number that spreadsheets have for 1970-01-01. */
 const DAY_OF_1970 = 25_569;
@@ -146,6 +147,10 @@ export class TimeReader {
       this.#minuteTicks = this.#ofMinute(minute, offset);
     }
     if (this.#minuteTicks instanceof Refusal) return this.#minuteTicks;
+    const spareDigits = DIGITS[this.#precision] - fraction.length;
+    // Most rows come here. The ticks of a minute are exact in a number, which is faster than a bigint.
+    if (spareDigits >= 0)
+      return inRange(this.#minuteTicks + BigInt(Number(seconds + fraction) * 10 ** spareDigits), text);
     if (fraction.length > 20) return new Refusal(`${shown(text)} is no time`);
     return this.#ticks(this.#minuteTicks, BigInt(seconds + fraction) * NANOS.s, fraction.length, text);
   }
@@ -168,9 +173,12 @@ export class TimeReader {
     const divisor = NANOS[this.#precision] * 10n ** BigInt(decimals);
     if (scaledNanos % divisor !== 0n)
       return new Refusal(`${shown(text)} is finer than ${this.#precision} which the cluster keeps`);
-    const ticks = base + scaledNanos / divisor;
-    return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is beyond the range of times`);
+    return inRange(base + scaledNanos / divisor, text);
   }
+}
+
+function inRange(ticks: bigint, text: string): bigint | Refusal {
+  return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is beyond the range of times`);
 }
 
 /** Where clocks change, two rows would get the same time, and one would overwrite the other. */
