@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addNode, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
@@ -218,7 +218,8 @@ runCommand(async () => {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-backups-"));
   atExit(() => rmSync(directory, { recursive: true, force: true }));
   const state = await startTestCluster({ flags: args.settings });
-  atExit(() => endNow(state.directory));
+  // A run that gets to its end has removed the cluster.
+  atExit(() => existsSync(state.directory) && endNow(state.directory));
   const destination = await startDestination(store, directory);
   atExit(() => destination.server?.kill());
   await mustHold(() => run(new Site(state, destination, new SeededRandom(seed), directory), kills));
