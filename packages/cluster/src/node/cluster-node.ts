@@ -102,7 +102,8 @@ export class ClusterNode {
       if (!identity.storesMade) {
         // A node that joins has no vote before it has what the others have.
         if (memberOf(record.members, identity.nodeUuid) === undefined) await log.forget(META_GROUP);
-        await disk.unlink(`${options.dataDirectory}/${RESTORE_FILE}`);
+        const restoreNote = `${options.dataDirectory}/${RESTORE_FILE}`;
+        if ((await disk.stat(restoreNote)) !== undefined) await disk.unlink(restoreNote);
         await markStoresMade(disk, store.kv, options.dataDirectory, identity);
       }
       const cluster = await RunningCluster.open({

@@ -83,8 +83,9 @@ export class BackupLinks {
   }
 
   /** Removes links from before the restart. */
-  start(): Promise<void> {
-    return this.#options.disk.removeDir(this.#options.directory);
+  async start(): Promise<void> {
+    const { disk, directory } = this.#options;
+    if ((await disk.stat(directory)) !== undefined) await disk.removeDir(directory);
   }
 
   /**
