@@ -4,11 +4,9 @@ import { printable, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError, createDisk, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
 import { openStore } from "@ringtide/object-store";
 import yargs from "yargs";
+import { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS } from "../conventions.ts";
 
 /* What backup.sh, restore.sh and local-cluster.sh share. */
-
-const EXIT_INTERRUPTED = 130;
-const HELP_COLUMNS = 110;
 
 export const MACHINE = { clock: holdingClock, random: systemRandom, disk: createDisk() };
 
@@ -84,8 +82,7 @@ export function commandLine(script: string, words: readonly string[], exitCode =
 /** Runs a program until it ends, or is told to stop. An error ends it with `exitCode`. */
 export async function runUntilStopped(run: (signal: AbortSignal) => Promise<void>, exitCode = 1): Promise<void> {
   const stop = new AbortController();
-  for (const name of ["SIGINT", "SIGTERM"])
-    process.once(name, () => stop.abort(new RingtideError("QUERY_CANCELLED", "interrupted")));
+  abortOnInterrupt(stop);
   try {
     await run(stop.signal);
   } catch (error) {

@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, RingtideError } from "@ringtide/common";
+import { asRingtideError } from "@ringtide/common";
 import {
   CREDENTIAL_FLAGS,
   explainRefusal,
@@ -9,14 +9,13 @@ import {
   withPasswordFlag,
 } from "@ringtide/common/node";
 import { offsetsOf } from "@ringtide/sql";
+import { abortOnInterrupt, EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { Report } from "./report.ts";
 
 /* What import-csv.sh and export-csv.sh share: flags, the session, Ctrl-C and the exit code. */
 
 const DEFAULT_PORT = 55560;
-const EXIT_INTERRUPTED = 130;
-export const HELP_COLUMNS = 110;
 
 export const SHARED_FLAGS = {
   host: { alias: "h", type: "string", default: "127.0.0.1", describe: "host of a node" },
@@ -91,8 +90,7 @@ export async function runProgram(flags: Flags, work: (running: Running) => Promi
   try {
     const credentials = await readCredentials(flags);
     const session = await openSession(flags, credentials, readTls(flags));
-    for (const name of ["SIGINT", "SIGTERM"])
-      process.once(name, () => abort.abort(new RingtideError("QUERY_CANCELLED", "interrupted")));
+    abortOnInterrupt(abort);
     // A call that waits for a cluster without a majority ends with the session.
     abort.signal.addEventListener("abort", () => void session.close());
     try {

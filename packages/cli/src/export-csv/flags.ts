@@ -1,6 +1,7 @@
 import { VERSION } from "@ringtide/common";
 import yargs from "yargs";
-import { checkCount, checkShared, HELP_COLUMNS, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
+import { HELP_COLUMNS } from "../conventions.ts";
+import { checkCount, checkShared, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
 import { timeWriter } from "../csv/time-format.ts";
 
 const NAMES = {

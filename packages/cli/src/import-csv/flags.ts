@@ -1,7 +1,8 @@
 import { VERSION } from "@ringtide/common";
 import yargs from "yargs";
+import { HELP_COLUMNS } from "../conventions.ts";
 import { BATCH_FIELDS } from "../csv/import.ts";
-import { checkCount, checkShared, HELP_COLUMNS, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
+import { checkCount, checkShared, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
 import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
 
 const NAMES = {

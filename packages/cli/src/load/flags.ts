@@ -1,10 +1,10 @@
 import { VERSION } from "@ringtide/common";
 import { CREDENTIAL_FLAGS, TLS_FLAGS, withPasswordFlag } from "@ringtide/common/node";
 import yargs from "yargs";
+import { HELP_COLUMNS } from "../conventions.ts";
 import { ACTIONS } from "./afterwards.ts";
 
 const DEFAULT_PORT = 55560;
-const HELP_COLUMNS = 110;
 const TIME_ENCODERS = ["TS_2DIFF", "PLAIN", "REGULAR", "RLE", "GORILLA", "ZIGZAG", "CHIMP", "SPRINTZ", "RLBE"] as const;
 /** IoTDB's flags of two letters, which yargs would read as two flags. */
 const LONG_NAMES: Readonly<Record<string, string>> = {

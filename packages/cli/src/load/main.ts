@@ -3,6 +3,7 @@ import type { Session } from "@ringtide/client";
 import { asRingtideError, bytesText, counted, type Disk, printable, RingtideError } from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
+import { EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { progressLines } from "../progress-lines.ts";
 import { storageGroupsOf } from "../storage-groups.ts";
@@ -12,8 +13,6 @@ import { Load, type Outcome } from "./load.ts";
 import { type Place, Progress } from "./progress.ts";
 
 /* The program that load-tsfile.sh runs. */
-
-const EXIT_INTERRUPTED = 130;
 
 /** Names in files are anybody's text. */
 const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);

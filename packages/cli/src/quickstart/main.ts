@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { printable, printableLines, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
 import yargs from "yargs";
+import { EXIT_INTERRUPTED } from "../conventions.ts";
 import { quickstartDirectory } from "../installation.ts";
 import { destroyCluster, killNode, restartNode, startCluster } from "../local-cluster/local-cluster.ts";
 import { type LocalNode, nodeOf, portOf } from "../local-cluster/state.ts";
@@ -28,7 +29,6 @@ const QUERIES: readonly (readonly [string, string])[] = [
 const NODES = 3;
 const DEFAULT_DIRECTORY = quickstartDirectory(homedir());
 const VICTIM = 2;
-const EXIT_INTERRUPTED = 130;
 
 function sql(node: LocalNode, statement: string, ...flags: readonly string[]): void {
   runCommand("sql", ["-p", portOf(node.rpc), ...flags, "-e", statement]);

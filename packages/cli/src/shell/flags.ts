@@ -1,10 +1,10 @@
 import { VERSION } from "@ringtide/common";
 import { CREDENTIAL_FLAGS, TLS_FLAGS } from "@ringtide/common/node";
 import yargs from "yargs";
+import { HELP_COLUMNS } from "../conventions.ts";
 import { isEncoding } from "./decode.ts";
 
 const DEFAULT_PORT = 55560;
-const HELP_COLUMNS = 110;
 const EPILOGUE = `Formats
   table  At a terminal the path that all columns share stands once above them.
   csv    RFC 4180 with a line of names: null is an empty field, an empty text is "".

@@ -1,6 +1,7 @@
 import type { Session } from "@ringtide/client";
 import { asRingtideError, type Precision, printable, printableMessage, RingtideError } from "@ringtide/common";
 import { explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
+import { EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { writeWhole } from "../whole-file.ts";
 import { interruption, plainAnswer } from "./answer.ts";
@@ -11,11 +12,9 @@ import { type Flags, parserOf } from "./flags.ts";
 import { printRows } from "./format.ts";
 import { runInteractive } from "./interactive.ts";
 import { leaveWithReader, out, say } from "./output.ts";
-
 import type { Print, ShellOptions } from "./statement.ts";
 import { explainWait } from "./waiting.ts";
 
-const EXIT_INTERRUPTED = 130;
 const FORMULA_NOTE =
   "note: a spreadsheet would run some of these texts as formulas. --for-spreadsheets prevents that; --exact says that no spreadsheet reads them\n";
 
