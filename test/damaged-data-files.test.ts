@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
@@ -115,8 +115,10 @@ it("fails no query and no write, loses no row, and has whole files again after a
   const [a, b, c, d, e, f] = [...sound.keys()] as [string, string, string, string, string, string];
   const soundOf = (name: string) => sound.get(name) as Buffer;
   const areWhole = async () => {
+    // A file that was removed is missing until it is repaired.
+    const has = (path: string, bytes: Buffer) => existsSync(path) && readFileSync(path).equals(bytes);
     const isWhole = () =>
-      [...sound].every(([name, bytes]) => [1, 2, 3].every((node) => readFileSync(pathAt(node, name)).equals(bytes)));
+      [...sound].every(([name, bytes]) => [1, 2, 3].every((node) => has(pathAt(node, name), bytes)));
     if (!isWhole()) await readEverywhere();
     return isWhole();
   };

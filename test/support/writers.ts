@@ -38,6 +38,8 @@ export class Writer {
     this.#session = await connect({ addresses: this.#addresses, ...this.#how });
     this.#lastMs = performance.now();
     this.#done = this.#run(this.#session);
+    // `stop` reports it. A test that fails before would leave the error to the next one.
+    this.#done.catch(() => undefined);
   }
 
   async #run(session: Session): Promise<void> {
