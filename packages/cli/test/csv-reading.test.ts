@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
 import { timeTextOf } from "../src/csv/layout.ts";
+import { shortDecimal } from "../src/csv/numbers.ts";
 import { type ReadOptions, Refusal } from "../src/csv/options.ts";
 import { isRow, planOf, wrongWidth } from "../src/csv/plan.ts";
 import { recordsOf } from "../src/csv/records.ts";
@@ -148,4 +149,28 @@ it("reads rows that span the pieces in which a file is read", async () => {
   const texts = Array.from({ length: 300 }, (_, i) => `ä"\r\n,`.repeat(i === 150 ? 50_000 : i));
   const lines = texts.map((text, i) => `${i},"${text.replaceAll('"', '""')}"\r\n`);
   expect(await read(`Time,s\r\n${lines.join("")}`)).toEqual(texts.map((text, i) => [BigInt(i), text]));
+});
+
+it("reads a type in the brackets of East Asian keyboards", async () => {
+  expect(await read("Time,v\uff08INT64\uff09\n1,7\n")).toEqual([[1n, 7n]]);
+});
+
+it.each([
+  ["early 0.12", 'Time,root.a.d.t,root.a.d.v\n1,"a \\"b\\", c",1.5\n2,plain,\n'],
+  ["later 0.12 and 0.13", 'Time,root.a.d.t(TEXT),root.a.d.v(DOUBLE)\n1,"a "b"\\, c",1.5\n2,"plain",\n'],
+])("reads texts as IoTDB's tool of %s writes them", async (_, content) => {
+  expect(await read(content, {})).toEqual([
+    [1n, 'a "b", c', 1.5],
+    [2n, "plain", null],
+  ]);
+});
+
+it("reads short decimals to the bit as JavaScript does, and leaves other fields to the full reader", () => {
+  for (let i = 0; i < 20_000; i++) {
+    const digits = String(BigInt(i) ** 7n).slice(0, 1 + (i % 14));
+    const text = `${i % 2 === 0 ? "-" : ""}${digits.slice(0, i % 5)}.${digits.slice(i % 5) || "0"}`;
+    expect(shortDecimal(text), text).toBe(Number(text));
+  }
+  for (const text of ["", "-", ".", "-.", "1.", "1.2.3", "1e3", " 1", "1-", "0.1234567890123456"])
+    expect(shortDecimal(text), text).toBeUndefined();
 });

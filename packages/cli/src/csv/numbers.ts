@@ -28,3 +28,22 @@ export function plainNumber(given: string, sign: DecimalSign): string | undefine
   if (word === null) return undefined;
   return word[2] === undefined ? `${word[1]}Infinity` : "NaN";
 }
+
+const [ZERO, NINE, POINT, MINUS] = [48, 57, 46, 45];
+/** Numbers of so many digits are exact in a double, and so are these powers. Their quotient is then rounded once. */
+const POWERS_OF_TEN = Array.from({ length: 16 }, (_, digits) => Number(`1e${digits}`));
+
+/** What `Number` makes of most fields, such as `-21.5`, several times as fast. Undefined for all others. */
+export function shortDecimal(field: string): number | undefined {
+  const first = field.charCodeAt(0) === MINUS ? 1 : 0;
+  if (field.length === first || field.length - first >= POWERS_OF_TEN.length) return undefined;
+  let digits = 0;
+  let decimals = 0;
+  for (let at = first; at < field.length; at++) {
+    const code = field.charCodeAt(at);
+    if (code >= ZERO && code <= NINE) digits = digits * 10 + (code - ZERO);
+    else if (code === POINT && decimals === 0 && at + 1 < field.length) decimals = field.length - at - 1;
+    else return undefined;
+  }
+  return (first === 1 ? -digits : digits) / (POWERS_OF_TEN[decimals] as number);
+}

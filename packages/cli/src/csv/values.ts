@@ -1,6 +1,6 @@
 import { parseInt64 } from "@ringtide/sql";
 import type { DataTypeName, Value } from "@ringtide/tsfile";
-import { isMissing, plainNumber } from "./numbers.ts";
+import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
 import { type DecimalSign, Refusal, shown } from "./options.ts";
 import type { TimeReader } from "./times.ts";
 
@@ -42,10 +42,11 @@ export function valueReader(type: TitleType, form: ValueForm, times: TimeReader)
       return text === "" || (hasNullWord && text === "null") ? null : text;
     };
   const read = readerOf(type, decimal, times);
-  return (field) => {
+  const readField = (field: string) => {
     const text = field.trim();
     return isMissing(text) ? null : (read(text) ?? new Refusal(`${shown(text)} is no ${type}`));
   };
+  return type === "DOUBLE" && decimal === "point" ? (field) => shortDecimal(field) ?? readField(field) : readField;
 }
 
 function readerOf(
