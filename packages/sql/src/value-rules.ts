@@ -1,7 +1,7 @@
 import { EmbeddedActionsParser, type IToken, type ParserMethod } from "chevrotain";
 import type { Duration, ParseOptions, PathText, TimeExpression } from "./ast.ts";
 import { movedTime } from "./moved-time.ts";
-import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf } from "./operand.ts";
+import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf, unquote } from "./operand.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { parseDuration } from "./times.ts";
 import {
@@ -20,7 +20,9 @@ import {
   Plus,
   RootPath,
   SingleQuoted,
+  SuffixPath,
   VOCABULARY,
+  Word,
 } from "./tokens.ts";
 
 /** The largest number in LIMIT, OFFSET, LEVEL and KILL QUERY. */
@@ -88,6 +90,26 @@ export class ValueRules extends EmbeddedActionsParser {
       const count = operand.kind === "integer" ? Number(operand.text) : Number.NaN;
       if (count >= minimum && count <= MAX_COUNT) return count;
       throw new Fault("SQL_SEMANTIC", operand.place, `${clause} takes a whole number from ${minimum} to ${MAX_COUNT}`);
+    });
+  });
+
+  /** A key or a value of a tag. It is a text, whatever it looks like, and needs quotes only if it is no single token. */
+  protected readonly tagText: ParserMethod<[], string> = this.RULE("tagText", () => {
+    const sign = this.OPTION(() => this.OR([{ ALT: () => this.CONSUME(Minus) }, { ALT: () => this.CONSUME(Plus) }]));
+    const token = this.OR1([
+      { ALT: () => this.CONSUME(Word) },
+      { ALT: () => this.CONSUME(SingleQuoted) },
+      { ALT: () => this.CONSUME(DoubleQuoted) },
+      { ALT: () => this.CONSUME(Integer) },
+      { ALT: () => this.CONSUME(Decimal) },
+      { ALT: () => this.CONSUME(DateTime) },
+      { ALT: () => this.CONSUME(DurationText) },
+      { ALT: () => this.CONSUME(RootPath) },
+      { ALT: () => this.CONSUME(SuffixPath) },
+    ]);
+    return this.ACTION(() => {
+      const isQuoted = token.tokenType === SingleQuoted || token.tokenType === DoubleQuoted;
+      return (sign?.image ?? "") + (isQuoted ? unquote(token) : token.image);
     });
   });
 

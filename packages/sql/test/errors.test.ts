@@ -74,7 +74,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
   ["SET SYSTEM TO READONLY", "UNSUPPORTED", "1:15", "SET SYSTEM TO READONLY"],
   ["CREATE TIMESERIES root.a.b.c(t) WITH DATATYPE=TEXT", "UNSUPPORTED", "1:29", "alias"],
-  ["CREATE TIMESERIES root.a.b.c TEXT TAGS(a=b)", "UNSUPPORTED", "1:35", "TAGS"],
 
   ["SELECT unheard_of(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SHOW FUNCTIONS lists all"],
   ["SELECT last(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SELECT LAST"],
