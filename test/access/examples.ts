@@ -35,7 +35,7 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   flush: "FLUSH",
   merge: "MERGE",
   clearCache: "CLEAR CACHE",
-  setWritable: "SET SYSTEM TO WRITABLE",
+  setMode: "SET SYSTEM TO WRITABLE",
   loadConfiguration: "LOAD CONFIGURATION",
   killQuery: "KILL QUERY 999999",
   setTracing: "TRACING OFF",

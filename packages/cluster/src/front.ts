@@ -31,8 +31,12 @@ export interface ClusterFront {
   /** The state that all nodes share, as this node has it. */
   readonly metaState: MetaState;
   /** Changes that state, or brings this node's copy up to date. */
-  readonly coordinator: Pick<Coordinator, "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite">;
+  readonly coordinator: Pick<
+    Coordinator,
+    "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive"
+  >;
   readonly time: Pick<ClusterTime, "nowTicks" | "known">;
+  readonly self: NodeId;
   readonly record: FormationRecord;
   /** Doors tell it of the clusters that send rows to this node. */
   readonly sourceContacts: Pick<SourceContacts, "heard">;

@@ -7,6 +7,7 @@ export {
   type NodeAddresses,
   type NodeRecord,
 } from "./base/members.ts";
+export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterOptions, Ports, SeedWait } from "./base/options.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
@@ -21,6 +22,7 @@ export {
   replicaIn,
 } from "./base/status.ts";
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
+export { requireWritable } from "./base/writable.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { Written } from "./coordinator/data-router.ts";
 export type { Consistency, Served } from "./coordinator/group-reader.ts";

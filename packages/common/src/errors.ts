@@ -243,6 +243,7 @@ export const ERRORS = {
     700,
     "A group could not give its files, so there is no new backup. The message names it. What was sent is kept for the next run.",
   ),
+  READ_ONLY: spec(3040, 502, "The cluster takes no writes until SET SYSTEM TO WRITABLE."),
 
   NET_UNREACHABLE: spec(4001, 706, "The peer cannot be reached.", { retryable: true }),
   NET_TIMEOUT: spec(4002, 701, "The peer did not answer in time.", { retryable: true, outcomeUnknown: true }),

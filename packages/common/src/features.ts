@@ -63,6 +63,10 @@ const FEATURES = {
   exports: 3,
   /** Groups close their newest rows for a backup, and the cluster remembers the last one. */
   backups: 3,
+  /** The cluster can be read-only. */
+  mode: 3,
+  /** Times to live of any path, and settings of storage groups. */
+  ttlOfPaths: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

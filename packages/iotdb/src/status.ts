@@ -28,6 +28,7 @@ const LATER_CODES: Partial<Record<ErrorCode, number>> = {
   SERIES_EXISTS: 503,
   PATH_NOT_FOUND: 508,
   PATH_INVALID: 509,
+  READ_ONLY: 600,
   SQL_SYNTAX: 700,
   SQL_SEMANTIC: 701,
   CONFIG_INVALID_VALUE: 703,
@@ -93,6 +94,7 @@ const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => strin
   UNAUTHENTICATED: () => "Authentication failed.",
   NO_PERMISSION: (message) =>
     `No permissions for this operation${message.replace(/^.*?the privilege (\w+).*$/s, ", please add privilege $1")}`,
+  READ_ONLY: (message) => `Database is read-only, and does not accept non-query operation now: ${message}`,
   QUERY_TOO_LARGE: (message) => `Error occurred in query process: ${message}`,
 };
 

@@ -39,6 +39,7 @@ export function mayPassByItself(error: RingtideError): boolean {
 /** Refusals of parts that are about the source or the state of the centre. */
 const ABOUT_ALL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "DISK_FULL",
+  "READ_ONLY",
   "SOURCE_MISMATCH",
   "SOURCE_SPLIT",
   "UNAUTHENTICATED",

@@ -1,4 +1,4 @@
-import type { ClusterFront, Written } from "@ringtide/cluster";
+import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { ImportCommand, ImportItem } from "@ringtide/engine";
 import type { Guard } from "./access/guard.ts";
@@ -32,6 +32,7 @@ export async function takeImport(
   guard.requireCurrent(principal);
   const deletes = command.items.some(({ kind }) => kind === "deletion");
   await guard.require(principal, deletes ? [{ privilege: "DELETE_TIMESERIES", path }] : needsOfImport(path), IMPORT);
+  requireWritable(cluster.metaState);
   const source = cluster.metaState.sources.get(command.origin.feed);
   // Who has rights on another path only must not move on what this source has sent.
   if (source !== undefined && source.targetPath !== path)

@@ -1,4 +1,4 @@
-import type { ClusterFront, Written } from "@ringtide/cluster";
+import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
 import type { RequestId } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
 import type { AccessStatement, Statement } from "@ringtide/sql";
@@ -13,6 +13,7 @@ import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
+import { setMode } from "./upkeep/mode.ts";
 import { type Writes, writtenRows } from "./writes.ts";
 
 /** What carries out statements. */
@@ -60,12 +61,17 @@ async function list(
 
 type Changed = Partial<Written> & { readonly notes?: readonly string[] };
 
+/** For what changes neither rows nor series, and so goes on in a read-only cluster. */
+const IN_ANY_MODE = { inAnyMode: true };
+
 /** A statement that changes something. The limits of its user hold, and the audit names it. */
 function change<Asked extends Statement>(
   act: (statement: Asked, execution: Execution) => Promise<Changed>,
+  { inAnyMode = false } = {},
 ): Execute<Asked> {
   return (statement, execution) => {
-    const { session, request, guard } = execution;
+    const { session, request, guard, cluster } = execution;
+    if (!inAnyMode) requireWritable(cluster.metaState);
     const bytes = statement.kind === "insert" ? request.sql.length : 0;
     return guard.limited(session, bytes, () =>
       guard.audited(session, statement, request.sql, async () => ({
@@ -79,16 +85,18 @@ function change<Asked extends Statement>(
 /** The same for statements that have a number: repeated, they take effect once. */
 function numbered<Asked extends Statement>(
   act: (statement: Asked, request: RequestId | undefined, execution: Execution) => Promise<Changed>,
+  how?: typeof IN_ANY_MODE,
 ): Execute<Asked> {
-  return change((statement, execution) => act(statement, requestOf(execution), execution));
+  return change((statement, execution) => act(statement, requestOf(execution), execution), how);
 }
 
 function requestOf({ session, request }: Execution): RequestId | undefined {
   return session.dialect.writes.repeatsRequests ? session.request(request.numbering) : session.nextRequest();
 }
 
-const access = numbered<AccessChange>((statement, request, { session, access: users }) =>
-  users.change(session, request, statement),
+const access = numbered<AccessChange>(
+  (statement, request, { session, access: users }) => users.change(session, request, statement),
+  IN_ANY_MODE,
 );
 
 /** Which function carries out which kind of statement. */
@@ -151,16 +159,19 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   flush: numbered(async (statement, _, { writes }) => {
     await writes.flush(statement.storageGroups);
     return {};
-  }),
+  }, IN_ANY_MODE),
   merge: numbered(async ({ all }, _, { cluster }) => {
     await cluster.data.compactFiles(all);
     return {};
-  }),
+  }, IN_ANY_MODE),
   clearCache: (_, { cluster }) => {
     cluster.clearCaches();
     return done();
   },
-  setWritable: () => done(),
+  setMode: numbered(
+    async (statement, request, { cluster }) => ({ affected: await setMode(cluster, request, statement) }),
+    IN_ANY_MODE,
+  ),
   loadConfiguration: async (_, { session, request, guard, loadConfiguration }) => {
     const changed = await guard.recorded(session.principal, "order", request.sql, async () => loadConfiguration());
     return session.dialect.lists.hasReloadedKeys ? shown(showReloaded(changed)) : done(changed.length);

@@ -283,8 +283,8 @@ export type Statement =
   /** Merges data files: those that are due, or all. */
   | { readonly kind: "merge"; readonly all: boolean }
   | { readonly kind: "clearCache" }
-  /** Asks for a cluster that takes writes. It always does. */
-  | { readonly kind: "setWritable" }
+  /** `isLocal`: ON LOCAL, for the asked node only. */
+  | { readonly kind: "setMode"; readonly isReadOnly: boolean; readonly isLocal: boolean }
   /** The asked node reads its configuration again. */
   | { readonly kind: "loadConfiguration" }
   /** The asked node logs its queries with their figures. */

@@ -53,21 +53,22 @@ export class MaintenanceRules extends AccessRules {
   protected readonly systemState: ParserMethod<[], Statement> = this.RULE("systemState", (): Statement => {
     this.CONSUME(K.SYSTEM);
     this.CONSUME(K.TO);
-    this.OR([
+    const mode = this.OR([
       { ALT: () => this.CONSUME(K.WRITABLE) },
       { ALT: () => this.CONSUME(K.RUNNING) },
-      { ALT: () => this.refuse(this.CONSUME(K.READONLY), "SET SYSTEM TO READONLY") },
+      { ALT: () => this.CONSUME(K.READONLY) },
     ]);
-    this.SUBRULE(this.onNodes);
-    return { kind: "setWritable" };
+    const isLocal = this.SUBRULE(this.onNodes);
+    return { kind: "setMode", isReadOnly: mode.tokenType === K.READONLY, isLocal };
   });
 
-  /** Releases from 1.0 on may name the nodes that do it. Here it is done for the cluster. */
-  private readonly onNodes: ParserMethod<[], void> = this.RULE("onNodes", () => {
-    this.OPTION(() => {
+  /** Releases from 1.0 on may name the nodes that do it. True for ON LOCAL. */
+  private readonly onNodes: ParserMethod<[], boolean> = this.RULE("onNodes", () => {
+    const nodes = this.OPTION(() => {
       this.CONSUME(K.ON);
-      this.OR([{ ALT: () => this.CONSUME(K.LOCAL) }, { ALT: () => this.CONSUME(K.CLUSTER) }]);
+      return this.OR([{ ALT: () => this.CONSUME(K.LOCAL) }, { ALT: () => this.CONSUME(K.CLUSTER) }]);
     });
+    return nodes?.tokenType === K.LOCAL;
   });
 
   /** What IoTDB can be extended by. */

@@ -72,7 +72,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
 
   ["SELECT s1 INTO s2 FROM root.sg", "UNSUPPORTED", "1:11", "SELECT INTO"],
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
-  ["SET SYSTEM TO READONLY", "UNSUPPORTED", "1:15", "SET SYSTEM TO READONLY"],
   ["CREATE TIMESERIES root.a.b.c(t) WITH DATATYPE=TEXT", "UNSUPPORTED", "1:29", "alias"],
 
   ["SELECT unheard_of(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SHOW FUNCTIONS lists all"],

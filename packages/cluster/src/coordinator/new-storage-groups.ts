@@ -1,5 +1,6 @@
 import { hasCode, isPrefixPath, type RequestId, RingtideError, splitPath } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
+import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
@@ -8,7 +9,7 @@ const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
-  readonly metaState: Pick<MetaState, "storageGroups">;
+  readonly metaState: Pick<MetaState, "storageGroups" | "isReadOnly">;
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -24,7 +25,8 @@ export class NewStorageGroups {
 
   /** Its points expire after the default time to live, if there is one. */
   async create(path: string, request: RequestId | undefined): Promise<number> {
-    const { coordinator, options } = this.#parts;
+    const { coordinator, options, metaState } = this.#parts;
+    requireWritable(metaState);
     const ttl = options.defaultTtlMs === undefined ? {} : { ttlMs: options.defaultTtlMs };
     return (await coordinator.writeMeta(request, { kind: "createStorageGroup", path, ...ttl })).affected;
   }

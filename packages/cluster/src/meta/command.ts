@@ -3,6 +3,7 @@ import { type AccessCommand, readAccessCommand } from "./access-command.ts";
 import { type BackupNote, readBackupNote } from "./backups.ts";
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
+import { type ModeCommand, readModeCommand } from "./mode.ts";
 import type { CommandFields, ReadCommand } from "./part.ts";
 import { type PlanCommand, readPlanCommand } from "./plan-command.ts";
 import { readSourceCommand, type SourceCommand } from "./sources.ts";
@@ -20,6 +21,7 @@ export interface CommandsByPart {
   readonly sources: SourceCommand;
   readonly exports: ExportCommand;
   readonly backups: BackupNote;
+  readonly mode: ModeCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -55,6 +57,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   sources: readSourceCommand,
   exports: readExportCommand,
   backups: readBackupNote,
+  mode: readModeCommand,
 };
 
 /** A command and the part of the state that executes it. */

@@ -23,6 +23,7 @@ const NEWER_PARTS = {
   feeds: "does not know copies outside of the cluster",
   sources: "does not take rows of other clusters",
   backups: "does not know backups",
+  mode: "cannot be read-only",
 } as const;
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {

@@ -13,7 +13,7 @@ const ANY_CLUSTER: FormationRecord = {
 
 /**
  * The state of the meta group in a backup, as a new cluster takes it over: whole, but for members and places, feeds, export
- * tasks and what it knew of backups. What counts on must not begin anew. A drop with an old number would look like a repeat to
+ * tasks and what it knew of backups. It takes writes. What counts on must not begin anew. A drop with an old number would look like a repeat to
  * the data groups, and a part with an old number would make files whose names exist.
  */
 export class RestoredMeta {
@@ -29,7 +29,7 @@ export class RestoredMeta {
   constructor(json: string, { withoutTtl = false } = {}) {
     try {
       const { plan, feeds: _feeds, exports: _exports, backups: _backups, ...kept } = JSON.parse(json) as Stored;
-      this.#fields = { ...kept, ...(withoutTtl && { ttls: [] }), index: 1 };
+      this.#fields = { ...kept, isReadOnly: undefined, ...(withoutTtl && { ttls: [] }), index: 1 };
       const state = new MetaState(ANY_CLUSTER, this.encode(new Uint8Array(0)));
       this.storageGroups = state.storageGroups;
       this.ttls = state.ttls;

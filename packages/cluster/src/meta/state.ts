@@ -22,6 +22,7 @@ import { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandsByPart, decodeMetaCommand, type PartCommand, type PartName } from "./command.ts";
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
+import { Mode } from "./mode.ts";
 import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
 import { Requests } from "./requests.ts";
@@ -44,6 +45,7 @@ function makeParts(formation: FormationRecord) {
     sources: new Sources(),
     exports: new Exports(feeds),
     backups: new Backups(),
+    mode: new Mode(),
   } satisfies AnyParts;
 }
 
@@ -109,6 +111,11 @@ export class MetaState {
   /** The last good backup, and since when a restored cluster runs. */
   get backups(): Backups["known"] {
     return this.#parts.backups.known;
+  }
+
+  /** True after SET SYSTEM TO READONLY. */
+  get isReadOnly(): boolean {
+    return this.#parts.mode.isReadOnly;
   }
 
   /** Users and roles. */

@@ -18,7 +18,8 @@ export async function examine({ cluster, clock, config }: Serving): Promise<Doct
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
   const backups = { lastBackup: cluster.metaState.backups.last, backupMaxAgeHours: config.backupMaxAgeHours };
-  return { problems: problemsOf({ ...(await collectFacts(cluster)), ...backups, earlier }) };
+  const { isReadOnly } = cluster.metaState;
+  return { problems: problemsOf({ ...(await collectFacts(cluster)), ...backups, isReadOnly, earlier }) };
 }
 
 /** All that is wrong, and what to do about it. */

@@ -39,6 +39,7 @@ export interface Evidence extends ClusterFacts {
   readonly lastBackup?: LastBackup | undefined;
   /** Of the node that is asked. */
   readonly backupMaxAgeHours?: number;
+  readonly isReadOnly?: boolean;
 }
 
 /** Asks all nodes. One that does not answer costs a second. */

@@ -7,6 +7,7 @@ import { isReachable } from "./reports.ts";
 /** Settings that are unsafe or do not fit the cluster, and different versions. */
 export function settingProblems(evidence: Evidence): readonly Problem[] {
   return [
+    ...readOnly(evidence),
     ...withoutPassword(evidence),
     ...withoutSecret(evidence),
     ...tlsDiffers(evidence),
@@ -23,6 +24,17 @@ function nodesBy<V>({ statuses }: Evidence, value: (status: NodeStatus) => V | u
     if (found !== undefined) nodes.set(found, [...(nodes.get(found) ?? []), id]);
   }
   return nodes;
+}
+
+function readOnly({ isReadOnly = false }: Evidence): readonly Problem[] {
+  if (!isReadOnly) return [];
+  return [
+    {
+      problem: "read-only",
+      text: "the cluster is read-only: it refuses all writes, and continuous queries wait",
+      advice: "when the reason for it is gone: SET SYSTEM TO WRITABLE",
+    },
+  ];
 }
 
 function withoutPassword({ isOpen, statuses }: Evidence): readonly Problem[] {

@@ -10,11 +10,12 @@ import { type PerUser, UserLimits } from "./user-limits.ts";
 import type { View } from "./view.ts";
 
 /** Statements that the audit names when they are allowed, too. */
-const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed">> = {
+const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "order">> = {
   deleteData: "deletes",
   deleteTimeseries: "deletes",
   deleteStorageGroup: "deletes",
   setTtl: "deletes",
+  setMode: "order",
   createUser: "users changed",
   setPassword: "users changed",
   dropUser: "users changed",

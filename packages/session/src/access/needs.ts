@@ -96,7 +96,7 @@ export const NEEDS: Needs = {
   flush: needs("MAINTAIN"),
   merge: needs("MAINTAIN"),
   clearCache: needs("MAINTAIN"),
-  setWritable: needs("MAINTAIN"),
+  setMode: needs("MAINTAIN"),
   loadConfiguration: needs("MAINTAIN"),
 
   createUser: needs("CREATE_USER"),

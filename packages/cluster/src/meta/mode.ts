@@ -1,0 +1,41 @@
+import type { ApplyOutcome } from "@ringtide/engine";
+import type { CommandFields, MetaPart } from "./part.ts";
+
+/** Only for members that know `mode`. */
+export interface ModeCommand {
+  readonly kind: "setMode";
+  readonly isReadOnly: boolean;
+}
+
+/** Undefined when the fields are no such command. */
+export function readModeCommand({ kind, isReadOnly }: CommandFields): ModeCommand | undefined {
+  return kind === "setMode" && typeof isReadOnly === "boolean" ? { kind, isReadOnly } : undefined;
+}
+
+interface StoredMode {
+  /** Missing while the cluster takes writes. */
+  readonly isReadOnly?: true;
+}
+
+/** Whether the cluster takes writes. */
+export class Mode implements MetaPart<ModeCommand, StoredMode> {
+  #isReadOnly = false;
+
+  get isReadOnly(): boolean {
+    return this.#isReadOnly;
+  }
+
+  execute({ isReadOnly }: ModeCommand): ApplyOutcome {
+    const affected = isReadOnly === this.#isReadOnly ? 0 : 1;
+    this.#isReadOnly = isReadOnly;
+    return { ok: true, affected };
+  }
+
+  store(): StoredMode {
+    return this.#isReadOnly ? { isReadOnly: true } : {};
+  }
+
+  restore({ isReadOnly }: StoredMode): void {
+    this.#isReadOnly = isReadOnly === true;
+  }
+}
