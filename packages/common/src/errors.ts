@@ -120,6 +120,12 @@ export const ERRORS = {
     "There is no user or role of that name, or it does not have what is to be taken from it.",
   ),
   ACCESS_EXISTS: wrongData(2011, 411, "The user or role exists, or has already what it is to be given."),
+  ALIAS_EXISTS: wrongData(2012, 302, "The alias is the name or the alias of a series of the same device."),
+  PROPERTY_INVALID: wrongData(
+    2013,
+    303,
+    "A tag or attribute is missing or exists already, or those of a series would take more than 64 KiB.",
+  ),
 
   NOT_LEADER: spec(3001, 702, "This replica does not lead the group; the error names the leader if known.", {
     retryable: true,

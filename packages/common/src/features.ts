@@ -67,6 +67,8 @@ const FEATURES = {
   mode: 3,
   /** Times to live of any path, and settings of storage groups. */
   ttlOfPaths: 3,
+  /** Aliases, tags and other properties of series, their meanings and templates, and aligned devices. */
+  seriesProperties: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

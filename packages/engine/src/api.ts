@@ -1,24 +1,16 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
-import type { ColumnBatch, ColumnStatistics, DataType, EncoderVersion, Point } from "@ringtide/tsfile";
+import type { ColumnBatch, ColumnStatistics, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
+import type { SchemaView } from "./series.ts";
 import type { FileContentIdentity, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
+export type * from "./series.ts";
 export type * from "./writes.ts";
 
 /** Slots [from, to). */
 export type SlotRun = readonly [from: number, to: number];
-
-/** A series of the schema. `id` is never used again in its group, not even for a new series of the same path. */
-export interface Series {
-  readonly id: number;
-  readonly device: string;
-  readonly measurement: string;
-  readonly type: DataType;
-  readonly encoding: string;
-  readonly compression: string;
-}
 
 /** The time range of the rows of one device. */
 export interface DeviceSpan extends TimeRange {
@@ -36,6 +28,8 @@ export interface CheckedWrite {
    */
   readonly rows: readonly WrittenRow[] | undefined;
   readonly numbers: NumberRules;
+  /** True when the devices that `rows` create are aligned. */
+  readonly isAligned?: boolean;
   /** The devices and time ranges of all rows that have times. */
   readonly spans: readonly DeviceSpan[];
   /** Paths of the series that the write creates, or of devices in which it creates some, by the current schema. */
@@ -138,22 +132,6 @@ export interface PieceRequest {
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
   readonly signal: AbortSignal;
   readonly blocks?: BlockCounts;
-}
-
-/** The devices and series of one replica. */
-export interface SchemaView {
-  readonly seriesCount: number;
-  readonly deviceCount: number;
-  find(device: string, measurement: string): Series | undefined;
-  /** The series of a device in creation order. Empty when there is no such device. */
-  ofDevice(device: string): readonly Series[];
-  /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */
-  match(pattern: PathPattern, options: { readonly prefix: boolean }): Iterable<Series>;
-  /**
-   * Paths of the devices that match or lie below a match. They are sorted as if each ended with a dot, which is the
-   * order of the series below them.
-   */
-  matchDevices(pattern: PathPattern): Iterable<string>;
 }
 
 /** What queries may read of a replica. Each read sees the state at the moment of its call. */

@@ -1,4 +1,5 @@
 export type * from "./api.ts";
+export { withoutAliases } from "./commands/aliases.ts";
 export { checkPayload, LAST_TICKS, recoded } from "./commands/check.ts";
 export {
   addsRows,
@@ -7,8 +8,11 @@ export {
   encodeCommand,
   encodeWrittenRows,
   isImport,
+  markAliasesCount,
   markPathsNest,
+  takeAliasesMark,
 } from "./commands/commands.ts";
+export { isExtended } from "./commands/definitions.ts";
 export { divideItem } from "./commands/divide.ts";
 export { beginRange, decodeItems, encodeItems, itemBytes } from "./commands/import.ts";
 export { fitRows, newType } from "./commands/values.ts";

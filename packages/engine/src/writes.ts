@@ -2,6 +2,7 @@ import type { RequestId } from "@ringtide/common";
 import type { DataType } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
+import type { Pairs, SeriesExtras, SeriesProperties } from "./series.ts";
 
 /** Rows of one device as one encoded block. `measurements[i]` names the block's column i. */
 export interface DeviceBlock {
@@ -41,11 +42,55 @@ export interface WrittenRow extends Omit<LooseRow, "time"> {
  */
 export type NumberRules = "exact" | "float" | "double";
 
-export interface SeriesDefinition {
+export interface SeriesDefinition extends SeriesExtras {
   readonly path: string;
   readonly type: DataType;
   readonly encoding: string;
   readonly compression: string;
+  /** True when the device is aligned, if this series creates it. */
+  readonly isAligned?: boolean | undefined;
+}
+
+/** Creates those of the series that are missing. A repeat changes nothing. */
+export interface EnsureSeriesCommand {
+  readonly kind: "ensureSeries";
+  readonly series: readonly SeriesDefinition[];
+  /**
+   * `keep`: a series that exists stays as it is. `replace`, for copies: it gets the properties of its definition and no
+   * others, and its device is aligned or not as the definition says. Names are then taken from whoever has them as alias.
+   */
+  readonly existing: "keep" | "replace";
+}
+
+/** A change of the properties of a series. A key is that of a tag, or else that of an attribute. */
+export type Alteration =
+  | { readonly kind: "rename"; readonly from: string; readonly to: string }
+  /** Gives other values to keys that exist. */
+  | { readonly kind: "set"; readonly pairs: Pairs }
+  /** Keys that do not exist are no error. */
+  | { readonly kind: "drop"; readonly keys: readonly string[] }
+  | { readonly kind: "addTags" | "addAttributes"; readonly pairs: Pairs }
+  /** Adds or overwrites what it names. */
+  | ({ readonly kind: "upsert" } & Omit<SeriesProperties, "settings">);
+
+export interface AlterSeriesCommand {
+  readonly kind: "alterSeries";
+  readonly path: string;
+  readonly alteration: Alteration;
+}
+
+/** Deletes the series that came from a template, with their points. Its outcome counts devices. */
+export interface DeactivateTemplateCommand {
+  readonly kind: "deactivateTemplate";
+  /** Of devices, as for `SchemaView.matchDevices`. */
+  readonly patterns: readonly string[];
+  /** Undefined: whichever a device has. */
+  readonly template: string | undefined;
+}
+
+interface Insert {
+  /** True when the devices that the insert creates are aligned. */
+  readonly isAligned?: boolean;
 }
 
 interface OfDevice {
@@ -118,9 +163,12 @@ export interface ReplaceFileCommand {
 
 /** A command of a data group's log. It takes effect as a whole or not at all. */
 export type Command =
-  | { readonly kind: "insertBlocks"; readonly blocks: readonly DeviceBlock[] }
-  | { readonly kind: "insertRows"; readonly rows: readonly LooseRow[] }
+  | (Insert & { readonly kind: "insertBlocks"; readonly blocks: readonly DeviceBlock[] })
+  | (Insert & { readonly kind: "insertRows"; readonly rows: readonly LooseRow[] })
   | { readonly kind: "createSeries"; readonly series: readonly SeriesDefinition[] }
+  | EnsureSeriesCommand
+  | AlterSeriesCommand
+  | DeactivateTemplateCommand
   /** A pattern also matches all series below it. The coordinator, which asks all groups, answers PATH_NOT_FOUND. */
   | { readonly kind: "deleteSeries"; readonly patterns: readonly string[] }
   /** Times are inclusive. */
@@ -154,4 +202,4 @@ export type WriteRules = "first release" | "newest";
 /** What a leader is asked to write: a command, except that the leader must prepare single rows for the log. */
 export type Write =
   | Exclude<Command, { readonly kind: "insertRows" }>
-  | { readonly kind: "insertRows"; readonly rows: readonly WrittenRow[] };
+  | (Insert & { readonly kind: "insertRows"; readonly rows: readonly WrittenRow[] });

@@ -21,7 +21,7 @@ function fill(schema: Schema, paths: readonly string[], removed: readonly string
   for (const path of paths) {
     const [device, measurement] = split(path);
     if (schema.find(device, measurement) !== undefined) continue;
-    schema.add(device, measurement, DataType.INT32, "", "");
+    schema.add(plain(device, measurement));
     there.add(path);
   }
   // Lists the series in between, so that later changes meet a sorted list.
@@ -54,9 +54,7 @@ describe("a schema", () => {
 
   it("leaves out what is removed while somebody lists it", () => {
     const schema = new Schema(STRATEGY);
-    const [first, ...others] = ["root.a", "root.b", "root.c"].map((device) =>
-      schema.add(device, "s", DataType.INT32, "", ""),
-    );
+    const [first, ...others] = ["root.a", "root.b", "root.c"].map((device) => schema.add(plain(device, "s")));
     const devices = schema.matchDevices(new PathPattern("root"));
     const found = schema.match(new PathPattern("root"), { prefix: true });
     expect([devices.next().value, found.next().value]).toEqual(["root.a", first]);
@@ -91,12 +89,12 @@ describe("a schema", () => {
   it("keeps one set of a device's series ids until its series change", () => {
     const schema = new Schema(STRATEGY);
     const idsOf = (text: string) => Array.from(schema.matchByDevice(new PathPattern(text)), ([, ids]) => ids)[0];
-    schema.add("root.a", "m", DataType.INT32, "", "");
-    const first = schema.add("root.a", "n", DataType.INT32, "", "");
+    schema.add(plain("root.a", "m"));
+    const first = schema.add(plain("root.a", "n"));
     const ids = idsOf("root.**");
     expect(ids).toEqual(new Set([1, 2]));
     for (const text of ["root.a", "root.a.*", "root.*.*", "*.a"]) expect(idsOf(text)).toBe(ids);
-    schema.add("root.a", "o", DataType.INT32, "", "");
+    schema.add(plain("root.a", "o"));
     expect(idsOf("root.a")).toEqual(new Set([1, 2, 3]));
     schema.remove(first);
     expect(idsOf("root.a")).toEqual(new Set([1, 3]));
@@ -119,15 +117,19 @@ describe("a schema", () => {
 
   it("does not change the list of a reader while devices are added and removed", () => {
     const schema = new Schema(STRATEGY);
-    for (const device of ["root.a", "root.b", "root.c"]) schema.add(device, "m", DataType.INT32, "", "");
+    for (const device of ["root.a", "root.b", "root.c"]) schema.add(plain(device, "m"));
     const seen: string[] = [];
     for (const { device } of schema.match(new PathPattern("root"), { prefix: true })) {
       seen.push(device);
       if (device !== "root.a") continue;
       const gone = schema.find("root.b", "m");
       if (gone !== undefined) schema.remove(gone);
-      schema.add("root.a1", "m", DataType.INT32, "", "");
+      schema.add(plain("root.a1", "m"));
     }
     expect(seen).toEqual(["root.a", "root.c"]);
   });
 });
+
+function plain(device: string, measurement: string) {
+  return { device, measurement, type: DataType.INT32, encoding: "", compression: "" };
+}

@@ -52,9 +52,11 @@ function summaryOf(command: Command | MetaCommand): string {
     case "insertRows":
       return `${command.kind} ${countText(command.rows.length, "row")} of ${listText(command.rows.map(({ device }) => device))}`;
     case "createSeries":
+    case "ensureSeries":
       return `${command.kind} ${listText(command.series.map(({ path }) => path))}`;
     case "deleteSeries":
     case "deleteData":
+    case "deactivateTemplate":
       return `${command.kind} ${listText(command.patterns)}`;
     case "import":
       return `${command.kind} ${listText(command.items.map(({ device }) => device))}`;
@@ -81,6 +83,7 @@ function jsonOf(value: object): string {
   return JSON.stringify(value, (key, part: unknown) => {
     if (key === "credential") return "not shown";
     if (typeof part === "bigint") return String(part);
+    if (part instanceof Map) return Object.fromEntries(part);
     return part instanceof Object && "block" in part ? blockFacts(part as DeviceBlock) : part;
   });
 }

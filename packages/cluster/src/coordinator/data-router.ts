@@ -16,17 +16,22 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import {
+  type AlterSeriesCommand,
   type Command,
   checkPayload,
   type DeviceBlock,
   decodeWrite,
+  type EnsureSeriesCommand,
   type Expired,
   encodeCommand,
   encodeWrittenRows,
   fitRows,
   type ImportCommand,
+  isExtended,
+  markAliasesCount,
   type NumberRules,
   type SeriesDefinition,
+  takeAliasesMark,
   type WrittenRow,
 } from "@ringtide/engine";
 import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
@@ -39,17 +44,31 @@ import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
 
+interface ByAlias {
+  /** True when the writer has rights on the whole of each device. Only then an alias stands for its series. */
+  readonly aliasesCount?: boolean;
+}
+
+interface InsertOptions extends ByAlias {
+  /** True when the devices that the insert creates are aligned. It has no effect until all nodes know that word. */
+  readonly isAligned?: boolean;
+}
+
 /** A write for devices. Each group that has some of them takes its part by itself, as a whole or not at all. */
 export type DeviceWrite =
-  | { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] }
-  | { readonly kind: "rows"; readonly rows: readonly WrittenRow[]; readonly numbers?: NumberRules }
+  | (InsertOptions & { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] })
+  | (InsertOptions & { readonly kind: "rows"; readonly rows: readonly WrittenRow[]; readonly numbers?: NumberRules })
   | { readonly kind: "series"; readonly series: readonly SeriesDefinition[] }
+  | EnsureSeriesCommand
+  | (ByAlias & AlterSeriesCommand)
   /** Needs no request: each group knows what it has of the range. Send the next part once this one has its answer. */
   | ImportCommand;
 
 /** A deletion of all that patterns match. Times are inclusive. */
 export type PatternDeletion =
   | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
+  /** The series that devices have from a template, or from any. Counts devices. */
+  | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
   | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint };
 
 /** What a write has done. */
@@ -126,18 +145,30 @@ export class DataRouter {
 
   async write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
     switch (what.kind) {
-      case "blocks":
+      case "blocks": {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "an insert without blocks");
-        return this.#perGroup(request, what.blocks, (blocks) => commandEncoder({ kind: "insertBlocks", blocks }));
-      case "rows":
-        return this.#writeRows(request, what.rows, what.numbers ?? "exact");
-      case "series": {
-        const series = what.series.map((definition) => {
-          const { device, measurement } = splitSeries(definition.path);
-          return { ...definition, device, measurements: [measurement] };
-        });
-        return this.#perGroup(request, series, (part) => commandEncoder({ kind: "createSeries", series: part }));
+        const isAligned = this.#isAligned(what);
+        return this.#perGroup(request, what.blocks, (blocks) =>
+          this.#byAlias(what, commandEncoder({ kind: "insertBlocks", blocks, isAligned })),
+        );
       }
+      case "rows":
+        return this.#writeRows(request, what);
+      case "series":
+        if (what.series.some(isExtended)) this.#requireProperties();
+        return this.#perGroup(request, what.series.map(withNames), (series) =>
+          commandEncoder({ kind: "createSeries", series }),
+        );
+      case "ensureSeries":
+        this.#requireProperties();
+        return this.#perGroup(request, what.series.map(withNames), (series) => commandEncoder({ ...what, series }), {
+          isOnce: what.existing === "keep",
+        });
+      case "alterSeries":
+        this.#requireProperties();
+        return this.#perGroup(request, [withNames(what)], () => this.#byAlias(what, commandEncoder(what)), {
+          creates: () => false,
+        });
       case "import":
         if (!knows(this.#parts.metaState, "feeds"))
           throw new RingtideError("UNSUPPORTED", "all nodes need this version before they take what others send");
@@ -151,9 +182,30 @@ export class DataRouter {
     }
   }
 
-  #writeRows(request: RequestId | undefined, rows: readonly WrittenRow[], numbers: NumberRules): Promise<Written> {
+  #isAligned({ isAligned }: InsertOptions): boolean {
+    return isAligned === true && knows(this.#parts.metaState, "seriesProperties");
+  }
+
+  #byAlias({ aliasesCount }: ByAlias, encode: Encode): Encode {
+    if (aliasesCount !== true || !knows(this.#parts.metaState, "seriesProperties")) return encode;
+    return (request, epoch) => markAliasesCount(encode(request, epoch));
+  }
+
+  #requireProperties(): void {
+    if (!knows(this.#parts.metaState, "seriesProperties"))
+      throw new RingtideError(
+        "UNSUPPORTED",
+        "series can have properties and templates once all nodes have this version",
+      );
+  }
+
+  #writeRows(request: RequestId | undefined, what: Extract<DeviceWrite, { kind: "rows" }>): Promise<Written> {
+    const { rows, numbers = "exact" } = what;
+    const isAligned = this.#isAligned(what);
     if (knows(this.#parts.metaState, "writtenRows"))
-      return this.#perGroup(request, rows, (part) => (as, epoch) => encodeWrittenRows(as, part, epoch, numbers));
+      return this.#perGroup(request, rows, (part) =>
+        this.#byAlias(what, (as, epoch) => encodeWrittenRows(as, part, epoch, numbers, isAligned)),
+      );
     const timed = rows.map((row) => ({ ...row, time: row.time ?? this.#ownTime() }));
     return this.#perGroup(request, timed, (part) => commandEncoder({ kind: "insertRows", rows: part }));
   }
@@ -175,11 +227,8 @@ export class DataRouter {
       throw new RingtideError("UNSUPPORTED", "such a path cannot be deleted before all nodes have this version");
     const patterns = what.patterns.map(({ text }) => text);
     requireKnownNames(metaState.clusterVersion, () => patterns);
-    const encode = commandEncoder(
-      what.kind === "series"
-        ? { kind: "deleteSeries", patterns }
-        : { kind: "deleteData", patterns, from: what.from, to: what.to },
-    );
+    if (what.kind === "template") this.#requireProperties();
+    const encode = commandEncoder(deletionCommand(what, patterns));
     const deadline = coordinator.writeDeadline();
     const send = (groups: readonly GroupNumber[], as: RequestId | undefined): Promise<number> => {
       const { table } = metaState;
@@ -292,6 +341,7 @@ export class DataRouter {
     const { metaState, options, clock } = this.#parts;
     const timeLimit = options.allowLateTimes ? undefined : metaState.formation.precision;
     const { maxEntryBytes } = options;
+    takeAliasesMark(payload);
     const check = checkPayload(payload, NO_SERIES, {
       ...{ maxEntryBytes, timeLimit, isCurrent: true },
       rules: metaState.writeRules,
@@ -332,12 +382,24 @@ export class DataRouter {
   }
 }
 
+function withNames<T extends { readonly path: string }>(series: T): T & OfDevice {
+  const { device, measurement } = splitSeries(series.path);
+  return { ...series, device, measurements: [measurement] };
+}
+
+function deletionCommand(what: PatternDeletion, patterns: readonly string[]): Command {
+  if (what.kind === "template") return { kind: "deactivateTemplate", patterns, template: what.template };
+  if (what.kind === "series") return { kind: "deleteSeries", patterns };
+  return { kind: "deleteData", patterns, from: what.from, to: what.to };
+}
+
 function commandEncoder(command: Command): Encode {
   return (request, epoch) => encodeCommand(request, command, epoch);
 }
 
 /** The longest text in an encoded write: the likely reason when the write is too large. */
 function longestTextOf(payload: Uint8Array): LargeText | undefined {
+  takeAliasesMark(payload);
   const { write } = decodeWrite(payload);
   if (write.kind === "insertBlocks") return longestText(write.blocks);
   if (write.kind !== "insertRows") return undefined;

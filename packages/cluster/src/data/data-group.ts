@@ -1,4 +1,4 @@
-import { type GroupNumber, groupName, inTurns, type NodeId, RingtideError, within } from "@ringtide/common";
+import { Deadline, type GroupNumber, groupName, inTurns, type NodeId, RingtideError, within } from "@ringtide/common";
 import {
   addsRows,
   type CheckedWrite,
@@ -6,7 +6,9 @@ import {
   type ReplicaStorage,
   recoded,
   type SplitPart,
+  takeAliasesMark,
   type WriteRules,
+  withoutAliases,
 } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
 import type { RaftCore, RaftStatus } from "@ringtide/raft";
@@ -196,6 +198,8 @@ export class DataGroup implements GroupReplica {
         `${groupName(this.group)}: memory for writes is used up until files are closed`,
       );
     }
+    const aliasesCount = takeAliasesMark(request.payload);
+    if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
     // Only the check names the columns of a repeat that do not fit, and it cannot do that yet.
@@ -203,14 +207,23 @@ export class DataGroup implements GroupReplica {
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
     this.#requireRoom(request.payload);
     const { encoderVersion } = agreed;
+    const { schema } = this.storage;
+    const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
     // During a rolling upgrade a client may use a newer encoder than some nodes know.
-    const payload =
-      encoderVersion === NEWEST_ENCODER_VERSION
-        ? request.payload
-        : await recoded(request.payload, encoderVersion, clock);
+    const payload = encoderVersion === NEWEST_ENCODER_VERSION ? named : await recoded(named, encoderVersion, clock);
     const write = await inTurns(clock, this.storage.check(payload, leaderReady, agreed.writeRules));
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);
+  }
+
+  /** What an alias stands for is known once all that earlier leaders acknowledged is applied. */
+  async #untilReady(timeoutMs: number): Promise<void> {
+    const deadline = new Deadline(this.#parts.clock, timeoutMs);
+    for (let status = this.#requireLeader(); !status.leaderReady; status = this.#requireLeader()) {
+      if (deadline.isOver)
+        throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
+      await this.#writes.waitUntilApplied({ index: status.lastIndex }, deadline);
+    }
   }
 
   /**

@@ -106,13 +106,13 @@ export class LeaderWrites {
   ): ((deadline: Deadline) => Promise<void>) | undefined {
     const { leaderReady, lastIndex, term } = this.#requireLeader();
     // What earlier leaders acknowledged has to be applied here first.
-    if (!leaderReady) return (deadline) => this.#waitUntilApplied({ index: lastIndex }, deadline);
+    if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
     const applied = this.#parts.storage().appliedIndex;
     if (earlier?.term === term && earlier.place.index > applied)
-      return (deadline) => this.#waitUntilApplied(earlier.place, deadline);
+      return (deadline) => this.waitUntilApplied(earlier.place, deadline);
     if (this.#isRepeat(write)) return undefined;
     const change = this.#pendingChange(write.rows ?? [], applied);
-    if (change !== undefined) return (deadline) => this.#waitUntilApplied(change, deadline);
+    if (change !== undefined) return (deadline) => this.waitUntilApplied(change, deadline);
     for (const [device, count] of countWithoutTime(write.rows ?? []))
       if (!this.#times.has(device, count, now))
         return (deadline) => this.#searchFreeTimes(device, count, now, deadline);
@@ -148,11 +148,11 @@ export class LeaderWrites {
 
   /** Settles the rows and appends them without a pause. So no other write can change their series in between. */
   #appendRows(request: GroupRequest, write: CheckedWrite, now: bigint, timeoutMs: number): Promise<Applied> {
-    const { numbers } = write;
+    const { numbers, isAligned = false } = write;
     const rows = this.#isRepeat(write) ? [] : this.#settle(write.rows ?? [], now, numbers);
-    const made = numbers === "float" ? this.#createFloats(rows, write.epoch, timeoutMs) : undefined;
+    const made = numbers === "float" ? this.#createFloats(rows, write, timeoutMs) : undefined;
     const creates = new Set(Array.from(this.#missing(rows), ({ device, measurement }) => `${device}.${measurement}`));
-    const payload = encodeCommand(write.request, { kind: "insertRows", rows }, write.epoch);
+    const payload = encodeCommand(write.request, { kind: "insertRows", rows, isAligned }, write.epoch);
     const written = this.#append({ ...request, payload }, { ...write, creates }, timeoutMs);
     return made === undefined ? written : Promise.all([written, made]).then(([applied]) => applied);
   }
@@ -161,7 +161,8 @@ export class LeaderWrites {
    * Creates the series that the log would create as DOUBLE for these rows. It stands before the rows in the log, so that
    * these take its types.
    */
-  #createFloats(rows: readonly WrittenRow[], epoch: number, timeoutMs: number): Promise<Applied> | undefined {
+  #createFloats(rows: readonly WrittenRow[], of: CheckedWrite, timeoutMs: number): Promise<Applied> | undefined {
+    const { epoch, isAligned } = of;
     if (!this.#parts.createsSeries) return undefined;
     /** The first value of a series decides. */
     const types = new Map<string, DataType | undefined>();
@@ -172,7 +173,7 @@ export class LeaderWrites {
     const paths = Array.from(types).flatMap(([path, type]) => (type === DataType.FLOAT ? [path] : []));
     if (paths.length === 0) return undefined;
     const series = paths.map(
-      (path): SeriesDefinition => ({ path, type: DataType.FLOAT, encoding: "", compression: "" }),
+      (path): SeriesDefinition => ({ path, type: DataType.FLOAT, encoding: "", compression: "", isAligned }),
     );
     const payload = encodeCommand(undefined, { kind: "createSeries", series }, epoch);
     const write = { request: undefined, epoch, rows: undefined, numbers: "exact", spans: [], deletes: [] } as const;
@@ -210,7 +211,7 @@ export class LeaderWrites {
   }
 
   /** Waits until an entry is applied, but not longer than LOOK_AGAIN_MS. The caller checks again. */
-  async #waitUntilApplied({ index }: LogPlace, deadline: Deadline): Promise<void> {
+  async waitUntilApplied({ index }: LogPlace, deadline: Deadline): Promise<void> {
     const { clock, raft } = this.#parts;
     if (index === Number.POSITIVE_INFINITY) return yieldTurn(clock);
     const abort = new AbortController();
@@ -243,7 +244,7 @@ export class LeaderWrites {
     const place = this.#last;
     while (place.index > this.#parts.storage().appliedIndex) {
       if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
-      await this.#waitUntilApplied(place, deadline);
+      await this.waitUntilApplied(place, deadline);
     }
     const storage = this.#parts.storage();
     const measurements = storage.schema.ofDevice(device).map(({ measurement }) => measurement);

@@ -1,4 +1,4 @@
-import { asRingtideError, assert, type ErrorCode, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, assert, type ErrorCode, PathPattern, RingtideError } from "@ringtide/common";
 import {
   type BlockView,
   type Column,
@@ -14,19 +14,21 @@ import {
 import type {
   ApplyOutcome,
   Command,
+  DeactivateTemplateCommand,
   DeviceBlock,
   ImportCommand,
   ImportItem,
   LooseRow,
   LooseValue,
   Series,
-  SeriesDefinition,
   TimeRange,
 } from "../api.ts";
 import { encodeKeptDeletion, type KeptDeletion } from "../feeds/kept-deletions.ts";
 import type { Memtable, Row } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import { Creations, type Device, type Schema } from "../schema/schema.ts";
+import { Creations, type NamingRules } from "../schema/creations.ts";
+import type { Device, Schema } from "../schema/schema.ts";
+import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
 
@@ -44,11 +46,11 @@ const MAX_BUFFER_SHARE = 8;
  */
 
 /** Which series inserts may create. */
-interface CreationRules {
+interface CreationRules extends NamingRules {
   /** True when missing series are created. Otherwise the insert is refused. */
   readonly autoCreate: boolean;
-  /** See DecodedCommand. */
-  readonly pathsNest: boolean;
+  /** True when new devices are aligned. */
+  readonly isAligned?: boolean;
 }
 
 /** Returns the number of inserted rows. Throws TYPE_MISMATCH, PATH_NOT_FOUND or SERIES_EXISTS without any effect. */
@@ -56,10 +58,10 @@ function insertBlocks(
   state: ReplicaState,
   index: number,
   blocks: readonly DeviceBlock[],
-  { autoCreate, pathsNest }: CreationRules,
+  rules: CreationRules,
 ): number {
-  const creations = new Creations(state.schema, pathsNest);
-  const views = blocks.map((block) => judgeBlock(creations, block, autoCreate));
+  const creations = new Creations(state.schema, rules);
+  const views = blocks.map((block) => judgeBlock(creations, block, rules));
   state.create(creations);
   let rows = 0;
   blocks.forEach(({ device: path, measurements, block }, i) => {
@@ -146,7 +148,7 @@ function rowsOf({ rows, times, columns }: ColumnBatch): Cells[] {
 function judgeBlock(
   creations: Creations,
   { device, measurements, block }: DeviceBlock,
-  autoCreate: boolean,
+  { autoCreate, isAligned }: CreationRules,
 ): BlockView {
   const view = openBlock(block);
   assert(
@@ -161,7 +163,7 @@ function judgeBlock(
     const path = `${device}.${measurement}`;
     if (want !== undefined) throw typeMismatch(path, typeName(have), typeName(want));
     if (!autoCreate) throw notFound(path);
-    creations.plan(device, measurement, have);
+    creations.plan(device, measurement, { type: have, isAligned });
   }
   return view;
 }
@@ -174,14 +176,9 @@ function owned(block: Uint8Array): Uint8Array {
 /**
  * Like insertBlocks, for single rows. Values take the type of their series; VALUE_OUT_OF_RANGE when one does not fit.
  */
-function insertRows(
-  state: ReplicaState,
-  index: number,
-  rows: readonly LooseRow[],
-  { autoCreate, pathsNest }: CreationRules,
-): number {
-  const creations = new Creations(state.schema, pathsNest);
-  for (const row of rows) judgeRow(creations, row, autoCreate);
+function insertRows(state: ReplicaState, index: number, rows: readonly LooseRow[], rules: CreationRules): number {
+  const creations = new Creations(state.schema, rules);
+  for (const row of rows) judgeRow(creations, row, rules);
   state.create(creations);
   for (const { device: path, time, measurements, values } of rows) {
     const device = state.schema.device(path);
@@ -200,12 +197,11 @@ function insertRows(
   return rows.length;
 }
 
-function judgeRow(creations: Creations, { device, measurements, values }: LooseRow, autoCreate: boolean): void {
+function judgeRow(creations: Creations, { device, measurements, values }: LooseRow, rules: CreationRules): void {
   values.forEach((value, i) => {
     const measurement = measurements[i] as string;
     const path = `${device}.${measurement}`;
-    const type =
-      creations.typeOf(device, measurement) ?? plannedType(creations, device, measurement, value, autoCreate);
+    const type = creations.typeOf(device, measurement) ?? plannedType(creations, device, measurement, value, rules);
     if (type !== undefined) castLoose(value, type, path);
   });
 }
@@ -216,11 +212,11 @@ function plannedType(
   device: string,
   measurement: string,
   value: LooseValue,
-  autoCreate: boolean,
+  { autoCreate, isAligned }: CreationRules,
 ) {
   if (!autoCreate) throw notFound(`${device}.${measurement}`);
   const type = inferredType(value);
-  if (type !== undefined) creations.plan(device, measurement, type);
+  if (type !== undefined) creations.plan(device, measurement, { type, isAligned });
   return type;
 }
 
@@ -232,8 +228,10 @@ function notFound(path: string): RingtideError {
 
 /** The errors with which `apply` may refuse a command. Any other error stops the group. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  "ALIAS_EXISTS",
   "PATH_INVALID",
   "PATH_NOT_FOUND",
+  "PROPERTY_INVALID",
   "SERIES_EXISTS",
   "SOURCE_MISMATCH",
   "SOURCE_SPLIT",
@@ -258,11 +256,20 @@ export function applyCommand(state: ReplicaState, index: number, command: Comman
 function perform(state: ReplicaState, index: number, command: Command, rules: CreationRules): number {
   switch (command.kind) {
     case "insertBlocks":
-      return insertBlocks(state, index, command.blocks, rules);
+      return insertBlocks(state, index, command.blocks, command.isAligned ? { ...rules, isAligned: true } : rules);
     case "insertRows":
-      return insertRows(state, index, command.rows, rules);
+      return insertRows(state, index, command.rows, command.isAligned ? { ...rules, isAligned: true } : rules);
     case "createSeries":
-      return createSeries(state, command.series, rules.pathsNest);
+      return createSeries(state, command.series, rules);
+    case "ensureSeries":
+      return ensureSeries(state, command, rules.pathsNest);
+    case "alterSeries":
+      return alterSeries(state, command);
+    case "deactivateTemplate": {
+      const matched = matchTemplate(state.schema, command);
+      deleteSeries(state, index, matched);
+      return matched.length;
+    }
     case "deleteSeries":
       return deleteSeries(state, index, matchAll(state.schema, command.patterns));
     case "deleteData":
@@ -295,9 +302,9 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   const series = missing.flatMap((item) =>
     item.kind === "series" && state.schema.find(item.device, item.measurements[0] ?? "") === undefined ? [item] : [],
   );
-  affected += createSeries(state, series, pathsNest);
+  affected += createSeries(state, series, { pathsNest, takesAliases: true });
   const blocks = missing.flatMap((item) => (item.kind === "rows" ? [item] : []));
-  affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest });
+  affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, takesAliases: true });
   const { origin, border, cut, splits } = command;
   state.origins.noteSplits(origin.feed, splits);
   state.origins.note(origin, { border, cut, place: last.place });
@@ -311,13 +318,14 @@ function matchItem(schema: Schema, { device: path, measurements }: ImportItem): 
   return device === undefined || ids.length === 0 ? [] : [[device, new Set(ids)]];
 }
 
-function createSeries(state: ReplicaState, definitions: readonly SeriesDefinition[], pathsNest: boolean): number {
-  const creations = new Creations(state.schema, pathsNest);
-  for (const { path, type, encoding, compression } of definitions) {
-    const { device, measurement } = splitSeries(path);
-    creations.plan(device, measurement, type, encoding, compression);
-  }
-  return state.create(creations);
+function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplateCommand): Matched {
+  const paths = new Set(patterns.flatMap((text) => Array.from(schema.matchDevices(new PathPattern(text)))));
+  return Array.from(paths).flatMap((path): Matched => {
+    const device = schema.device(path);
+    if (device?.template === undefined || (template !== undefined && device.template !== template)) return [];
+    const series = device.byName.values().filter((one) => one.template !== undefined);
+    return [[device, new Set(series.map(({ id }) => id))]];
+  });
 }
 
 /** Deletes series. A deletion over all time removes their data: nothing reads it again, and compactions drop it. */

@@ -35,6 +35,8 @@ import type {
   WrittenRow,
 } from "../api.ts";
 import { decodeWrite, encodeCommand } from "./commands.ts";
+import { checkDefinition } from "./definitions.ts";
+import { checkAlias } from "./properties.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
 /** The last tick of the year 9999. Nanoseconds of 64 bits do not reach that year. */
@@ -143,6 +145,7 @@ export function* checkPayload(
     epoch,
     rows: settles && write.kind === "insertRows" ? write.rows : undefined,
     numbers: numbers ?? "exact",
+    ...(write.kind === "insertRows" && write.isAligned && { isAligned: true }),
   };
 }
 
@@ -190,10 +193,21 @@ function* checkWrite(
       for (const row of command.rows) checkRow(row, schema, checkType, found);
       break;
     case "createSeries":
-      for (const { path } of command.series) {
-        splitSeries(path);
-        found.creates.add(path);
+    case "ensureSeries":
+      for (const definition of command.series) {
+        checkDefinition(definition);
+        found.creates.add(definition.path);
       }
+      break;
+    case "alterSeries": {
+      const { device } = splitSeries(command.path);
+      const { alteration } = command;
+      if (alteration.kind === "upsert" && alteration.alias !== undefined) checkAlias(device, alteration.alias);
+      break;
+    }
+    case "deactivateTemplate":
+      // The series lie below the devices, also below those of a fixed depth.
+      for (const pattern of command.patterns) found.deletes.push(new PathPattern(new PathPattern(pattern).path));
       break;
     case "deleteSeries":
       for (const pattern of command.patterns) found.deletes.push(new PathPattern(pattern));

@@ -1,145 +1,14 @@
 import { ByteReader, ByteWriter, type RequestId, RingtideError } from "@ringtide/common";
-import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type {
-  Command,
-  DecodedCommand,
-  DeviceBlock,
-  LooseRow,
-  LooseValue,
-  NumberRules,
-  SeriesDefinition,
-  Write,
-  WrittenRow,
-} from "../api.ts";
+import type { Command, DecodedCommand, DeviceBlock, NumberRules, SeriesDefinition, Write, WrittenRow } from "../api.ts";
+import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
-
-/*
- * A row is encoded as text device, i64 time, u32 count; then for each value: text measurement, u8 kind, value.
- * A row on its way to a leader has a u8 before the time: 1 if there is a time, 0 if not. If the kind of a
- * value has the bit TYPED, the typed text comes before the value.
- */
-const VALUE_CODES = { null: 0, boolean: 1, integer: 2, decimal: 3, text: 4 } as const satisfies Record<
-  LooseValue["kind"],
-  number
->;
-const TYPED = 0x80;
-
-function writeTime(writer: ByteWriter, time: bigint): ByteWriter {
-  if (time < MIN_TIME || time > MAX_TIME)
-    throw new RingtideError("TIME_OUT_OF_RANGE", `time ${time} does not fit in signed 64 bits`);
-  return writer.i64(time);
-}
-
-function writeRow(writer: ByteWriter, row: LooseRow): void {
-  checkShape(row);
-  writeTime(writer.text(row.device), row.time).u32(row.values.length);
-  row.values.forEach((value, i) => {
-    writeValue(writer.text(row.measurements[i] as string).u8(VALUE_CODES[value.kind]), value);
-  });
-}
-
-function writeWrittenRow(writer: ByteWriter, row: WrittenRow): void {
-  checkShape(row);
-  writer.text(row.device).u8(row.time === undefined ? 0 : 1);
-  if (row.time !== undefined) writeTime(writer, row.time);
-  writer.u32(row.values.length);
-  row.values.forEach((value, i) => {
-    const code = VALUE_CODES[value.kind];
-    const typed = "text" in value ? value.text : undefined;
-    writer.text(row.measurements[i] as string).u8(typed === undefined ? code : code | TYPED);
-    if (typed !== undefined) writer.text(typed);
-    writeValue(writer, value);
-  });
-}
-
-function checkShape({ device, measurements, values }: WrittenRow): void {
-  if (measurements.length !== values.length)
-    throw new RingtideError(
-      "TABLET_SHAPE",
-      `row of ${device}: ${measurements.length} measurements but ${values.length} values`,
-    );
-}
-
-function writeValue(writer: ByteWriter, value: LooseValue): void {
-  switch (value.kind) {
-    case "null":
-      break;
-    case "boolean":
-      writer.u8(value.value ? 1 : 0);
-      break;
-    case "integer":
-      if (BigInt.asIntN(64, value.value) !== value.value)
-        throw new RingtideError("VALUE_OUT_OF_RANGE", `whole number ${value.value} does not fit in signed 64 bits`);
-      writer.i64(value.value);
-      break;
-    case "decimal":
-      writer.f64(value.value);
-      break;
-    case "text":
-      writer.text(value.value);
-      break;
-  }
-}
-
-function readRow(reader: ByteReader): LooseRow {
-  const device = reader.text();
-  const time = reader.i64();
-  return { device, time, ...readValues(reader, () => readValue(reader, reader.u8())) };
-}
-
-function readWrittenRow(reader: ByteReader): WrittenRow {
-  const device = reader.text();
-  const hasTime = reader.u8();
-  if (hasTime > 1) reader.fail(`${hasTime} where a row says whether it has a time`);
-  const time = hasTime === 1 ? reader.i64() : undefined;
-  return { device, time, ...readValues(reader, () => readTypedValue(reader)) };
-}
-
-function readValues(reader: ByteReader, read: () => LooseValue): Pick<LooseRow, "measurements" | "values"> {
-  const count = reader.count(5);
-  const measurements: string[] = [];
-  const values: LooseValue[] = [];
-  for (let i = 0; i < count; i++) {
-    measurements.push(reader.text());
-    values.push(read());
-  }
-  return { measurements, values };
-}
-
-function readTypedValue(reader: ByteReader): LooseValue {
-  const code = reader.u8();
-  if ((code & TYPED) === 0) return readValue(reader, code);
-  const text = reader.text();
-  const value = readValue(reader, code & ~TYPED);
-  return value.kind === "null" || value.kind === "text"
-    ? reader.fail(`a ${value.kind} with a text`)
-    : { ...value, text };
-}
-
-function readValue(reader: ByteReader, code: number): LooseValue {
-  switch (code) {
-    case VALUE_CODES.null:
-      return { kind: "null" };
-    case VALUE_CODES.boolean: {
-      const value = reader.u8();
-      return value <= 1 ? { kind: "boolean", value: value === 1 } : reader.fail(`boolean ${value}`);
-    }
-    case VALUE_CODES.integer:
-      return { kind: "integer", value: reader.i64() };
-    case VALUE_CODES.decimal:
-      return { kind: "decimal", value: reader.f64() };
-    case VALUE_CODES.text:
-      return { kind: "text", value: reader.text() };
-    default:
-      return reader.fail(`unknown value kind ${code}`);
-  }
-}
+import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from "./row-bytes.ts";
 
 /*
  * Payload of a log entry:
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
- *   an epoch), [u53 session, u53 sequence, u53 acknowledged] if it has a request, [u53 epoch] if it has one, u8 command
- *   kind, body.
+ *   an epoch, 16 = new devices are aligned, 32 = aliases count), [u53 session, u53 sequence, u53 acknowledged] if it has a request, [u53 epoch]
+ *   if it has one, u8 command kind, body.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
 const PAYLOAD_VERSION = 1;
@@ -148,6 +17,9 @@ const IS_RETRY = 2;
 const PATHS_NEST = 4;
 /** Groups that have never split have epoch 0, which is left out. */
 const HAS_EPOCH = 8;
+const IS_ALIGNED = 16;
+/** Only on the way to a leader, never in the log. */
+const ALIASES_COUNT = 32;
 /** Three u53. */
 const REQUEST_BYTES = 24;
 /** One u53. */
@@ -163,11 +35,15 @@ const KIND_CODES = {
   expireData: 10,
   import: 11,
   replaceFile: 12,
+  ensureSeries: 14,
+  alterSeries: 15,
+  deactivateTemplate: 16,
 } as const satisfies Record<Command["kind"], number>;
+/** `createSeries` with a definition that earlier releases do not know. */
+const CREATE_EXTENDED = 13;
 /** Rows on their way to a leader, by what happens to their numbers. These kinds are never in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
-const TYPE_COUNT = Object.keys(DataType).length;
 const HEAD_BYTES = 128;
 const ITEM_OVERHEAD_BYTES = 32;
 
@@ -177,8 +53,10 @@ const ITEM_OVERHEAD_BYTES = 32;
  */
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
-  writeHead(writer, request, epoch).u8(KIND_CODES[command.kind]);
-  writeBody(writer, command);
+  writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
+  if (command.kind === "createSeries" && command.series.some(isExtended))
+    writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
+  else writeBody(writer.u8(KIND_CODES[command.kind]), command);
   return writer.view();
 }
 
@@ -191,16 +69,17 @@ export function encodeWrittenRows(
   rows: readonly WrittenRow[],
   epoch = 0,
   numbers: NumberRules = "exact",
+  isAligned = false,
 ): Uint8Array {
   const writer = new ByteWriter(estimateRowBytes(rows));
-  writeHead(writer, request, epoch).u8(WRITTEN_ROWS[numbers]).u32(rows.length);
+  writeHead(writer, request, epoch, isAligned).u8(WRITTEN_ROWS[numbers]).u32(rows.length);
   for (const row of rows) writeWrittenRow(writer, row);
   return writer.view();
 }
 
-function writeHead(writer: ByteWriter, request: RequestId | undefined, epoch: number): ByteWriter {
+function writeHead(writer: ByteWriter, request: RequestId | undefined, epoch: number, isAligned: boolean): ByteWriter {
   const requestFlags = request === undefined ? 0 : request.retry ? HAS_REQUEST | IS_RETRY : HAS_REQUEST;
-  writer.u8(PAYLOAD_VERSION).u8(requestFlags | (epoch === 0 ? 0 : HAS_EPOCH));
+  writer.u8(PAYLOAD_VERSION).u8(requestFlags | (epoch === 0 ? 0 : HAS_EPOCH) | (isAligned ? IS_ALIGNED : 0));
   if (request !== undefined) writer.u53(request.session).u53(request.sequence).u53(request.acknowledged);
   return epoch === 0 ? writer : writer.u53(epoch);
 }
@@ -237,9 +116,16 @@ function writeBody(writer: ByteWriter, command: Command): void {
       for (const row of command.rows) writeRow(writer, row);
       break;
     case "createSeries":
-      writer.u32(command.series.length);
-      for (const { path, type, encoding, compression } of command.series)
-        writer.text(path).u8(type).text(encoding).text(compression);
+      writeDefinitions(writer, command.series, false);
+      break;
+    case "ensureSeries":
+      writeDefinitions(writer.u8(command.existing === "replace" ? 1 : 0), command.series, true);
+      break;
+    case "alterSeries":
+      writeAlteration(writer.text(command.path), command.alteration);
+      break;
+    case "deactivateTemplate":
+      writeTexts(writer.text(command.template ?? ""), command.patterns);
       break;
     case "deleteSeries":
       writeTexts(writer, command.patterns);
@@ -265,6 +151,11 @@ function writeBody(writer: ByteWriter, command: Command): void {
       writer.text(command.storageGroup);
       break;
   }
+}
+
+function writeDefinitions(writer: ByteWriter, series: readonly SeriesDefinition[], extended: boolean): void {
+  writer.u32(series.length);
+  for (const definition of series) writeDefinition(writer, definition, extended);
 }
 
 function writeTexts(writer: ByteWriter, texts: readonly string[]): void {
@@ -303,16 +194,30 @@ export function markPathsNest(payload: Uint8Array, pathsNest: boolean): void {
   payload[1] = pathsNest ? flags | PATHS_NEST : flags & ~PATHS_NEST;
 }
 
+/** Tells the leader that the writer may name series by their aliases. */
+export function markAliasesCount(payload: Uint8Array): Uint8Array {
+  payload[1] = (payload[1] ?? 0) | ALIASES_COUNT;
+  return payload;
+}
+
+/** Removes that mark, which no entry has. True when it was there. */
+export function takeAliasesMark(payload: Uint8Array): boolean {
+  const flags = payload[1] ?? 0;
+  if ((flags & ALIASES_COUNT) === 0) return false;
+  payload[1] = flags & ~ALIASES_COUNT;
+  return true;
+}
+
 /**
  * Decodes what encodeCommand wrote. The blocks are views of `payload`. FRAME_MALFORMED when the bytes are no command,
  * FORMAT_UNKNOWN when a later version wrote them.
  */
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
-  const head = readHead(reader);
+  const { request, pathsNest, epoch, isAligned } = readHead(reader);
   const command = readBody(reader, reader.u8());
   reader.end();
-  return { ...head, command };
+  return { request, pathsNest, epoch, command: isAligned ? aligned(command, reader) : command };
 }
 
 /** Decodes what a leader receives: the output of encodeCommand or encodeWrittenRows. */
@@ -324,22 +229,28 @@ export function decodeWrite(payload: Uint8Array): {
   readonly numbers: NumberRules | undefined;
 } {
   const reader = new ByteReader(payload, "write");
-  const { request, epoch } = readHead(reader);
+  const { request, epoch, isAligned } = readHead(reader);
   const kind = reader.u8();
   const numbers = numbersOf(kind);
   const write: Write =
     numbers === undefined ? readBody(reader, kind) : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
   reader.end();
-  return { request, epoch, write, numbers };
+  return { request, epoch, write: isAligned ? aligned(write, reader) : write, numbers };
 }
 
-function readHead(reader: ByteReader): Omit<DecodedCommand, "command"> {
+function aligned<T extends Write>(write: T, reader: ByteReader): T {
+  if (write.kind !== "insertBlocks" && write.kind !== "insertRows") reader.fail("only inserts are aligned");
+  return { ...write, isAligned: true };
+}
+
+function readHead(reader: ByteReader): Omit<DecodedCommand, "command"> & { readonly isAligned: boolean } {
   const version = reader.u8();
   if (version !== PAYLOAD_VERSION) throw new RingtideError("FORMAT_UNKNOWN", `command of format version ${version}`);
   const flags = reader.u8();
   const pathsNest = (flags & PATHS_NEST) !== 0;
-  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH));
-  return { request, pathsNest, epoch: (flags & HAS_EPOCH) === 0 ? 0 : reader.u53() };
+  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | IS_ALIGNED));
+  const isAligned = (flags & IS_ALIGNED) !== 0;
+  return { request, pathsNest, isAligned, epoch: (flags & HAS_EPOCH) === 0 ? 0 : reader.u53() };
 }
 
 function readRequest(reader: ByteReader, flags: number): RequestId | undefined {
@@ -359,7 +270,18 @@ function readBody(reader: ByteReader, kind: number): Command {
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
     case KIND_CODES.createSeries:
-      return { kind: "createSeries", series: readList(reader, 13, readDefinition) };
+    case CREATE_EXTENDED:
+      return { kind: "createSeries", series: readDefinitions(reader, kind === CREATE_EXTENDED) };
+    case KIND_CODES.ensureSeries:
+      return {
+        kind: "ensureSeries",
+        existing: reader.u8() === 1 ? "replace" : "keep",
+        series: readDefinitions(reader, true),
+      };
+    case KIND_CODES.alterSeries:
+      return { kind: "alterSeries", path: reader.text(), alteration: readAlteration(reader) };
+    case KIND_CODES.deactivateTemplate:
+      return { kind: "deactivateTemplate", template: reader.text() || undefined, patterns: readTexts(reader) };
     case KIND_CODES.deleteSeries:
       return { kind: "deleteSeries", patterns: readTexts(reader) };
     case KIND_CODES.deleteData:
@@ -403,9 +325,6 @@ function readDeviceBlock(reader: ByteReader): DeviceBlock {
   return { device: reader.text(), measurements: readTexts(reader), block: reader.bytes() };
 }
 
-function readDefinition(reader: ByteReader): SeriesDefinition {
-  const path = reader.text();
-  const type = reader.u8();
-  if (type >= TYPE_COUNT) reader.fail(`unknown data type ${type}`);
-  return { path, type: type as DataType, encoding: reader.text(), compression: reader.text() };
+function readDefinitions(reader: ByteReader, extended: boolean): SeriesDefinition[] {
+  return readList(reader, 13, () => readDefinition(reader, extended));
 }

@@ -1,10 +1,11 @@
 import { ByteReader, ByteWriter, isErrorCode, type RequestId, type SlotStrategy } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
-import type { ApplyOutcome, ReplaceFileCommand, Series } from "../api.ts";
+import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from "../api.ts";
 import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
-import { type Creations, Schema } from "../schema/schema.ts";
+import type { Creations } from "../schema/creations.ts";
+import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions } from "../sources/source.ts";
 import type { Compaction, StoredDevice } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
@@ -232,7 +233,7 @@ export class ReplicaState {
   constructor(strategy: SlotStrategy, stored: StoredState) {
     this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
     this.schema = new Schema(strategy);
-    for (const { id, path, series } of stored.devices) this.schema.restore(id, path, series);
+    for (const { id, path, series, isAligned } of stored.devices) this.schema.restore(id, path, series, isAligned);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
     for (const deletion of stored.deletions) this.deletions.add(deletion);
     this.origins = new Origins(stored.origins);
@@ -258,6 +259,17 @@ export class ReplicaState {
       if (id !== undefined) this.#changedDevices.set(id, device);
     }
     return created.length;
+  }
+
+  /** Gives a series of the device these properties, and no others. */
+  changeSeries(device: Device, series: Series, properties: SeriesProperties): void {
+    this.schema.change(device, series, properties);
+    this.#changedDevices.set(device.id, device.path);
+  }
+
+  markDevice(device: Device, isAligned: boolean): void {
+    device.isAligned = isAligned;
+    this.#changedDevices.set(device.id, device.path);
   }
 
   deleteSeries(series: Series): void {
@@ -318,7 +330,8 @@ export class ReplicaState {
   }
 
   #storedDevice(id: number, path: string): StoredDevice | undefined {
-    if (this.schema.device(path)?.id !== id) return undefined;
-    return { id, path, series: this.schema.ofDevice(path) };
+    const device = this.schema.device(path);
+    if (device?.id !== id) return undefined;
+    return { id, path, series: this.schema.ofDevice(path), isAligned: device.isAligned };
   }
 }

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DataType, type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import type { Series, SlotRun } from "../api.ts";
 import type { Deletion } from "../sources/source.ts";
+import { hasExtras, readExtras, writeExtras } from "./extras.ts";
 
 /*
  * Encodings of the values in the key-value store. Each value begins with a format version. Malformed values are
@@ -41,33 +42,47 @@ export interface StoredDevice {
   readonly id: number;
   readonly path: string;
   readonly series: readonly Series[];
+  readonly isAligned: boolean;
 }
 
-export function encodeDevice({ path, series }: StoredDevice): Uint8Array {
+/** Version of the records of devices that are aligned, or of which a series has extras. */
+const EXTRAS_DEVICE_VERSION = 2;
+
+export function encodeDevice({ path, series, isAligned }: StoredDevice): Uint8Array {
   const writer = new ByteWriter(64 + path.length + series.length * 48);
-  writer.u8(VERSION).text(path).u32(series.length);
-  for (const { id, measurement, type, encoding, compression } of series)
-    writer.u53(id).text(measurement).u8(type).text(encoding).text(compression);
+  const isPlain = !isAligned && !series.some(hasExtras);
+  writer.u8(isPlain ? VERSION : EXTRAS_DEVICE_VERSION).text(path);
+  if (!isPlain) writer.u8(isAligned ? 1 : 0);
+  writer.u32(series.length);
+  for (const one of series) {
+    writer.u53(one.id).text(one.measurement).u8(one.type).text(one.encoding).text(one.compression);
+    if (!isPlain) writeExtras(writer, one);
+  }
   return writer.finish();
 }
 
 export function decodeDevice(id: number, bytes: Uint8Array): StoredDevice {
-  const reader = open(bytes, `schema of device ${id}`);
+  const reader = new ByteReader(bytes, `schema of device ${id}`);
+  const version = reader.u8();
+  const isPlain = version === VERSION;
+  if (!isPlain && version !== EXTRAS_DEVICE_VERSION) reader.fail(`unknown version ${version}`);
   const device = reader.text();
+  const isAligned = !isPlain && reader.u8() === 1;
   const count = reader.count(21);
   const series: Series[] = [];
   for (let i = 0; i < count; i++) {
-    series.push({
+    const one = {
       id: reader.u53(),
       device,
       measurement: reader.text(),
       type: reader.u8() as DataType,
       encoding: reader.text(),
       compression: reader.text(),
-    });
+    };
+    series.push(isPlain ? one : Object.assign(one, readExtras(reader)));
   }
   reader.end();
-  return { id, path: device, series };
+  return { id, path: device, series, isAligned };
 }
 
 /** State of the whole group up to a log position. */

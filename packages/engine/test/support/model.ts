@@ -26,6 +26,10 @@ export class Model {
 
   apply(command: Command): void {
     switch (command.kind) {
+      case "ensureSeries":
+      case "alterSeries":
+      case "deactivateTemplate":
+        throw new Error(`${command.kind} has its own model, in properties-model.test.ts`);
       case "insertBlocks":
         for (const { device, measurements, block } of command.blocks) {
           const batch = openBlock(block).batch();

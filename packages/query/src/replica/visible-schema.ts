@@ -1,5 +1,5 @@
 import { findPrefix, isPrefixPath, PathPattern, splitPath } from "@ringtide/common";
-import type { SchemaView, Series } from "@ringtide/engine";
+import type { DeviceFacts, SchemaView, Series, TagFilter } from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
 
 const ALL = new PathPattern("root");
@@ -30,12 +30,29 @@ export class VisibleSchema implements SchemaView {
     return Array.from(this.matchDevices(ALL)).length;
   }
 
+  get hasAliases(): boolean {
+    return this.#schema.hasAliases;
+  }
+
   #has(path: string): boolean {
     return findPrefix(path, (prefix) => this.#paths.has(prefix)) !== undefined;
   }
 
   find(device: string, measurement: string): Series | undefined {
     return this.#has(`${device}.${measurement}`) ? this.#schema.find(device, measurement) : undefined;
+  }
+
+  /** Aliases count only for those who see the whole device. */
+  findByAlias(device: string, alias: string): Series | undefined {
+    return this.#has(device) ? this.#schema.findByAlias(device, alias) : undefined;
+  }
+
+  factsOf(device: string): DeviceFacts | undefined {
+    return this.#has(device) || this.ofDevice(device).length > 0 ? this.#schema.factsOf(device) : undefined;
+  }
+
+  *matchTag(pattern: PathPattern, options: { readonly prefix: boolean }, filter: TagFilter): Generator<Series> {
+    for (const series of this.#schema.matchTag(pattern, options, filter)) if (this.#has(pathOf(series))) yield series;
   }
 
   ofDevice(device: string): readonly Series[] {

@@ -55,6 +55,14 @@ export class NaiveReader implements EngineReader {
       seriesCount: all.length,
       deviceCount: new Set(all.map((one) => one.device)).size,
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),
+      hasAliases: all.some(({ alias }) => alias !== undefined),
+      findByAlias: (device, alias) => all.find((one) => one.device === device && one.alias === alias),
+      factsOf: (device) =>
+        all.some((one) => one.device === device) ? { isAligned: false, template: undefined } : undefined,
+      matchTag: (pattern, options, { key, value, isPart }) =>
+        Array.from(this.schema.match(pattern, options)).filter(({ tags }) =>
+          isPart ? tags?.get(key)?.includes(value) : tags?.get(key) === value,
+        ),
       ofDevice: (device) => all.filter((one) => one.device === device),
       match: (pattern: PathPattern, { prefix }) =>
         all.filter((one) => {

@@ -1,0 +1,42 @@
+import { splitSeries } from "@ringtide/common";
+import type { SchemaView } from "../api.ts";
+import { decodeWrite, encodeCommand, encodeWrittenRows } from "./commands.ts";
+
+type Aliases = Pick<SchemaView, "findByAlias">;
+
+interface Named {
+  readonly device: string;
+  readonly measurements: readonly string[];
+}
+
+/**
+ * Returns a write in which series have their names instead of their aliases; the payload itself if it has none. Leaders do
+ * this for writers that may use aliases. Where an entry is applied, an alias never stands for its series.
+ */
+export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array {
+  const { request, epoch, write, numbers } = decodeWrite(payload);
+  if (write.kind === "insertBlocks") {
+    const blocks = renamed(write.blocks, schema);
+    return blocks === undefined ? payload : encodeCommand(request, { ...write, blocks }, epoch);
+  }
+  if (write.kind === "insertRows" && numbers !== undefined) {
+    const rows = renamed(write.rows, schema);
+    return rows === undefined ? payload : encodeWrittenRows(request, rows, epoch, numbers, write.isAligned);
+  }
+  if (write.kind !== "alterSeries") return payload;
+  const { device, measurement } = splitSeries(write.path);
+  const series = schema.findByAlias(device, measurement);
+  if (series === undefined) return payload;
+  return encodeCommand(request, { ...write, path: `${device}.${series.measurement}` }, epoch);
+}
+
+/** Undefined when no item has an alias. */
+function renamed<T extends Named>(items: readonly T[], schema: Aliases): readonly T[] | undefined {
+  const hasAlias = ({ device, measurements }: T) =>
+    measurements.some((name) => schema.findByAlias(device, name) !== undefined);
+  if (!items.some(hasAlias)) return undefined;
+  return items.map((item) => ({
+    ...item,
+    measurements: item.measurements.map((name) => schema.findByAlias(item.device, name)?.measurement ?? name),
+  }));
+}

@@ -1,0 +1,70 @@
+import { assert, RingtideError, splitSeries } from "@ringtide/common";
+import type { AlterSeriesCommand, EnsureSeriesCommand, SeriesDefinition } from "../api.ts";
+import type { ReplicaState } from "../memory/state.ts";
+import { aliasExists, Creations, type NamingRules } from "../schema/creations.ts";
+import { altered } from "./properties.ts";
+
+export function createSeries(
+  state: ReplicaState,
+  definitions: readonly SeriesDefinition[],
+  rules: NamingRules,
+): number {
+  const creations = new Creations(state.schema, rules);
+  for (const definition of definitions) {
+    const { device, measurement } = splitSeries(definition.path);
+    creations.plan(device, measurement, definition);
+  }
+  return state.create(creations);
+}
+
+/** Returns the number of series that were created. */
+export function ensureSeries(
+  state: ReplicaState,
+  { series, existing }: Omit<EnsureSeriesCommand, "kind">,
+  pathsNest: boolean,
+): number {
+  const replaces = existing === "replace";
+  const creations = new Creations(state.schema, { pathsNest, takesAliases: replaces });
+  for (const definition of series) {
+    const { device, measurement } = splitSeries(definition.path);
+    if (creations.typeOf(device, measurement) !== undefined) continue;
+    if (replaces) {
+      // A copy must not get stuck on a template that its device has from elsewhere.
+      const isFree = (creations.templateOf(device) ?? definition.template) === definition.template;
+      const template = isFree ? definition.template : undefined;
+      creations.plan(device, measurement, { ...definition, alias: undefined, template });
+    } else if (state.schema.findByAlias(device, measurement) === undefined)
+      creations.plan(device, measurement, definition);
+  }
+  const created = state.create(creations);
+  if (replaces) for (const definition of series) replaceProperties(state, definition);
+  return created;
+}
+
+function replaceProperties(state: ReplicaState, definition: SeriesDefinition): void {
+  const { device: path, measurement } = splitSeries(definition.path);
+  const device = state.schema.device(path);
+  const series = device?.byName.get(measurement);
+  assert(device !== undefined && series !== undefined, `series ${definition.path} was ensured`);
+  // A series keeps its name.
+  const alias = definition.alias !== undefined && device.byName.has(definition.alias) ? undefined : definition.alias;
+  const other = alias === undefined ? undefined : device.byAlias?.get(alias);
+  if (other !== undefined && other !== series) state.changeSeries(device, other, { ...other, alias: undefined });
+  state.changeSeries(device, series, { ...definition, alias });
+  state.markDevice(device, definition.isAligned === true);
+}
+
+/** PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID without any effect. */
+export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand): number {
+  const names = splitSeries(path);
+  const device = state.schema.device(names.device);
+  const series = device?.byName.get(names.measurement);
+  if (device === undefined || series === undefined)
+    throw new RingtideError("PATH_NOT_FOUND", `no series ${path} exists`, { details: { path } });
+  const properties = altered(path, series, alteration);
+  const { alias } = properties;
+  if (alias !== undefined && alias !== series.alias && (device.byName.has(alias) || device.byAlias?.has(alias)))
+    throw aliasExists(path, alias);
+  state.changeSeries(device, series, properties);
+  return 1;
+}

@@ -1,0 +1,78 @@
+import { type ByteReader, type ByteWriter, RingtideError, splitSeries } from "@ringtide/common";
+import { DataType } from "@ringtide/tsfile";
+import type { Alteration, SeriesDefinition } from "../api.ts";
+import { hasExtras, readExtras, readPairs, writeExtras, writePairs } from "../store/extras.ts";
+import { checkAlias, checkSize } from "./properties.ts";
+
+/** False for a definition that all releases know. */
+export function isExtended(definition: SeriesDefinition): boolean {
+  return definition.isAligned === true || hasExtras(definition);
+}
+
+/** With `extended`, a u8 that says whether the device is aligned and the extras follow what all releases write. */
+export function writeDefinition(writer: ByteWriter, definition: SeriesDefinition, extended: boolean): void {
+  const { path, type, encoding, compression, isAligned } = definition;
+  writer.text(path).u8(type).text(encoding).text(compression);
+  if (extended) writeExtras(writer.u8(isAligned === true ? 1 : 0), definition);
+}
+
+const TYPES: ReadonlySet<number> = new Set(Object.values(DataType));
+
+export function readDefinition(reader: ByteReader, extended: boolean): SeriesDefinition {
+  const path = reader.text();
+  const type = reader.u8();
+  if (!TYPES.has(type)) reader.fail(`unknown data type ${type}`);
+  const plain = { path, type: type as DataType, encoding: reader.text(), compression: reader.text() };
+  return extended ? { ...plain, ...(reader.u8() === 1 && { isAligned: true }), ...readExtras(reader) } : plain;
+}
+
+/** Throws for a definition that must not enter the log. */
+export function checkDefinition(definition: SeriesDefinition): void {
+  const { path, alias, template } = definition;
+  const { device } = splitSeries(path);
+  if (alias !== undefined) checkAlias(device, alias);
+  if (template === "") throw new RingtideError("FRAME_MALFORMED", `${path} comes from a template without a name`);
+  checkSize(path, definition);
+}
+
+/** The position is the code. */
+const ALTERATIONS: readonly Alteration["kind"][] = ["rename", "set", "drop", "addTags", "addAttributes", "upsert"];
+
+export function writeAlteration(writer: ByteWriter, alteration: Alteration): void {
+  writer.u8(ALTERATIONS.indexOf(alteration.kind));
+  switch (alteration.kind) {
+    case "rename":
+      writer.text(alteration.from).text(alteration.to);
+      break;
+    case "drop":
+      writer.u32(alteration.keys.length);
+      for (const key of alteration.keys) writer.text(key);
+      break;
+    case "upsert":
+      writeExtras(writer, alteration);
+      break;
+    case "set":
+    case "addTags":
+    case "addAttributes":
+      writePairs(writer, alteration.pairs);
+      break;
+  }
+}
+
+export function readAlteration(reader: ByteReader): Alteration {
+  const kind = ALTERATIONS[reader.u8()] ?? reader.fail("an unknown change of a series");
+  switch (kind) {
+    case "rename":
+      return { kind, from: reader.text(), to: reader.text() };
+    case "drop":
+      return { kind, keys: Array.from({ length: reader.count(4) }, () => reader.text()) };
+    case "upsert": {
+      const { alias, tags, attributes } = readExtras(reader);
+      return { kind, alias, tags, attributes };
+    }
+    case "set":
+    case "addTags":
+    case "addAttributes":
+      return { kind, pairs: readPairs(reader) };
+  }
+}

@@ -1,0 +1,77 @@
+import { isNode, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
+import type { Alteration, Pairs, SeriesProperties } from "../api.ts";
+
+/** Of all keys and values of a series together, in UTF-8. Entries are applied by it, so it never changes. */
+const MAX_PROPERTY_BYTES = 64 * 1024;
+
+/** PROPERTY_INVALID when the properties are too large. */
+export function checkSize(path: string, { tags, attributes, settings }: SeriesProperties): void {
+  let bytes = 0;
+  for (const pairs of [tags, attributes, settings])
+    for (const [key, value] of pairs ?? []) bytes += utf8Bytes(key).length + utf8Bytes(value).length;
+  if (bytes > MAX_PROPERTY_BYTES)
+    throw invalid(path, `would have ${bytes} bytes of tags and attributes, at most ${MAX_PROPERTY_BYTES} are taken`);
+}
+
+/** PATH_INVALID unless a measurement of the device could have this name. */
+export function checkAlias(device: string, alias: string): void {
+  if (!isNode(alias))
+    throw new RingtideError("PATH_INVALID", `'${alias}' is no alias: it has to be one node of a path`);
+  splitSeries(`${device}.${alias}`);
+}
+
+function invalid(path: string, reason: string): RingtideError {
+  return new RingtideError("PROPERTY_INVALID", `${path} ${reason}`, { details: { path } });
+}
+
+/** The most characters of a key in a message, which the request table keeps. */
+const MAX_SHOWN = 100;
+
+function shown(key: string): string {
+  return `'${key.length > MAX_SHOWN ? `${key.slice(0, MAX_SHOWN).toWellFormed()}…` : key}'`;
+}
+
+/** The properties of the series at `path` after a change. PROPERTY_INVALID when it cannot be made. */
+export function altered(path: string, old: SeriesProperties, alteration: Alteration): SeriesProperties {
+  const [tags, attributes] = [new Map(old.tags), new Map(old.attributes)];
+  const holderOf = (key: string) => {
+    if (!tags.has(key) && !attributes.has(key)) throw invalid(path, `has no tag or attribute ${shown(key)}`);
+    return tags.has(key) ? tags : attributes;
+  };
+  const add = (to: Map<string, string>, what: string, pairs: Pairs) => {
+    for (const [key, value] of pairs) {
+      if (to.has(key)) throw invalid(path, `has the ${what} ${shown(key)} already`);
+      to.set(key, value);
+    }
+  };
+  let { alias } = old;
+  switch (alteration.kind) {
+    case "rename": {
+      const { from, to } = alteration;
+      if (tags.has(to) || attributes.has(to)) throw invalid(path, `has a tag or attribute ${shown(to)} already`);
+      const holder = holderOf(from);
+      holder.set(to, holder.get(from) as string).delete(from);
+      break;
+    }
+    case "set":
+      for (const [key, value] of alteration.pairs) holderOf(key).set(key, value);
+      break;
+    case "drop":
+      for (const key of alteration.keys) (tags.has(key) ? tags : attributes).delete(key);
+      break;
+    case "addTags":
+      add(tags, "tag", alteration.pairs);
+      break;
+    case "addAttributes":
+      add(attributes, "attribute", alteration.pairs);
+      break;
+    case "upsert":
+      alias = alteration.alias ?? alias;
+      for (const [key, value] of alteration.tags ?? []) tags.set(key, value);
+      for (const [key, value] of alteration.attributes ?? []) attributes.set(key, value);
+      break;
+  }
+  const properties = { alias, tags, attributes, settings: old.settings };
+  checkSize(path, properties);
+  return properties;
+}

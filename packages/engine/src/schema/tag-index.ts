@@ -1,0 +1,87 @@
+import { assert } from "@ringtide/common";
+import type { Pairs, Series, TagFilter } from "../api.ts";
+import { keyOf, sorted } from "./pairs.ts";
+
+/** Tags, and the series that have exactly these. */
+interface TagSet {
+  readonly tags: Pairs;
+  /** Also has series that are gone or changed, up to half of it. A Set would take three times the memory. */
+  series: Series[];
+  /** Of those that still count. */
+  count: number;
+}
+
+/** Finds series by tag: key → value → sets of tags → series. Series with equal tags share one set. */
+export class TagIndex {
+  readonly #isCurrent: (series: Series) => boolean;
+  readonly #sets = new Map<string, TagSet>();
+  readonly #byKey = new Map<string, Map<string, Set<TagSet>>>();
+
+  /** `isCurrent`: true while the schema has this very object. */
+  constructor(isCurrent: (series: Series) => boolean) {
+    this.#isCurrent = isCurrent;
+  }
+
+  /** Adds the series that `make` returns, which gets the tags as they are shared. */
+  add(given: Pairs | undefined, make: (tags: Pairs | undefined) => Series): Series {
+    const tags = sorted(given);
+    if (tags === undefined) return make(undefined);
+    const key = keyOf(tags);
+    const set = this.#sets.get(key) ?? this.#newSet(key, tags);
+    const series = make(set.tags);
+    // The first push would make room for 17.
+    if (set.count++ === 0) set.series = [series];
+    else set.series.push(series);
+    return series;
+  }
+
+  #newSet(key: string, tags: Pairs): TagSet {
+    const set: TagSet = { tags, series: [], count: 0 };
+    this.#sets.set(key, set);
+    for (const [tag, value] of tags) {
+      const values = this.#byKey.get(tag) ?? new Map<string, Set<TagSet>>();
+      this.#byKey.set(tag, values.set(value, (values.get(value) ?? new Set<TagSet>()).add(set)));
+    }
+    return set;
+  }
+
+  /** Call it once the schema no longer has the series. */
+  removed({ tags }: Series): void {
+    if (tags === undefined) return;
+    const key = keyOf(tags);
+    const set = this.#sets.get(key);
+    assert(set !== undefined, "the tags of a series are in the index");
+    if (--set.count > 0) {
+      if (set.series.length > 2 * set.count) set.series = set.series.filter(this.#isCurrent);
+      return;
+    }
+    this.#sets.delete(key);
+    for (const [tag, value] of tags) {
+      const values = this.#byKey.get(tag);
+      const sets = values?.get(value);
+      sets?.delete(set);
+      if (sets?.size === 0) values?.delete(value);
+      if (values?.size === 0) this.#byKey.delete(tag);
+    }
+  }
+
+  /** The series with the tag, in no order. Undefined when they are more than `limit`. */
+  find({ key, value, isPart }: TagFilter, limit: number): Series[] | undefined {
+    const values = this.#byKey.get(key);
+    if (values === undefined) return [];
+    const fitting = isPart ? values.keys().filter((one) => one.includes(value)) : [value];
+    const found: Series[] = [];
+    for (const one of fitting)
+      for (const set of values.get(one) ?? []) {
+        if (found.length + set.count > limit) return undefined;
+        const isClean = set.series.length === set.count;
+        for (const series of set.series) if (isClean || this.#isCurrent(series)) found.push(series);
+      }
+    return found;
+  }
+}
+
+export function hasTag({ tags }: Series, { key, value, isPart }: TagFilter): boolean {
+  const own = tags?.get(key);
+  return own !== undefined && (isPart ? own.includes(value) : own === value);
+}
