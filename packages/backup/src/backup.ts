@@ -1,3 +1,4 @@
+import { withEarlierProgress } from "@ringtide/cluster";
 import { asRingtideError, groupName, hasCode, RingtideError, randomId, sleep, VERSION } from "@ringtide/common";
 import type { BackupPlan } from "@ringtide/proto";
 import { Links } from "./links.ts";
@@ -91,7 +92,7 @@ class Run {
       const id = newId(this.#options.random);
       const { tidying } = uploads;
       const when = { beganMs, beganAfter: history.newest, takenMs: last.nowMs };
-      const { meta } = last;
+      const meta = withEarlierProgress(last.meta, first.meta);
       const manifest = { kind: "backup", id, tidying, release: VERSION, cluster, ...when, meta, groups } as const;
       const ended = await this.#commit(manifest, first);
       if (typeof ended === "number") {

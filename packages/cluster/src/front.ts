@@ -8,6 +8,7 @@ import type { ClusterTime } from "./health/cluster-time.ts";
 import type { SourceContacts } from "./health/source-contacts.ts";
 import type { MetaState } from "./meta/state.ts";
 import type { LeaderTask } from "./tasks/leader-tasks.ts";
+import type { ProgressNotes } from "./tasks/progress-notes.ts";
 
 /** The data of the whole cluster. Callers name devices and patterns, and know no groups. */
 export interface ClusterData {
@@ -35,7 +36,7 @@ export interface ClusterFront {
     Coordinator,
     "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive"
   >;
-  readonly time: Pick<ClusterTime, "nowTicks" | "known">;
+  readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
   readonly self: NodeId;
   readonly record: FormationRecord;
   /** Doors tell it of the clusters that send rows to this node. */
@@ -46,4 +47,8 @@ export interface ClusterFront {
   clearCaches(): void;
   /** From now on, the task ticks while this node leads the meta group. */
   whileLeading(task: LeaderTask): void;
+  /** From now on, the task ticks on this node: five times a second, or more often. */
+  whileRunning(task: LeaderTask): void;
+  /** Takes what the continuous queries of this node have done. */
+  readonly progressNotes: Pick<ProgressNotes, "add">;
 }

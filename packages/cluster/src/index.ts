@@ -9,6 +9,7 @@ export {
 } from "./base/members.ts";
 export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterOptions, Ports, SeedWait } from "./base/options.ts";
+export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
@@ -42,6 +43,12 @@ export { Transport } from "./links/transport.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
+export {
+  type ContinuousOrder,
+  MAX_CONTINUOUS_ERROR_LENGTH,
+  MAX_CONTINUOUS_SQL_LENGTH,
+} from "./meta/continuous-command.ts";
+export { type ContinuousQuery, isNews, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
 export { ClusterNode } from "./node/cluster-node.ts";

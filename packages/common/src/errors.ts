@@ -126,6 +126,9 @@ export const ERRORS = {
     303,
     "A tag or attribute is missing or exists already, or those of a series would take more than 64 KiB.",
   ),
+  CONTINUOUS_QUERY_EXISTS: wrongData(2030, 300, "A continuous query of that name exists."),
+  CONTINUOUS_QUERY_NOT_FOUND: wrongData(2031, 300, "There is no continuous query of that name."),
+  CONTINUOUS_QUERY_LIMIT: wrongData(2032, 411, "The cluster has 1,000 continuous queries. Drop some."),
 
   NOT_LEADER: spec(3001, 702, "This replica does not lead the group; the error names the leader if known.", {
     retryable: true,

@@ -69,6 +69,8 @@ const FEATURES = {
   ttlOfPaths: 3,
   /** Aliases, tags and other properties of series, their meanings and templates, and aligned devices. */
   seriesProperties: 3,
+  /** The meta group keeps continuous queries, and nodes run them. */
+  continuousQueries: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

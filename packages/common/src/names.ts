@@ -86,6 +86,11 @@ export function groupName(group: GroupNumber): string {
  */
 export const CLUSTER_SESSION = Number.MAX_SAFE_INTEGER;
 
+export const MAX_CONTINUOUS_QUERIES = 1000;
+
+/** Each continuous query writes in a session of its own, from this one on. No client gets these numbers either. */
+export const FIRST_RESERVED_SESSION = CLUSTER_SESSION - MAX_CONTINUOUS_QUERIES;
+
 /**
  * Identifies a write. Repeats with the same session and sequence take effect only once. Session 0 means no session, for
  * the cluster's own entries.

@@ -40,6 +40,8 @@ const LATER_CODES: Partial<Record<ErrorCode, number>> = {
   NO_PERMISSION: 803,
   ACCESS_NOT_FOUND: 804,
   ACCESS_EXISTS: 805,
+  CONTINUOUS_QUERY_NOT_FOUND: 1400,
+  CONTINUOUS_QUERY_EXISTS: 1402,
   INTERNAL: 305,
 };
 
@@ -95,6 +97,10 @@ const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => strin
   NO_PERMISSION: (message) =>
     `No permissions for this operation${message.replace(/^.*?the privilege (\w+).*$/s, ", please add privilege $1")}`,
   READ_ONLY: (message) => `Database is read-only, and does not accept non-query operation now: ${message}`,
+  CONTINUOUS_QUERY_EXISTS: (message) =>
+    message.replace(/^continuous query (.+) exists already$/s, "CQ $1 has already been created."),
+  CONTINUOUS_QUERY_NOT_FOUND: (message) =>
+    message.replace(/^there is no continuous query (.+)$/s, "CQ $1 doesn't exist."),
   QUERY_TOO_LARGE: (message) => `Error occurred in query process: ${message}`,
 };
 

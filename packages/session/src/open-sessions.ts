@@ -1,4 +1,4 @@
-import { CLUSTER_SESSION, type Clock, RingtideError } from "@ringtide/common";
+import { type Clock, FIRST_RESERVED_SESSION, RingtideError } from "@ringtide/common";
 import type { Rights } from "./access/rights.ts";
 import type { UserLimits } from "./access/user-limits.ts";
 import { type OpenRequest, Session } from "./session.ts";
@@ -29,7 +29,7 @@ export class OpenSessions {
   open(request: OpenRequest): Session {
     const { clock, defaultZone, maxSessions, limits, rights } = this.#options;
     const { session: id, principal } = request;
-    if (!Number.isSafeInteger(id) || id < 1 || id === CLUSTER_SESSION)
+    if (!Number.isSafeInteger(id) || id < 1 || id >= FIRST_RESERVED_SESSION)
       throw new RingtideError("SEQUENCE_INVALID", `${id} is no session id`);
     const known = this.#sessions.get(id);
     if (known !== undefined) {

@@ -1,6 +1,7 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyRefusal, ToolProgress } from "@ringtide/proto";
+import type { ProgressNote } from "./progress.ts";
 
 /** What a node reports about its replica of one group. */
 export interface ReplicaStatus {
@@ -169,6 +170,8 @@ export interface NodeStatus {
   readonly senderTroubles?: readonly SenderTrouble[];
   /** Missing while none has called. */
   readonly exportPrograms?: ExportProgramsStatus;
+  /** What its continuous queries have done that the meta group does not know yet. Missing when there is nothing. */
+  readonly unsavedProgress?: readonly ProgressNote[];
   readonly replicas: readonly ReplicaStatus[];
 }
 

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
 import { type AccessCommand, readAccessCommand } from "./access-command.ts";
 import { type BackupNote, readBackupNote } from "./backups.ts";
+import { type ContinuousCommand, readContinuousCommand } from "./continuous-command.ts";
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
 import { type ModeCommand, readModeCommand } from "./mode.ts";
@@ -22,6 +23,7 @@ export interface CommandsByPart {
   readonly exports: ExportCommand;
   readonly backups: BackupNote;
   readonly mode: ModeCommand;
+  readonly continuousQueries: ContinuousCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -58,6 +60,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   exports: readExportCommand,
   backups: readBackupNote,
   mode: readModeCommand,
+  continuousQueries: readContinuousCommand,
 };
 
 /** A command and the part of the state that executes it. */

@@ -19,7 +19,14 @@ import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
 import { Backups } from "./backups.ts";
 import { ClusterPlan } from "./cluster-plan.ts";
-import { type CommandsByPart, decodeMetaCommand, type PartCommand, type PartName } from "./command.ts";
+import {
+  type CommandsByPart,
+  decodeMetaCommand,
+  type MetaCommand,
+  type PartCommand,
+  type PartName,
+} from "./command.ts";
+import { ContinuousQueries, type ContinuousQuery } from "./continuous-queries.ts";
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
 import { Mode } from "./mode.ts";
@@ -35,17 +42,19 @@ type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], ob
 /** The parts of the state, in the order in which a snapshot has their fields. */
 function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
+  const access = new Access();
   return {
     storageGroups: new StorageGroups(),
     versions: new Versions(),
     requests: new Requests(),
     plan: new ClusterPlan(formation),
-    access: new Access(),
+    access,
     feeds,
     sources: new Sources(),
     exports: new Exports(feeds),
     backups: new Backups(),
     mode: new Mode(),
+    continuousQueries: new ContinuousQueries(access),
   } satisfies AnyParts;
 }
 
@@ -116,6 +125,11 @@ export class MetaState {
   /** True after SET SYSTEM TO READONLY. */
   get isReadOnly(): boolean {
     return this.#parts.mode.isReadOnly;
+  }
+
+  /** The same list for as long as none of them changes. */
+  get continuousQueries(): readonly ContinuousQuery[] {
+    return this.#parts.continuousQueries.list;
   }
 
   /** Users and roles. */
@@ -225,7 +239,14 @@ export class MetaState {
 
   #execute<Part extends PartName>({ part, command }: PartCommand<Part>): ApplyOutcome {
     const parts: AnyParts = this.#parts;
-    return parts[part].execute(command);
+    const outcome = parts[part].execute(command);
+    if (outcome.ok) this.#follow(command);
+    return outcome;
+  }
+
+  /** What a command of one part means for another. */
+  #follow(command: MetaCommand): void {
+    if (command.kind === "dropUser") this.#parts.continuousQueries.userDropped(command.user);
   }
 
   /** The whole state at `appliedIndex`, for a checkpoint or a snapshot. `groupState` belongs to the same index. */

@@ -3,6 +3,7 @@ import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeSettings, NodeStatus } from "../base/status.ts";
 import type { Transport } from "../links/transport.ts";
+import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import type { Doubts } from "./doubts.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
 import type { Scrub } from "./scrub.ts";
@@ -15,17 +16,20 @@ export class NodeStatuses {
   readonly #links: Links;
   readonly #scrub: Pick<Scrub, "behindMs">;
   readonly #doubts: Pick<Doubts, "gaveUncompared">;
+  readonly #progress: Pick<ProgressNotes, "unsaved">;
 
   constructor(
     start: ClusterStart,
     links: Links,
     scrub: Pick<Scrub, "behindMs">,
     doubts: Pick<Doubts, "gaveUncompared">,
+    progress: Pick<ProgressNotes, "unsaved">,
   ) {
     this.#start = start;
     this.#links = links;
     this.#scrub = scrub;
     this.#doubts = doubts;
+    this.#progress = progress;
   }
 
   own(): NodeStatus {
@@ -34,6 +38,7 @@ export class NodeStatuses {
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const sources = sourceContacts.list;
     const exportPrograms = this.#links.exportPrograms.status;
+    const unsavedProgress = this.#progress.unsaved;
     const { freeBytes } = diskWatch;
     const doors = options.doorAddresses?.() ?? {};
     return {
@@ -52,6 +57,7 @@ export class NodeStatuses {
       scrubBehindMs: this.#scrub.behindMs,
       ...(snapshots.aside.count > 0 && { statesAside: snapshots.aside.count }),
       ...(olderCopies.length > 0 && { olderCopies }),
+      ...(unsavedProgress.length > 0 && { unsavedProgress }),
       replicas: replicas.all().map((replica) => {
         const { group } = replica.raft;
         const incoming = snapshots.incoming(group);

@@ -26,6 +26,7 @@ import type { Snapshots } from "../snapshot/snapshots.ts";
 import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
+import { ProgressNotes } from "../tasks/progress-notes.ts";
 import { Comparison } from "./comparison.ts";
 import { Doubts } from "./doubts.ts";
 import { Examination } from "./examination.ts";
@@ -68,6 +69,7 @@ export class RunningCluster implements ClusterFront {
   readonly jobs: Jobs;
   readonly comparison: Comparison;
   readonly stateReports: StateReports;
+  readonly progressNotes: ProgressNotes;
   readonly #start: ClusterStart;
   readonly #links: Links;
   readonly #replicas: Replicas;
@@ -78,6 +80,7 @@ export class RunningCluster implements ClusterFront {
   readonly #scrub: Scrub;
   /** They tick while this node leads the meta group. */
   readonly #tasks: LeaderTask[] = [];
+  readonly #ownTasks: LeaderTask[] = [];
   readonly #ticker: GroupTicker;
   readonly #follower: PlanFollower;
   readonly #members: MembersTask;
@@ -85,13 +88,13 @@ export class RunningCluster implements ClusterFront {
   #nextQuietMs = 0;
 
   private constructor(start: ClusterStart, links: Links, meta: MetaGroup, doubts: Doubts) {
-    const { options, record, self } = start;
+    const { options, self } = start;
     const { time, peers, transport, snapshots, replicas } = links;
     this.#start = start;
     this.#links = links;
     this.#replicas = replicas;
     this.#meta = meta;
-    this.record = record;
+    this.record = start.record;
     this.self = self;
     this.time = time;
     this.peers = peers;
@@ -135,17 +138,17 @@ export class RunningCluster implements ClusterFront {
       isMember: (uuid) => memberOf(links.membership.list, uuid) !== undefined,
     });
     this.#scrub = new Scrub({ ...options, ...parts });
-    this.#statuses = new NodeStatuses(start, links, this.#scrub, doubts);
+    this.progressNotes = new ProgressNotes(parts);
+    this.#statuses = new NodeStatuses(start, links, this.#scrub, doubts, this.progressNotes);
     this.examination = new Examination(start, links);
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
     this.stateReports = new StateReports(parts);
-    const compareSoon = () => this.#states.compareSoon();
-    this.jobs = new Jobs({ ...options, ...parts, reports: this.stateReports, compareSoon });
-    this.#states = new StateWatch({ ...options, ...parts, reports: this.stateReports, comparison: this.comparison });
+    const reporting = { ...options, ...parts, reports: this.stateReports };
+    this.jobs = new Jobs({ ...reporting, compareSoon: () => this.#states.compareSoon() });
+    this.#states = new StateWatch({ ...reporting, comparison: this.comparison });
     const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));
-    for (const task of leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }))
-      this.whileLeading(task);
+    this.#tasks.push(...leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }));
     this.#ticker = new GroupTicker({
       ...parts,
       pace: options,
@@ -203,6 +206,10 @@ export class RunningCluster implements ClusterFront {
     this.#tasks.push(task);
   }
 
+  whileRunning(task: LeaderTask): void {
+    this.#ownTasks.push(task);
+  }
+
   /** Starts the tick that drives elections, heartbeats and upkeep. */
   start(): void {
     this.#ticker.start();
@@ -222,6 +229,8 @@ export class RunningCluster implements ClusterFront {
     this.whereabouts.tick();
     this.#replaced.tick();
     this.#start.ages.tick();
+    this.progressNotes.tick();
+    for (const task of this.#ownTasks) task.tick();
     for (const replica of this.#replicas) replica.tick();
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();
   }

@@ -4,7 +4,9 @@ import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeStatus } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
+import { AssignQueriesTask } from "./assign-queries-task.ts";
 import { DropTask } from "./drop-task.ts";
 import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
@@ -17,7 +19,9 @@ export interface LeaderTask {
 }
 
 interface LeaderTasksParts {
+  readonly self: NodeId;
   readonly options: ClusterOptions;
+  readonly peers: Peers;
   readonly state: MetaState;
   readonly coordinator: Coordinator;
   readonly proofOf: (member: NodeId) => ProofOfLife | undefined;
@@ -31,6 +35,7 @@ interface LeaderTasksParts {
 export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
   const { options, proofOf } = parts;
   return [
+    new AssignQueriesTask(parts),
     new DropTask(parts),
     new ForgetExportsTask(parts),
     new PlacementTask({ ...parts, minGroupsPerNode: options.minGroupsPerNode }),

@@ -1,0 +1,94 @@
+import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
+import type { ProgressNote } from "../base/progress.ts";
+import type { CommandFields } from "./part.ts";
+
+/** Bound the state that each node holds in memory. */
+export const MAX_CONTINUOUS_SQL_LENGTH = 8192;
+export const MAX_CONTINUOUS_ERROR_LENGTH = 500;
+
+/** A continuous query as it was created. Nodes parse `sql` as the session of its creator did. */
+export interface ContinuousOrder {
+  readonly name: string;
+  readonly sql: string;
+  readonly dialect: string;
+  readonly zone: string;
+  readonly user: string;
+  /** In ticks. */
+  readonly created: string;
+}
+
+/** A query goes to a node, if it still has the attempt `before`. */
+export interface Assignment {
+  readonly place: number;
+  readonly before: number;
+  readonly node: NodeId;
+}
+
+export type ContinuousCommand =
+  /** `salt` is that of the creator's credential: it tells him from a later user of his name. */
+  | { readonly kind: "createContinuousQuery"; readonly order: ContinuousOrder; readonly salt: string }
+  | { readonly kind: "dropContinuousQuery"; readonly name: string }
+  | { readonly kind: "assignContinuousQueries"; readonly assignments: readonly Assignment[] }
+  /** All queries of the node get a new attempt. Its number is the outcome. */
+  | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
+  | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] };
+
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+const isText = (value: unknown, maxLength = MAX_CONTINUOUS_SQL_LENGTH): value is string =>
+  typeof value === "string" && value.length <= maxLength;
+const isTicks = (value: unknown): value is string => typeof value === "string" && /^-?\d{1,20}$/.test(value);
+
+/** Undefined when the fields are no such command. */
+export function readContinuousCommand(fields: CommandFields): ContinuousCommand | undefined {
+  const { kind, name, node, salt } = fields;
+  switch (kind) {
+    case "createContinuousQuery": {
+      const order = readOrder(Object(fields["order"]));
+      return order && isText(salt) ? { kind, order, salt } : undefined;
+    }
+    case "dropContinuousQuery":
+      return isText(name) ? { kind, name } : undefined;
+    case "assignContinuousQueries": {
+      const assignments = readEach(fields["assignments"], readAssignment);
+      return assignments && { kind, assignments };
+    }
+    case "renewContinuousQueries":
+      return isCount(node) ? { kind, node } : undefined;
+    case "noteContinuousProgress": {
+      const notes = readEach(fields["notes"], readNote);
+      return notes && { kind, notes };
+    }
+    default:
+      return undefined;
+  }
+}
+
+function readEach<T>(list: unknown, read: (fields: CommandFields) => T | undefined): readonly T[] | undefined {
+  if (!Array.isArray(list) || list.length > MAX_CONTINUOUS_QUERIES) return undefined;
+  const items = list.map((item) => read(Object(item)));
+  return items.every((item) => item !== undefined) ? items : undefined;
+}
+
+function readOrder({ name, sql, dialect, zone, user, created }: CommandFields): ContinuousOrder | undefined {
+  const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
+  return isOrder ? { name, sql, dialect, zone, user, created } : undefined;
+}
+
+function readAssignment({ place, before, node }: CommandFields): Assignment | undefined {
+  return isCount(place) && isCount(before) && isCount(node) ? { place, before, node } : undefined;
+}
+
+function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
+  const { next, last, skipped, error, trouble }: CommandFields = Object(progress);
+  if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
+  return {
+    ...{ place, attempt, serial },
+    progress: {
+      ...(isTicks(next) && { next }),
+      ...(isTicks(last) && { last }),
+      skipped,
+      ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
+      ...((trouble === "passing" || trouble === "lasting") && { trouble }),
+    },
+  };
+}

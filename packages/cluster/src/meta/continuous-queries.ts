@@ -1,0 +1,151 @@
+import { MAX_CONTINUOUS_QUERIES, type NodeId, saltOf } from "@ringtide/common";
+import type { ApplyOutcome } from "@ringtide/engine";
+import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
+import { type Access, ROOT_USER } from "./access.ts";
+import type { Assignment, ContinuousCommand, ContinuousOrder } from "./continuous-command.ts";
+import type { MetaPart } from "./part.ts";
+
+export interface ContinuousQuery {
+  /** The lowest number that no other query had when it was created. Its reserved session follows from it. */
+  readonly place: number;
+  readonly order: ContinuousOrder;
+  /** Its creator was dropped. */
+  readonly isOrphan?: true;
+  /** The node that runs it. 0: none yet. */
+  readonly node: NodeId;
+  /** Rises with each assignment, also from one query of a place to the next. */
+  readonly attempt: number;
+  /** That of the note of this attempt from which `progress` is. 0: there was none. */
+  readonly serial: number;
+  readonly progress: ContinuousProgress;
+}
+
+interface StoredQueries {
+  /** Missing while there has been no query. */
+  readonly continuous?: { readonly lastAttempt: number; readonly queries: readonly ContinuousQuery[] };
+}
+
+const NO_PROGRESS: ContinuousProgress = { skipped: 0 };
+
+/** The continuous queries: what each does, which node runs it, and how far it is. */
+export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
+  readonly #access: Access;
+  /** By place. */
+  #queries = new Map<number, ContinuousQuery>();
+  #lastAttempt = 0;
+  #list: readonly ContinuousQuery[] | undefined;
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  /** In the order of their creation. The same list for as long as nothing changes. */
+  get list(): readonly ContinuousQuery[] {
+    this.#list ??= Array.from(this.#queries.values());
+    return this.#list;
+  }
+
+  execute(command: ContinuousCommand): ApplyOutcome {
+    switch (command.kind) {
+      case "createContinuousQuery":
+        return this.#create(command.order, command.salt);
+      case "dropContinuousQuery":
+        return this.#drop(command.name);
+      case "assignContinuousQueries":
+        return this.#assign(command.assignments);
+      case "renewContinuousQueries": {
+        const own = this.list.filter(({ node }) => node === command.node);
+        return this.#assign(own.map(({ place, attempt, node }) => ({ place, before: attempt, node })));
+      }
+      case "noteContinuousProgress":
+        for (const note of command.notes) this.#note(note);
+        return { ok: true, affected: 0 };
+    }
+  }
+
+  /** A later user of that name is somebody else. */
+  userDropped(user: string): void {
+    for (const query of this.list) if (query.order.user === user) this.#set({ ...query, isOrphan: true });
+  }
+
+  #create(order: ContinuousOrder, salt: string): ApplyOutcome {
+    const { name, user } = order;
+    const credential = this.#access.credentialOf(user);
+    if (user !== ROOT_USER && (credential === undefined || saltOf(credential) !== salt))
+      return { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
+    if (this.#named(name) !== undefined)
+      return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
+    if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
+      const message = `there are ${MAX_CONTINUOUS_QUERIES} continuous queries: drop some, or join them with wildcards`;
+      return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+    }
+    let place = 0;
+    while (this.#queries.has(place)) place++;
+    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress: NO_PROGRESS });
+    return { ok: true, affected: 1 };
+  }
+
+  #drop(name: string): ApplyOutcome {
+    const query = this.#named(name);
+    if (query === undefined)
+      return { ok: false, code: "CONTINUOUS_QUERY_NOT_FOUND", message: `there is no continuous query ${name}` };
+    this.#queries.delete(query.place);
+    this.#list = undefined;
+    return { ok: true, affected: 1 };
+  }
+
+  #assign(assignments: readonly Assignment[]): ApplyOutcome {
+    const attempt = ++this.#lastAttempt;
+    for (const { place, before, node } of assignments) {
+      const query = this.#queries.get(place);
+      if (query?.attempt === before) this.#set({ ...query, node, attempt, serial: 0 });
+    }
+    return { ok: true, affected: attempt };
+  }
+
+  #note(note: ProgressNote): void {
+    const query = this.#queries.get(note.place);
+    if (query !== undefined && isNews(note, query))
+      this.#set({ ...query, serial: note.serial, progress: note.progress });
+  }
+
+  #named(name: string): ContinuousQuery | undefined {
+    return this.list.find(({ order }) => order.name === name);
+  }
+
+  #set(query: ContinuousQuery): void {
+    this.#queries.set(query.place, query);
+    this.#list = undefined;
+  }
+
+  store(): StoredQueries {
+    return this.#lastAttempt === 0 ? {} : { continuous: { lastAttempt: this.#lastAttempt, queries: this.list } };
+  }
+
+  restore({ continuous }: StoredQueries): void {
+    this.#queries = new Map(continuous?.queries.map((query) => [query.place, query]));
+    this.#lastAttempt = continuous?.lastAttempt ?? 0;
+    this.#list = undefined;
+  }
+}
+
+/** False for a note of a node that was replaced, and for one that a later note has overtaken. */
+export function isNews({ attempt, serial }: ProgressNote, query: ContinuousQuery): boolean {
+  return attempt === query.attempt && serial > query.serial;
+}
+
+/**
+ * The state of the meta group for a backup, as JSON: that from after its groups were taken, but with the progress from
+ * before. The groups may lack the points of later runs, so a restored cluster has to do these again.
+ */
+export function withEarlierProgress(after: string, before: string): string {
+  const state = JSON.parse(after) as StoredQueries;
+  if (state.continuous === undefined) return after;
+  const earlier = (JSON.parse(before) as StoredQueries).continuous?.queries ?? [];
+  const progressOf = new Map(earlier.map(({ order, progress }) => [JSON.stringify(order), progress]));
+  const queries = state.continuous.queries.map((query) => ({
+    ...query,
+    progress: progressOf.get(JSON.stringify(query.order)) ?? NO_PROGRESS,
+  }));
+  return JSON.stringify({ ...state, continuous: { ...state.continuous, queries } });
+}

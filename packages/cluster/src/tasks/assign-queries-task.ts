@@ -1,0 +1,98 @@
+import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
+import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { Peers } from "../health/peers.ts";
+import type { Assignment } from "../meta/continuous-command.ts";
+import type { ContinuousQuery } from "../meta/continuous-queries.ts";
+import type { MetaState } from "../meta/state.ts";
+
+interface AssignQueriesParts {
+  readonly self: NodeId;
+  readonly state: Pick<MetaState, "continuousQueries" | "members">;
+  readonly coordinator: Pick<Coordinator, "writeMeta">;
+  readonly peers: Pick<Peers, "sinceHeartbeatMs" | "hasHungDisk">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const LOOK_EVERY_MS = 200;
+/** A node that is silent for so long loses its queries. */
+const AWAY_MS = 5000;
+/** A node takes queries from others that work once it has been there for so long. */
+const STEADY_MS = 60_000;
+
+/** Gives each continuous query to a node, and to another one when that is away. Runs at the meta leader. */
+export class AssignQueriesTask {
+  readonly #parts: AssignQueriesParts;
+  readonly #startedMs: number;
+  /** Since when each node has been there, as far as this leader has seen. */
+  #thereSinceMs = new Map<NodeId, number>();
+  /** The queries and nodes for which there was nothing to do. */
+  #settled: { readonly queries: readonly ContinuousQuery[]; readonly nodes: string } | undefined;
+  #nextMs = 0;
+  #isWriting = false;
+
+  constructor(parts: AssignQueriesParts) {
+    this.#parts = parts;
+    this.#startedMs = parts.clock.monotonicMs();
+  }
+
+  tick(): void {
+    const { state, clock } = this.#parts;
+    const queries = state.continuousQueries;
+    if (queries.length === 0 || this.#isWriting) return;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#nextMs) return;
+    this.#nextMs = nowMs + LOOK_EVERY_MS;
+    const there = state.members.map(({ id }) => id).filter((node) => this.#isThere(node, nowMs));
+    this.#thereSinceMs = new Map(there.map((node) => [node, this.#thereSinceMs.get(node) ?? nowMs]));
+    const steady = there.filter((node) => nowMs - (this.#thereSinceMs.get(node) ?? nowMs) >= STEADY_MS);
+    const nodes = `${there.join()} ${steady.join()}`;
+    if (this.#settled?.queries === queries && this.#settled.nodes === nodes) return;
+    const assignments = dueAssignments(queries, there, steady);
+    if (assignments.length === 0) this.#settled = { queries, nodes };
+    else void this.#write(assignments);
+  }
+
+  #isThere(node: NodeId, nowMs: number): boolean {
+    const { self, peers } = this.#parts;
+    if (node === self) return true;
+    const silentMs = Math.min(peers.sinceHeartbeatMs(node, "meta"), nowMs - this.#startedMs);
+    return silentMs < AWAY_MS && !peers.hasHungDisk(node);
+  }
+
+  async #write(assignments: readonly Assignment[]): Promise<void> {
+    const { coordinator, logger } = this.#parts;
+    this.#isWriting = true;
+    try {
+      await coordinator.writeMeta(undefined, { kind: "assignContinuousQueries", assignments });
+      logger.info("continuous queries are assigned", { queries: assignments.length });
+    } catch (error) {
+      logger.warn("continuous queries are assigned later", { reason: asRingtideError(error).message });
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+}
+
+/**
+ * Queries without a node that is `there` go to those that have the fewest. Then `steady` nodes take from those that have
+ * two more than they have.
+ */
+export function dueAssignments(
+  queries: readonly Pick<ContinuousQuery, "place" | "attempt" | "node">[],
+  there: readonly NodeId[],
+  steady: readonly NodeId[],
+): readonly Assignment[] {
+  const shares = there.map((node) => ({ node, queries: queries.filter((query) => query.node === node) }));
+  const bySize = () => shares.toSorted((a, b) => a.queries.length - b.queries.length);
+  for (const query of queries) if (!there.includes(query.node)) bySize()[0]?.queries.push(query);
+  for (;;) {
+    const sorted = bySize();
+    const [taker, giver] = [sorted.find(({ node }) => steady.includes(node)), sorted.at(-1)];
+    if (taker === undefined || giver === undefined || giver.queries.length - taker.queries.length < 2) break;
+    taker.queries.push(...giver.queries.splice(-1));
+  }
+  return shares.flatMap(({ node, queries: share }) =>
+    share.filter((query) => query.node !== node).map(({ place, attempt }) => ({ place, before: attempt, node })),
+  );
+}
