@@ -6,6 +6,7 @@ import type { Statement } from "@ringtide/sql";
  */
 export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   select: "SELECT s FROM root.a.d WHERE s > 0",
+  selectInto: "SELECT s INTO root.a.d(copy) FROM root.a.d",
   explain: "EXPLAIN SELECT s FROM root.a.d WHERE s > 0",
   showStorageGroup: "SHOW STORAGE GROUP",
   showTimeseries: "SHOW TIMESERIES root.a",

@@ -64,6 +64,13 @@ const TIMEOUT_MARGIN_MS = 1000;
  * Matches statements that only read. All others are sent with a sequence number, so that they take effect at most once.
  */
 const READS = /^[\s(]*(select|show|count|describe|explain)\b/i;
+/** Texts, quoted names and comments, or the word by which a SELECT writes. */
+const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*.*?\*\/|(?<![\w.])(into)(?![\w.])/gis;
+
+function onlyReads(sql: string): boolean {
+  if (!READS.test(sql)) return false;
+  return !/into/i.test(sql) || !sql.matchAll(TEXTS_OR_INTO).some(([, into]) => into !== undefined);
+}
 
 interface Content {
   readonly blocks: readonly DeviceBlock[];
@@ -145,7 +152,7 @@ export class Session {
   async execute(statement: string | SqlStatement, options: ExecuteOptions = {}): Promise<Result> {
     const policy = this.#policy(options.signal);
     const sql = this.#bound(statement, options.parameters);
-    const isRead = READS.test(sql);
+    const isRead = onlyReads(sql);
     const sequence = isRead ? 0 : this.#sequences.next();
     try {
       return await withRetries(policy, {

@@ -37,7 +37,7 @@ async function itemOf(
 ): Promise<{ readonly statement: Statement } | { readonly status: Status }> {
   try {
     const statement = await session.parse(sql);
-    const isRefused = isQuery(statement) && session.dialect.writes.separatesQueries;
+    const isRefused = isQuery(statement, session.dialect) && session.dialect.writes.separatesQueries;
     return isRefused ? { status: session.statuses.queryInBatch() } : { statement };
   } catch (error) {
     return { status: session.statuses.of(error) };

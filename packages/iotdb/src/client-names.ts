@@ -7,6 +7,8 @@ const PATH_COLUMNS = /^(?:time ?series|devices?|storage group|database|child ?(?
 
 function pathColumnsOf(statement: Statement, { columns }: ResultSet): readonly number[] {
   if (statement.kind === "select") return statement.last || statement.alignByDevice ? [0] : [];
+  // All but the number of points.
+  if (statement.kind === "selectInto") return [...columns.keys()].slice(0, -1);
   // COUNT gives its numbers such names, too.
   return columns.flatMap(({ name, type }, i) => (type === DataType.TEXT && PATH_COLUMNS.test(name) ? i : []));
 }

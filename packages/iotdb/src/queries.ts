@@ -1,4 +1,5 @@
 import { assert } from "@ringtide/common";
+import type { Dialect } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { typeName } from "@ringtide/tsfile";
 import { ClientNames } from "./client-names.ts";
@@ -38,7 +39,8 @@ function pageRows(fetchSize: number | undefined): number {
 export async function execute(client: ClientSession, execution: Execution): Promise<ExecuteResponse> {
   const { statement, sql } = execution;
   const timeoutMs = Number(execution.timeoutMs ?? 0n);
-  if (isQuery(statement)) return client.ask(timeoutMs, (leftMs) => firstPage(client, execution, leftMs));
+  if (isQuery(statement, client.dialect))
+    return client.ask(timeoutMs, (leftMs) => firstPage(client, execution, leftMs));
   await client.perform(statement, sql, timeoutMs);
   // Some clients fail without a number.
   return { status: SUCCESS, query: client.nextStatement() };
@@ -130,6 +132,7 @@ function countsOfPoints(statement: Statement): PointCounts | undefined {
 }
 
 /** True for statements that answer with rows. */
-export function isQuery({ kind }: Statement): boolean {
+export function isQuery({ kind }: Statement, { writes }: Dialect): boolean {
+  if (kind === "selectInto") return !writes.separatesQueries;
   return ["select", "explain", "show", "count", "list"].some((word) => kind.startsWith(word));
 }

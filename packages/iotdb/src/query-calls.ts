@@ -30,7 +30,7 @@ async function run(
   const { calls } = client.options;
   const beganMs = calls.nowMs;
   const statement = await session.parse(sql);
-  const asks = isQuery(statement);
+  const asks = isQuery(statement, client.dialect);
   if (client.dialect.writes.separatesQueries && taken === (asks ? "updates" : "queries"))
     return { status: client.statuses.refusal(`Statement is ${asks ? "" : "not "}a query statement.`) };
   const sinceMs = calls.nowMs;

@@ -20,6 +20,53 @@ const SENTENCES: readonly (readonly [ours: RegExp, theirs: (one?: string, two?: 
   ],
   [/\b(S?LIMIT|S?OFFSET) takes a whole number/, (clause) => `Out of range. ${clause} <N>: N should be Int32.`],
   [/DELETE takes one range of time/, () => "For delete statement, where clause can only contain atomic expressions."],
+  [/INTO cannot stand with aggregates/, () => "select into: aggregation queries are not supported."],
+  [/INTO cannot stand with GROUP BY TAGS/, () => "select into: GROUP BY TAGS clause are not supported."],
+  [/INTO cannot stand with ([A-Z ]+)/, (clause) => `select into: ${clause?.toLowerCase()} clauses are not supported.`],
+  [
+    /INTO with a list of series takes one path/,
+    () => "select into: the number of prefix paths in the from clause should be 1.",
+  ],
+  [
+    /INTO names \d+ series for/,
+    () => "select into: the number of source paths and the number of target paths should be the same.",
+  ],
+  [
+    /INTO names \d+ measurements for/,
+    () => "select into: the number of source columns and the number of target paths should be the same.",
+  ],
+  [
+    /INTO names \d+ devices for/,
+    () => "select into: the number of source devices and the number of target devices should be the same.",
+  ],
+  [/INTO names .+ twice/, () => "select into: target paths in into clause should be different."],
+  [
+    /INTO names .+ with ALIGNED and without/,
+    () => "select into: alignment property must be the same for the same device.",
+  ],
+  [
+    /INTO does not tell which column goes where/,
+    () => "select into: the correspondence between the placeholder and the raw time series could not be established.",
+  ],
+  [
+    /these placeholders stand for series/,
+    () => "select into: placeholders can only be used in raw time series data queries.",
+  ],
+  [
+    /:: stands at the end of a device only/,
+    () => "select into: placeholder `::` can only be used at the end of the path.",
+  ],
+  [/is no placeholder/, () => `the x of \${x} should be an integer. select into: the i of \${i} should be an integer.`],
+  [
+    /is none of the \d+ levels of FROM/,
+    () =>
+      `the x of \${x} should be greater than 0 and equal to or less than <level> or the length of queried path prefix.`,
+  ],
+  [
+    /names no level of/,
+    () =>
+      `select into: the i of \${i} should be greater than 0 and equal to or less than the length of queried path prefix.`,
+  ],
 ];
 
 /** Puts IoTDB's sentence, if there is one, in front of a message. */

@@ -101,6 +101,25 @@ export interface QueryResult extends ResultSet {
   received(): Received;
   /** What the steps of the asked node have done so far. Empty if the query is not traced. */
   steps(): readonly StepFigures[];
+  /** Only for SELECT. */
+  readonly sources?: () => ResultSources;
+}
+
+/** Where the values of a result come from. */
+export interface ResultSources {
+  /** Without the column of devices. */
+  readonly columns: readonly SourcedColumn[];
+  /** With ALIGN BY DEVICE: the devices in their order, also those without rows. */
+  readonly devices: readonly string[] | undefined;
+  /** The paths of all series that the query reads. */
+  readonly series: readonly string[];
+}
+
+export interface SourcedColumn extends ResultColumn {
+  /** The first series that it is made of: its path, its name by level, or with ALIGN BY DEVICE its measurement. */
+  readonly series: string;
+  /** No device has such a series, so the type says nothing. */
+  readonly isMissing: boolean;
 }
 
 export interface Received {

@@ -8,11 +8,14 @@ export {
   type Received,
   type ResultColumn,
   type ResultSet,
+  type ResultSources,
   type SeriesOrder,
+  type SourcedColumn,
   type StepFigures,
 } from "./api.ts";
 export { FragmentMemory } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { executeQuery } from "./coordinator/execute.ts";
+export { findNamedSeries } from "./coordinator/named-series.ts";
 export { readPaths } from "./plan/select.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";

@@ -84,6 +84,7 @@ function openSessions(
   const options: SessionServiceOptions = {
     cluster,
     clock: ports.clock,
+    random: ports.random,
     compute: parsing,
     logger: ports.logger,
     precision: cluster.record.precision,

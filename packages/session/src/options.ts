@@ -1,5 +1,5 @@
 import type { ClusterFront, Consistency } from "@ringtide/cluster";
-import type { Clock, Compute, Logger, Passwords, Precision } from "@ringtide/common";
+import type { Clock, Compute, Logger, Passwords, Precision, Random } from "@ringtide/common";
 import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
 
@@ -13,6 +13,7 @@ export interface ReloadedKey {
 export interface SessionServiceOptions {
   readonly cluster: ClusterFront;
   readonly clock: Clock;
+  readonly random: Random;
   /** Long statements are parsed there. */
   readonly compute: Compute;
   readonly logger: Logger;

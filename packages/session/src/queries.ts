@@ -1,6 +1,14 @@
 import type { Served } from "@ringtide/cluster";
 import { type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
-import { batchBytes, executeQuery, type QueryResult, type QueryStatement, type ResultSet } from "@ringtide/query";
+import {
+  batchBytes,
+  executeQuery,
+  type QueryCluster,
+  type QueryOptions,
+  type QueryResult,
+  type QueryStatement,
+  type ResultSet,
+} from "@ringtide/query";
 import { type ColumnBatch, DataType, eraOf } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
@@ -217,6 +225,29 @@ const READS_STORAGE_GROUPS: ReadonlySet<QueryStatement["kind"]> = new Set([
   "countStorageGroups",
 ]);
 
+interface AskedQuery {
+  readonly session: Session;
+  readonly statement: QueryStatement;
+  readonly request: StatementRequest;
+  readonly now: bigint;
+  readonly watch: QueryWatch;
+}
+
+interface BegunQuery {
+  readonly rows: QueryResult;
+  readonly options: QueryOptions;
+  readonly served: () => Served | "";
+  readonly turns: Turns;
+}
+
+/** A query whose rows are used on this node. */
+export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
+  /** Throws when the query was ended, or its user may not go on. */
+  readonly check: () => void;
+  /** Asks something else within the time of the query. It sees all series, whatever the user may read. */
+  readonly askLeaders: <T>(ask: (cluster: QueryCluster) => Promise<T>) => Promise<T>;
+}
+
 /** Runs the statements that answer with rows. */
 export class Queries {
   readonly #options: SessionServiceOptions;
@@ -230,13 +261,42 @@ export class Queries {
     this.#gate = gate;
   }
 
-  async run(
+  run(
     session: Session,
     statement: QueryStatement,
     request: StatementRequest,
     now: bigint,
     watch: QueryWatch,
   ): Promise<StatementResult> {
+    return this.#begin({ session, statement, request, now, watch }, ({ rows, served, turns }) => {
+      const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
+      const tells = statement.kind === "select" && statement.traces === true;
+      const batches = readInTurns(rows, turns);
+      return { kind: "rows", rows: { ...rows, notes, batches }, served, ...(tells && { told: rows }) };
+    });
+  }
+
+  /** Runs a query whose rows stay on this node. It works, and is listed and can be ended, until `act` is done. */
+  use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
+    return this.#begin(asked, async ({ rows, options, turns }) => {
+      const { deadline, signal } = options;
+      const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
+      const check = () => {
+        signal.throwIfAborted();
+        turns.check();
+      };
+      try {
+        return await act({ rows, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
+      } finally {
+        turns.finish();
+        await rows.batches[Symbol.asyncIterator]().return?.();
+      }
+    });
+  }
+
+  /** Calls `goOn` when the columns are known. */
+  async #begin<T>(asked: AskedQuery, goOn: (query: BegunQuery) => T | Promise<T>): Promise<T> {
+    const { session, statement, request, now, watch } = asked;
     const { clock, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
     const consistency = request.consistency ?? this.#options.defaultConsistency;
     const abort = new AbortController();
@@ -281,16 +341,14 @@ export class Queries {
       abort.signal.addEventListener("abort", finish, { once: true });
       const { signal } = abort;
       const { zone, dialect } = session;
-      const tells = statement.kind === "select" && statement.traces === true;
-      const traces = isTraced || tells;
+      const traces = isTraced || (statement.kind === "select" && statement.traces === true);
       const options = { now, maxMemoryBytes, deadline, signal, precision, zone, answers: dialect.answers, traces };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, visible: view };
       rows = await this.#options.cluster.data.read(how, (cluster) => executeQuery(statement, cluster, options));
       const failure = (error: unknown) => endOf(error, abort.signal, deadline);
-      const batches = readInTurns(rows, { clock, gate: this.#gate, place, time, signal, finish, check, failure });
-      const notes = [...(rows.notes ?? []), ...notesOn(view, session.principal)];
-      return { kind: "rows", rows: { ...rows, notes, batches }, served: () => served, ...(tells && { told: rows }) };
+      const turns = { clock, gate: this.#gate, place, time, signal, finish, check, failure };
+      return await goOn({ rows, options, served: () => served, turns });
     } catch (error) {
       finish();
       throw endOf(error, abort.signal, deadline);

@@ -10,6 +10,7 @@ import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { type ColumnsWritten, type SentRows, writeColumns } from "./column-writes.ts";
 import { type SentImport, takeImport } from "./imports.ts";
+import { SelectInto } from "./into/select-into.ts";
 import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import { Queries } from "./queries.ts";
@@ -54,10 +55,12 @@ export class SessionService {
         return options.maxQueryConcurrency;
       },
     });
+    const queries = new Queries(options, gate);
     this.#executors = {
       cluster: options.cluster,
       guard: this.#guard,
-      queries: new Queries(options, gate),
+      queries,
+      into: new SelectInto(options, queries, this.#guard),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options.cluster, options.clock),
       access: new AccessStatements(options),

@@ -7,6 +7,7 @@ import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
 import { notesOn } from "./access/view.ts";
 import { type Extension, showExtensions } from "./extensions.ts";
+import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
 import type { Queries } from "./queries.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
@@ -21,6 +22,7 @@ export interface Executors {
   readonly cluster: ClusterFront;
   readonly guard: Guard;
   readonly queries: Queries;
+  readonly into: SelectInto;
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
   readonly access: AccessStatements;
@@ -102,6 +104,7 @@ const access = numbered<AccessChange>(
 /** Which function carries out which kind of statement. */
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
   select: query,
+  selectInto: (statement, { into, session, request, now }) => into.answer(session, statement, request, now),
   explain: query,
   showStorageGroup: query,
   showTimeseries: query,

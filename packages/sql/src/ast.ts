@@ -168,6 +168,26 @@ export interface SelectStatement {
   readonly offset: number;
 }
 
+/** A target of INTO with its measurements. Nodes and measurements may have `${n}`, or be `::`. */
+export interface IntoDevice {
+  readonly isAligned: boolean;
+  readonly device: readonly string[];
+  readonly measurements: readonly string[];
+}
+
+/** Where SELECT INTO writes. */
+export type Into =
+  /** `INTO a, root.b.${2}.c`: the nodes of each series, from root on. */
+  | { readonly form: "series"; readonly isAligned: boolean; readonly series: readonly (readonly string[])[] }
+  /** `INTO root.b.d(s1, s2)`. */
+  | { readonly form: "devices"; readonly devices: readonly IntoDevice[] };
+
+export interface SelectIntoStatement {
+  readonly kind: "selectInto";
+  readonly select: SelectStatement;
+  readonly into: Into;
+}
+
 /** EXPLAIN shows the plan of a query. ANALYZE runs it, and shows what each step did. */
 export interface ExplainStatement {
   readonly kind: "explain";
@@ -237,6 +257,7 @@ export type AccessStatement =
 export type Statement =
   | AccessStatement
   | SelectStatement
+  | SelectIntoStatement
   | ExplainStatement
   | InsertStatement
   | CreateTimeseriesStatement

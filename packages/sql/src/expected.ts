@@ -145,6 +145,7 @@ const RULE_WORDS: ReadonlyMap<string, string> = new Map([
   ["pathFromRoot", "a path from root"],
   ["column", "a measurement"],
   ["alias", "a name"],
+  ["targetName", "a name or a path"],
   ["time", "a time"],
   ["value", "a value"],
   ["count", "a whole number"],

@@ -10,6 +10,7 @@ import {
   type SeriesDefinition,
   timeRangeOf,
 } from "./create.ts";
+import { withoutInto } from "./into.ts";
 import { exactPathOf, placeBetween, seriesPathOf } from "./operand.ts";
 import { ShowRules } from "./show-rules.ts";
 import {
@@ -70,13 +71,14 @@ export class Grammar extends ShowRules {
   });
 
   private readonly explain: ParserMethod<[], Statement> = this.RULE("explain", (): Statement => {
-    this.CONSUME(K.EXPLAIN);
+    const word = this.CONSUME(K.EXPLAIN);
     const analyze = this.OPTION(() => this.CONSUME(K.ANALYZE));
-    return { kind: "explain", analyze: analyze !== undefined, select: this.SUBRULE(this.select) };
+    const select = this.SUBRULE(this.select);
+    return this.ACTION(() => ({ kind: "explain", analyze: analyze !== undefined, select: withoutInto(select, word) }));
   });
 
   private readonly tracing: ParserMethod<[], Statement> = this.RULE("tracing", () => {
-    this.CONSUME(K.TRACING);
+    const word = this.CONSUME(K.TRACING);
     return this.OR([
       {
         ALT: (): Statement => {
@@ -92,10 +94,11 @@ export class Grammar extends ShowRules {
       },
       {
         ALT: (): Statement => {
-          const select = this.SUBRULE(this.select);
-          return this.ACTION(() =>
-            this.syntax.tracesRows ? { ...select, traces: true } : { kind: "explain", analyze: true, select },
-          );
+          const asked = this.SUBRULE(this.select);
+          return this.ACTION(() => {
+            const select = withoutInto(asked, word);
+            return this.syntax.tracesRows ? { ...select, traces: true } : { kind: "explain", analyze: true, select };
+          });
         },
       },
     ]);

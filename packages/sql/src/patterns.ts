@@ -57,6 +57,8 @@ export interface Patterns {
   /** A path that begins with a name in double quotes. */
   readonly quoted: RegExp;
   readonly numeric: RegExp;
+  /** A path behind INTO, which may have `${1}`. */
+  readonly target: RegExp;
   /** The path as ours are. */
   readonly own: (written: string, quotesKeywords?: boolean) => string;
 }
@@ -68,7 +70,9 @@ function patternsOf({ hasBackQuotes, keepsBackslashes }: Syntax, signsEndNames: 
   const node = signsEndNames ? `(?:"${quotedChar}*"|${NODE_WITHOUT_SIGNS})?` : `(?:"${quotedChar}*"|${NODE_CHAR})*`;
   const moreNodes = String.raw`(?:\.(?:${backQuoted}${node}))`;
   const flags = signsEndNames ? "iuy" : "uy";
+  const target = `(?:${backQuoted}"${quotedChar}*"|(?:${NODE_CHAR}|[{}])+)`;
   return {
+    target: new RegExp(String.raw`${target}(?:\.${target}?)*`, "uy"),
     word: new RegExp(`(?:${backQuoted}${start})${moreNodes}*`, flags),
     quoted: new RegExp(`"${quotedChar}+"${moreNodes}+`, flags),
     numeric: numericPattern(signsEndNames),

@@ -17,6 +17,7 @@ import {
   K,
   keywordOf,
   lengthOf,
+  OpenRound,
   quote,
   RootPath,
   SingleQuoted,
@@ -52,6 +53,8 @@ class Scanner {
   /** In a SELECT, values are computed everywhere but behind FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
+  /** Between INTO and FROM: outside of a list of measurements, or in one. */
+  #target: "path" | "list" | undefined;
 
   constructor(text: string, { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes }: ScanOptions) {
     const { paths, expressions } = patternsFor(syntax);
@@ -76,13 +79,33 @@ class Scanner {
 
   /** Notes where values are computed. */
   #follow(type: TokenType): void {
+    if (this.#isSelect) this.#followTargets(type);
     if (!this.#isSelect) {
       this.#isSelect = this.#isComputed = type === SELECT && this.#tokens.length <= 3;
     } else if (type === FROM || type === INTO) this.#isComputed = false;
     else if (type !== RootPath && type !== Comma && type !== Identifier && type !== SuffixPath) this.#isComputed = true;
   }
 
+  #followTargets(type: TokenType): void {
+    if (type === INTO) this.#target = "path";
+    else if (type === FROM) this.#target = undefined;
+    else if (this.#target !== undefined && type === OpenRound) this.#target = "list";
+    else if (this.#target !== undefined && type === CloseRound) this.#target = "path";
+  }
+
+  /** In targets, numbers and nearly all keywords are names. */
+  #targetAt(at: number): IToken | undefined {
+    const written = matchAt(this.#paths.target, this.#text, at);
+    if (written === undefined) return undefined;
+    const path = this.#paths.own(written, this.#quotesKeywords);
+    const word = wordType(written);
+    const isKeyword = this.#target === "path" && (word === FROM || word === K.ALIGNED);
+    return tokenOf(path, isKeyword ? word : isNode(path) ? Identifier : SuffixPath, at, written.length);
+  }
+
   #tokenAt(at: number): IToken {
+    const target = this.#target === undefined ? undefined : this.#targetAt(at);
+    if (target !== undefined) return target;
     const text = this.#text;
     const code = text.charCodeAt(at);
     const patterns = this.#isComputed ? this.#expressions : this.#paths;

@@ -1,24 +1,38 @@
-import { type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
-import type { SelectItem, SelectStatement } from "./ast.ts";
+import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
+import type { SelectIntoStatement, SelectItem, SelectStatement } from "./ast.ts";
+import { buildSelectInto, type WrittenInto, type WrittenTarget } from "./into.ts";
 import { selectedOf } from "./items.ts";
 import { checkNamedPaths } from "./named-paths.ts";
 import { placeBetween, placeOf, unquote } from "./operand.ts";
 import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "./select.ts";
-import { Comma, DoubleQuoted, Fault, K, OpenRound, Operator, SingleQuoted, Star, Word } from "./tokens.ts";
+import {
+  CloseRound,
+  Comma,
+  DoubleQuoted,
+  Fault,
+  Identifier,
+  K,
+  OpenRound,
+  Operator,
+  SingleQuoted,
+  Star,
+  SuffixPath,
+  Word,
+} from "./tokens.ts";
 
 /** What can follow a series of SELECT, apart from operators. */
 const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.INTO]);
 
 /** Rules of SELECT. */
 export class SelectRules extends ResultRules {
-  readonly select: ParserMethod<[], SelectStatement> = this.RULE("select", () => {
+  readonly select: ParserMethod<[], SelectStatement | SelectIntoStatement> = this.RULE("select", () => {
     const items: SelectItem[] = [];
     const clauses: Clause[] = [];
     this.CONSUME(K.SELECT);
     const last = this.OPTION({ GATE: () => this.#isLastKeyword(), DEF: () => this.CONSUME(K.LAST) });
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => items.push(this.SUBRULE(this.selectItem)) });
-    this.OPTION1(() => this.refuse(this.CONSUME(K.INTO), "SELECT INTO"));
+    const into = this.OPTION1(() => this.SUBRULE(this.into));
     this.CONSUME(K.FROM);
     const from = this.SUBRULE(this.pathsFromRoot);
     const where = this.OPTION2(() => {
@@ -26,8 +40,34 @@ export class SelectRules extends ResultRules {
       return this.SUBRULE(this.condition);
     });
     this.MANY(() => clauses.push(this.SUBRULE(this.clause)));
-    return this.ACTION(() => checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses })));
+    return this.ACTION(() => {
+      const select = checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses }));
+      return into === undefined ? select : buildSelectInto(select, into, this.syntax);
+    });
   });
+
+  private readonly into: ParserMethod<[], WrittenInto> = this.RULE("into", () => {
+    const targets: WrittenTarget[] = [];
+    const first = this.CONSUME(K.INTO);
+    this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => targets.push(this.SUBRULE(this.target)) });
+    return this.ACTION(() => ({ targets, place: placeBetween(first, this.LA(0)) }));
+  });
+
+  private readonly target: ParserMethod<[], WrittenTarget> = this.RULE("target", () => {
+    const measurements: IToken[] = [];
+    const aligned = this.OPTION(() => this.CONSUME(K.ALIGNED));
+    const path = this.SUBRULE(this.targetName);
+    this.OPTION1(() => {
+      this.CONSUME(OpenRound);
+      this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => measurements.push(this.SUBRULE1(this.targetName)) });
+      this.CONSUME(CloseRound);
+    });
+    return { isAligned: aligned !== undefined, path, measurements };
+  });
+
+  private readonly targetName: ParserMethod<[], IToken> = this.RULE("targetName", () =>
+    this.OR([{ ALT: () => this.CONSUME(Identifier) }, { ALT: () => this.CONSUME(SuffixPath) }]),
+  );
 
   private readonly selectItem: ParserMethod<[], SelectItem> = this.RULE("selectItem", () => {
     this.takesFullPaths = false;

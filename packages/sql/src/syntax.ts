@@ -23,6 +23,8 @@ export interface Syntax {
   readonly hasDisableAlign: boolean;
   /** TRACING SELECT gives the rows, and figures beside them. Elsewhere it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
+  /** INTO refuses what IoTDB refuses in its form, such as placeholders beside aggregates. */
+  readonly limitsInto: boolean;
 }
 
 export const OWN_SYNTAX: Syntax = {
@@ -38,4 +40,5 @@ export const OWN_SYNTAX: Syntax = {
   ttlIsBelow: false,
   hasDisableAlign: false,
   tracesRows: false,
+  limitsInto: false,
 };

@@ -257,7 +257,7 @@ function keywordTokens(): Record<KeywordName, TokenType> {
 export const K: Readonly<Record<KeywordName, TokenType>> = keywordTokens();
 
 /** Words of IoTDB's language that are recognised only to refuse them by name. They are never suggested. */
-const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE", "INTO"]);
+const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE"]);
 
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(Object.entries(K));
 /** For each first letter, a bit for each length of a keyword. Few other words have both in common with one. */

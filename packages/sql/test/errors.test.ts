@@ -70,7 +70,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["CREATE STORAGE GROUP root", "PATH_INVALID", "1:22", "'root' alone is no storage group"],
   ["CREATE TIMESERIES root.s WITH DATATYPE=TEXT", "PATH_INVALID", "1:19", "'root.s' is no series"],
 
-  ["SELECT s1 INTO s2 FROM root.sg", "UNSUPPORTED", "1:11", "SELECT INTO"],
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
   ["CREATE TIMESERIES root.a.b.c(t) WITH DATATYPE=TEXT", "UNSUPPORTED", "1:29", "alias"],
 

@@ -36,6 +36,7 @@ import { mergeTimes } from "./merge-times.ts";
 import { noteMissing } from "./notes.ts";
 import { type Asked, closingBatches, type GroupReply, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
+import { sourcesOf } from "./sources.ts";
 import { WatchedSteps } from "./watched-steps.ts";
 
 /**
@@ -70,18 +71,25 @@ export async function executeQuery(
   }
 }
 
-async function start(run: QueryRun, statement: QueryStatement, steps: WatchedSteps): Promise<ResultSet> {
+async function start(
+  run: QueryRun,
+  statement: QueryStatement,
+  steps: WatchedSteps,
+): Promise<ResultSet & Pick<QueryResult, "sources">> {
   const { cluster, options } = run;
   if (statement.kind === "explain") return await explain(run, statement, steps, runPlan);
   if (statement.kind !== "select") return await show(run, statement);
   const chosen = await withChosenSeries(run, statement);
   const plan = planOf(chosen, cluster, options);
   const watch = options.traces === true ? (rows: Rows, step?: Step) => steps.watch(plan, rows, step) : undefined;
-  const { columns, batches, foundNothing } = addWindowEnds(await runPlan(run, plan, watch), chosen, plan.source);
+  const planned = await runPlan(run, plan, watch);
+  const rows = addWindowEnds(planned, chosen, plan.source);
+  const { columns, batches, foundNothing } = rows;
   return {
     ...(foundNothing === true ? answerOfNothing(plan) : plan.answer),
     columns: columns.map(({ name, type }) => ({ name, type })),
     batches: closingBatches(run, batches),
+    sources: () => sourcesOf(chosen, rows, planned.found),
   };
 }
 
@@ -135,7 +143,7 @@ async function runPlan(
   query: QueryRun,
   plan: RowsPlan,
   watch: (rows: Rows, step: Step | undefined) => Rows = (rows) => rows,
-): Promise<Rows> {
+): Promise<Rows & { readonly found: Found }> {
   const { source } = plan;
   // The plan of a long statement takes long, and so do its fragments.
   if (query.pacer.isDue) await query.pacer.pace();
@@ -147,12 +155,14 @@ async function runPlan(
   const inOrder: AskedRun["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
   let rows = watch(merged, undefined);
+  let aligned: Rows["aligned"] = [];
   for (const step of plan.above) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     const operator = OPERATORS[step.kind] as Operator;
     rows = watch(await operator(rows, step, run), step);
+    aligned = rows.aligned ?? aligned;
   }
-  return rows;
+  return { ...rows, aligned, found };
 }
 
 function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber): Asked {

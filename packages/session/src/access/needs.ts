@@ -1,6 +1,6 @@
 import { PathPattern, type PathPrivilege, type Privilege } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
-import type { PathText, SelectStatement, Statement } from "@ringtide/sql";
+import { fixedTargets, type PathText, type SelectStatement, type Statement } from "@ringtide/sql";
 
 /** A privilege that a call needs. `path` may have wildcards: all that it stands for has to be allowed. */
 export type Need = NeedOfAll | NeedOfSome;
@@ -53,6 +53,8 @@ const reads = (statement: SelectStatement) =>
 
 export const NEEDS: Needs = {
   select: reads,
+  // Targets with placeholders are judged when the query has found its series.
+  selectInto: ({ select, into }) => [...reads(select), ...on("INSERT_TIMESERIES", fixedTargets(into))],
   explain: ({ select }) => reads(select),
   showStorageGroup: listsPath,
   showTimeseries: listsPath,

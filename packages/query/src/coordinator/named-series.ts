@@ -1,0 +1,37 @@
+import { PathPattern, splitSeries } from "@ringtide/common";
+import type { QueryCluster, QueryOptions } from "../api.ts";
+import type { ResolvedSeries } from "../model.ts";
+import { ALL_TIMES } from "../ranges.ts";
+import { plainFragment, QueryRun } from "./reply.ts";
+
+/** One question has no more paths. */
+const PATHS_AT_ONCE = 2000;
+
+/** The series that exist of these, by the path that was asked for. Paths have no wildcards. */
+export async function findNamedSeries(
+  paths: readonly string[],
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<ReadonlyMap<string, ResolvedSeries>> {
+  const found = new Map<string, ResolvedSeries>();
+  for (let from = 0; from < paths.length; from += PATHS_AT_ONCE) {
+    const patterns = paths.slice(from, from + PATHS_AT_ONCE);
+    const run = new QueryRun(cluster, options, false);
+    try {
+      const devices = patterns.map((path) => new PathPattern(splitSeries(path).device));
+      const names = plainFragment(
+        run,
+        { patterns, range: ALL_TIMES },
+        { kind: "raw", filter: "here", offset: 0, limit: 0 },
+      );
+      const asked = new Map(cluster.groupsOf(devices).map((group) => [group, { ...names, byDevice: true }]));
+      for (const { series } of await run.openSelect(asked))
+        for (const one of series)
+          for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
+            if (splitSeries(path).device === one.device) found.set(path, one);
+    } finally {
+      await run.close();
+    }
+  }
+  return found;
+}

@@ -1,0 +1,32 @@
+import { QUOTED_CHAR } from "@ringtide/common";
+import { type SelectStatement, seriesIn } from "@ringtide/sql";
+import type { ResultSources } from "../api.ts";
+import type { RowColumn, Rows } from "../model.ts";
+import type { Found } from "../series.ts";
+
+/** The first path in the name of a column. By level, it has wildcards. */
+const FIRST_PATH = new RegExp(String.raw`root(?:\.(?:"${QUOTED_CHAR}+"|[^\s.,()"]+))+`, "u");
+
+/** Where the columns of a result come from. */
+export function sourcesOf(
+  { alignByDevice, items }: SelectStatement,
+  { columns, aligned = [] }: Rows,
+  found: Found,
+): ResultSources {
+  const seriesOf = ({ key, operands }: RowColumn) => {
+    if (!alignByDevice) return FIRST_PATH.exec(key)?.[0] ?? "root";
+    const measurement = operands?.[0]?.key ?? key;
+    if (measurement.startsWith('"') || !/[ (]/.test(measurement)) return measurement;
+    // An aggregate of what is computed knows only the name of that.
+    const named = items.flatMap(({ expression }) => seriesIn(expression));
+    return named.find(({ text }) => measurement.split(/[ (),]+/).includes(text))?.text ?? measurement;
+  };
+  return {
+    columns: columns.slice(alignByDevice ? 1 : 0).map((column) => {
+      const { name, type, isMissing = false } = column;
+      return { name, type, isMissing, series: seriesOf(column) };
+    }),
+    devices: alignByDevice ? aligned.map(({ device }) => device) : undefined,
+    series: [...found, ...aligned.map(({ series }) => series)].flat().map(({ path }) => path),
+  };
+}

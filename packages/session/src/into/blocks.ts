@@ -1,0 +1,120 @@
+import type { DeviceBlock } from "@ringtide/engine";
+import type { ResultSet } from "@ringtide/query";
+import {
+  type Column,
+  type ColumnBatch,
+  castColumn,
+  columnAt,
+  countBits,
+  decodedBytesOf,
+  type EncoderVersion,
+  encodeBlock,
+  filterRows,
+  presenceBytes,
+  reverseBatch,
+  sliceBatch,
+  sortBatchByTime,
+  takeRows,
+  typeName,
+  valueAt,
+} from "@ringtide/tsfile";
+import type { Target } from "./targets.ts";
+
+const BLOCK_ROWS = 8192;
+const BLOCK_COLUMNS = 1024;
+/** Decoded. Only a single row may be larger. */
+const BLOCK_BYTES = 1024 * 1024;
+
+/** A block, and how many points it has for each of its targets. */
+export interface TargetBlock {
+  readonly block: DeviceBlock;
+  readonly targets: readonly Target[];
+  readonly points: readonly number[];
+}
+
+type Order = Pick<ResultSet, "timesOrdered" | "descending">;
+
+/** Turns the batches of a result into blocks of their targets. A target without a value is in no block. */
+export class TargetBlocks {
+  /** By source device: the targets that share a block. */
+  readonly #together = new Map<string | undefined, readonly (readonly Target[])[]>();
+  readonly #order: Order;
+  readonly #encoderVersion: EncoderVersion;
+
+  constructor(targets: readonly Target[], order: Order, encoderVersion: EncoderVersion) {
+    this.#order = order;
+    this.#encoderVersion = encoderVersion;
+    for (const [source, ofSource] of Map.groupBy(targets, ({ sourceDevice }) => sourceDevice))
+      this.#together.set(source, [...Map.groupBy(ofSource, ({ device }) => device).values()].flatMap(inBlockWidths));
+  }
+
+  *of(batch: ColumnBatch): Generator<TargetBlock> {
+    if (batch.rows === 0) return;
+    for (const [source, rows] of this.#bySource(batch))
+      for (const targets of this.#together.get(source) ?? []) {
+        const columns = targets.map(({ place }) => columnAt(rows, place));
+        // Aggregates without windows have no time.
+        const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
+        for (const part of inBlockSizes(this.#ascending(rowsWithValues({ rows: rows.rows, times, columns }))))
+          yield this.#encode(part, targets);
+      }
+  }
+
+  #bySource(batch: ColumnBatch): Iterable<readonly [string | undefined, ColumnBatch]> {
+    if (this.#together.has(undefined)) return [[undefined, batch]];
+    const devices = columnAt(batch, 0);
+    if (this.#order.timesOrdered) return [[String(valueAt(devices, 0)), batch]];
+    // ORDER BY has mixed the devices.
+    const rows = Map.groupBy(new Uint32Array(batch.rows).keys(), (row) => String(valueAt(devices, row)));
+    return Array.from(rows, ([device, some]) => [device, takeRows(batch, Uint32Array.from(some))]);
+  }
+
+  #ascending(batch: ColumnBatch): ColumnBatch {
+    if (batch.rows < 2) return batch;
+    return sortBatchByTime(this.#order.descending ? reverseBatch(batch) : batch);
+  }
+
+  #encode({ rows, times, columns: all }: ColumnBatch, ofColumns: readonly Target[]): TargetBlock {
+    const targets: Target[] = [];
+    const columns: Column[] = [];
+    const points: number[] = [];
+    for (const [at, column] of all.entries()) {
+      const count = column.present === undefined ? rows : countBits(column.present, 0, rows);
+      if (count === 0) continue;
+      const target = ofColumns[at] as Target;
+      targets.push(target);
+      columns.push(castColumn(column, typeName(target.type)) ?? column);
+      points.push(count);
+    }
+    const { device } = ofColumns[0] as Target;
+    const measurements = targets.map(({ measurement }) => measurement);
+    const block = encodeBlock({ rows, times, columns }, this.#encoderVersion);
+    return { block: { device, measurements, block }, targets, points };
+  }
+}
+
+function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {
+  return Array.from({ length: Math.ceil(targets.length / BLOCK_COLUMNS) }, (_, at) =>
+    targets.slice(at * BLOCK_COLUMNS, (at + 1) * BLOCK_COLUMNS),
+  );
+}
+
+function* inBlockSizes(batch: ColumnBatch): Generator<ColumnBatch> {
+  const { rows } = batch;
+  if (rows === 0) return;
+  if (rows === 1 || (rows <= BLOCK_ROWS && decodedBytesOf(batch) <= BLOCK_BYTES)) {
+    yield batch;
+    return;
+  }
+  yield* inBlockSizes(sliceBatch(batch, 0, rows >>> 1));
+  yield* inBlockSizes(sliceBatch(batch, rows >>> 1, rows));
+}
+
+function rowsWithValues(batch: ColumnBatch): ColumnBatch {
+  const any = new Uint8Array(presenceBytes(batch.rows));
+  for (const { present } of batch.columns) {
+    if (present === undefined) return batch;
+    for (let at = 0; at < any.length; at++) any[at] = (any[at] as number) | (present[at] as number);
+  }
+  return filterRows(batch, any);
+}

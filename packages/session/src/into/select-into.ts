@@ -1,0 +1,197 @@
+import { requireWritable } from "@ringtide/cluster";
+import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath } from "@ringtide/common";
+import type { DeviceBlock } from "@ringtide/engine";
+import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
+import type { SelectIntoStatement } from "@ringtide/sql";
+import { canWiden, typeName } from "@ringtide/tsfile";
+import type { Guard } from "../access/guard.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { Queries, WorkingQuery } from "../queries.ts";
+import type { StatementRequest, StatementResult } from "../requests.ts";
+import type { Session } from "../session.ts";
+import { type TargetBlock, TargetBlocks } from "./blocks.ts";
+import { showWritten } from "./report.ts";
+import { bytesOf, TargetWriter } from "./target-writer.ts";
+import { TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
+import { WriteNumbers } from "./write-numbers.ts";
+
+/** One run of a statement. */
+interface Run {
+  readonly session: Session;
+  readonly statement: SelectIntoStatement;
+  readonly request: StatementRequest;
+  readonly writer: TargetWriter;
+  readonly query: WorkingQuery;
+  readonly pacer: Pacer;
+}
+
+/** Carries out SELECT INTO: a query that works until its rows are written as blocks. */
+export class SelectInto {
+  readonly #options: SessionServiceOptions;
+  readonly #queries: Queries;
+  readonly #guard: Guard;
+  /** Groups remember only so many sessions. So a statement takes over that of one which has ended. */
+  readonly #unusedNumbers: WriteNumbers[] = [];
+
+  constructor(options: SessionServiceOptions, queries: Queries, guard: Guard) {
+    this.#options = options;
+    this.#queries = queries;
+    this.#guard = guard;
+  }
+
+  /** Answers as the session's dialect does. */
+  async answer(
+    session: Session,
+    statement: SelectIntoStatement,
+    request: StatementRequest,
+    now: bigint,
+  ): Promise<StatementResult> {
+    const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
+    try {
+      const targets = await this.run(session, statement, request, now, numbers);
+      const { writes, lists } = session.dialect;
+      if (writes.separatesQueries)
+        return { kind: "done", affected: targets.reduce((sum, { written }) => sum + written, 0), redirect: undefined };
+      return { kind: "rows", rows: showWritten(targets, statement.select.alignByDevice, lists), served: () => "" };
+    } finally {
+      this.#unusedNumbers.push(numbers);
+    }
+  }
+
+  /** Resolves or rejects when no write is under way any more. An error says what is written. */
+  async run(
+    session: Session,
+    statement: SelectIntoStatement,
+    request: StatementRequest,
+    now: bigint,
+    numbers: WriteNumbers,
+  ): Promise<readonly Target[]> {
+    const { cluster, clock } = this.#options;
+    requireWritable(cluster.metaState);
+    const writer = new TargetWriter(async (blocks) => {
+      requireWritable(cluster.metaState);
+      await this.#requireRights(session, blocks, request.sql);
+      return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks }, id));
+    });
+    const watch = this.#guard.watch(session.principal, statement.select);
+    try {
+      return await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
+        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock) }),
+      );
+    } catch (error) {
+      throw await writer.explain(error);
+    }
+  }
+
+  #requireRights(
+    { principal }: Session,
+    written: readonly Pick<DeviceBlock, "device" | "measurements">[],
+    sql: string,
+  ): Promise<void> {
+    const { rights } = this.#guard;
+    return rights.require(principal, () => rights.missingForSeries(principal.name, written), sql);
+  }
+
+  async #write(run: Run): Promise<readonly Target[]> {
+    const { session, statement, request, writer, query, pacer } = run;
+    const sources = query.rows.sources?.();
+    assert(sources !== undefined, "a SELECT knows its sources");
+    const targetBytes = sources.columns.length * (sources.devices?.length ?? 1) * TARGET_BYTES;
+    requireMemory(query, targetBytes, "INTO has too many targets");
+    const targets = await targetsOf(statement, sources, pacer);
+    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
+    await this.#requireRights(session, named, request.sql);
+    const existing = await fitTypes(targets, run);
+    const blocks = this.#blocksOf(targets, run);
+    const isRead = await readsAny(existing, sources, run);
+    // The first attempt has perhaps changed what the second would read.
+    if (isRead && request.numbering?.retry === true)
+      throw new RingtideError("OUTCOME_UNKNOWN", "this INTO writes where it reads, so it is not repeated by itself");
+    for await (const block of isRead ? await complete(blocks, query, targetBytes) : blocks) {
+      query.check();
+      await writer.add(block);
+    }
+    query.check();
+    await writer.finish();
+    return targets;
+  }
+
+  async *#blocksOf(targets: readonly Target[], { query: { rows }, pacer }: Run): AsyncGenerator<TargetBlock> {
+    if (targets.length === 0) return;
+    const blocks = new TargetBlocks(targets, rows, this.#options.cluster.metaState.encoderVersion);
+    for await (const batch of rows.batches)
+      for (const block of blocks.of(batch)) {
+        yield block;
+        if (pacer.isDue) await pacer.pace();
+      }
+  }
+}
+
+/**
+ * TYPE_MISMATCH when a target exists and cannot take its column. Returns the paths of the series that will be written:
+ * a target may be an alias.
+ */
+async function fitTypes(targets: readonly Target[], { session, query }: Run): Promise<ReadonlySet<string>> {
+  const paths = targets.map(({ path }) => path);
+  const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
+  const written = new Set<string>();
+  for (const target of targets) {
+    const { path, column } = target;
+    const series = existing.get(path) ?? target;
+    if (written.has(series.path))
+      throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`);
+    written.add(series.path);
+    if (series.type === column.type || column.isMissing) continue;
+    const [have, want] = [typeName(column.type), typeName(series.type)];
+    if (!(session.dialect.writes.castsNumbers && canWiden(have, want)))
+      throw new RingtideError(
+        "TYPE_MISMATCH",
+        `INTO: ${path} is ${want}, and its column ${column.name} is ${have}: use CAST, or another target`,
+        { details: { path, have, want } },
+      );
+    target.type = series.type;
+  }
+  return written;
+}
+
+/** True when the query reads one of the series, or would if it existed. */
+async function readsAny(
+  paths: ReadonlySet<string>,
+  sources: ResultSources,
+  { session, statement, pacer }: Run,
+): Promise<boolean> {
+  const depth = session.dialect.answers.fixesDepth ? "!" : "";
+  const read = readPaths(statement.select);
+  if (read.some((path) => paths.has(path)) || sources.series.some((path) => paths.has(path))) return true;
+  const patterns = read.map((path) => new PathPattern(path + depth)).filter(({ isExact }) => !isExact);
+  for (const path of patterns.length === 0 ? [] : paths) {
+    if (pacer.isDue) await pacer.pace();
+    const nodes = splitPath(path);
+    if (patterns.some((pattern) => pattern.matches(nodes))) return true;
+  }
+  return false;
+}
+
+/** All blocks, within the memory of the query. */
+async function complete(
+  blocks: AsyncIterable<TargetBlock>,
+  query: WorkingQuery,
+  heldBytes: number,
+): Promise<readonly TargetBlock[]> {
+  const all: TargetBlock[] = [];
+  let bytes = heldBytes;
+  for await (const block of blocks) {
+    all.push(block);
+    bytes += bytesOf(block);
+    requireMemory(query, bytes, "INTO writes where it reads, so it has to hold its whole result");
+  }
+  return all;
+}
+
+function requireMemory({ rows, options: { maxMemoryBytes } }: WorkingQuery, bytes: number, why: string): void {
+  if (rows.heldBytes() + bytes <= maxMemoryBytes) return;
+  throw new RingtideError(
+    "QUERY_TOO_LARGE",
+    `the query needs more than ${maxMemoryBytes} bytes of memory: ${why}. Narrow its paths or time range`,
+  );
+}

@@ -1,0 +1,102 @@
+import { asRingtideError, RingtideError } from "@ringtide/common";
+import type { DeviceBlock } from "@ringtide/engine";
+import type { TargetBlock } from "./blocks.ts";
+import type { Target } from "./targets.ts";
+
+/** More would push out the writes of others. */
+const MAX_UNDER_WAY = 4;
+/** Small blocks share a write up to this size, so that many devices with few rows need few entries. */
+const SHARED_BYTES = 64 * 1024;
+/** An error names no more targets. */
+const NAMED_TARGETS = 10;
+
+/** Writes blocks, and counts for each target what has been written. */
+export class TargetWriter {
+  readonly #write: (blocks: readonly DeviceBlock[]) => Promise<unknown>;
+  readonly #underWay = new Set<Promise<void>>();
+  readonly #written = new Set<Target>();
+  #gathered: TargetBlock[] = [];
+  #gatheredBytes = 0;
+  #failure: RingtideError | undefined;
+  /** Points of failed writes that may have taken effect. */
+  #doubtfulPoints = 0;
+
+  constructor(write: (blocks: readonly DeviceBlock[]) => Promise<unknown>) {
+    this.#write = write;
+  }
+
+  /** Resolves when there is room for the next block. Throws once a write has failed. */
+  async add(block: TargetBlock): Promise<void> {
+    const bytes = bytesOf(block);
+    if (this.#gatheredBytes + bytes > SHARED_BYTES) await this.#send();
+    this.#gathered.push(block);
+    this.#gatheredBytes += bytes;
+    if (bytes >= SHARED_BYTES) await this.#send();
+  }
+
+  /** Resolves when all is written. */
+  async finish(): Promise<void> {
+    await this.#send();
+    await Promise.all(this.#underWay);
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #send(): Promise<void> {
+    while (this.#underWay.size >= MAX_UNDER_WAY) await Promise.race(this.#underWay);
+    if (this.#failure !== undefined) throw this.#failure;
+    const blocks = this.#gathered;
+    if (blocks.length === 0) return;
+    this.#gathered = [];
+    this.#gatheredBytes = 0;
+    const write = this.#writeAndCount(blocks).finally(() => this.#underWay.delete(write));
+    this.#underWay.add(write);
+  }
+
+  async #writeAndCount(blocks: readonly TargetBlock[]): Promise<void> {
+    try {
+      await this.#write(blocks.map(({ block }) => block));
+    } catch (error) {
+      const failure = asRingtideError(error);
+      this.#failure ??= failure;
+      // Each group takes or refuses the blocks of its own devices.
+      const isShared = blocks.some(({ block }) => block.device !== blocks[0]?.block.device);
+      if (!failure.spec.outcomeKnown || (isShared && failure.spec.judges === "data"))
+        for (const { points } of blocks) this.#doubtfulPoints += sumOf(points);
+      return;
+    }
+    for (const { targets, points } of blocks)
+      for (const [at, target] of targets.entries()) {
+        target.written += points[at] ?? 0;
+        this.#written.add(target);
+      }
+  }
+
+  /** Waits for the writes that are under way, and adds to an error what is written. */
+  async explain(cause: unknown): Promise<unknown> {
+    await Promise.all(this.#underWay);
+    const doubtfulPoints = this.#doubtfulPoints;
+    if (this.#written.size === 0 && doubtfulPoints === 0) return cause;
+    const { code, message, details, spec } = asRingtideError(cause);
+    const targets = [...this.#written];
+    const writtenPoints = sumOf(targets.map(({ written }) => written));
+    const named = targets.slice(0, NAMED_TARGETS).map(({ path, written }) => `${written} to ${path}`);
+    if (targets.length > NAMED_TARGETS) named.push(`the others to ${targets.length - NAMED_TARGETS} more series`);
+    const where = named.length === 0 ? "" : ` (${named.join(", ")})`;
+    const perhaps = doubtfulPoints === 0 ? "" : `, and perhaps ${doubtfulPoints} more`;
+    // Clients take an error that may be repeated for one without an effect.
+    return new RingtideError(
+      spec.retryable ? "OUTCOME_UNKNOWN" : code,
+      `${message}. INTO has written ${writtenPoints} points${where}${perhaps}; they stay`,
+      { details: { ...details, writtenPoints, doubtfulPoints }, cause },
+    );
+  }
+}
+
+/** The memory of a block that waits. */
+export function bytesOf({ block: { block, device, measurements } }: TargetBlock): number {
+  return block.length + device.length + 64 * (measurements.length + 1);
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, one) => sum + one, 0);
+}

@@ -1,0 +1,119 @@
+import { PathPattern, splitPath } from "@ringtide/common";
+import type { IToken } from "chevrotain";
+import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
+import { isAggregated } from "./items.ts";
+import { placeOf } from "./operand.ts";
+import type { Syntax } from "./syntax.ts";
+import { hasPlaceholder, levelsIn, nodesOfTarget, SAME } from "./targets.ts";
+import { Fault, locate, quote } from "./tokens.ts";
+
+/** `[ALIGNED] path[(name, …)]` as it was written. */
+export interface WrittenTarget {
+  readonly isAligned: boolean;
+  readonly path: IToken;
+  readonly measurements: readonly IToken[];
+}
+
+export interface WrittenInto {
+  readonly place: Place;
+  readonly targets: readonly WrittenTarget[];
+}
+
+function refuse(place: Place, message: string): never {
+  throw new Fault("SQL_SEMANTIC", place, message);
+}
+
+/** Builds the statement. Throws for what is wrong whatever series there are. */
+export function buildSelectInto(select: SelectStatement, written: WrittenInto, syntax: Syntax): SelectIntoStatement {
+  const { place, targets } = written;
+  const hasLists = targets[0]?.measurements.length !== 0;
+  const other = targets.find(({ measurements }) => measurements.length > 0 !== hasLists);
+  if (other !== undefined)
+    throw new Fault("SQL_SYNTAX", placeOf(other.path), "INTO takes series, or devices with (measurements), not both");
+  const into = hasLists ? intoDevices(select, written, syntax) : intoSeries(select, written, syntax);
+  const clause = refusedClause(select, into, syntax);
+  if (clause !== undefined) refuse(place, `such an INTO cannot stand with ${clause}`);
+  return { kind: "selectInto", select, into };
+}
+
+function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: Syntax): string | undefined {
+  if (select.last) return "LAST";
+  if (select.disableAlign === true) return "DISABLE ALIGN";
+  if (select.columnLimit !== undefined) return "SLIMIT";
+  if ((select.columnOffset ?? 0) > 0) return "SOFFSET";
+  if (form === "devices") return undefined;
+  if (select.alignByDevice) return "ALIGN BY DEVICE";
+  if (!limitsInto) return undefined;
+  if (select.groupBy === undefined && select.items.some(isAggregated)) return "aggregates without windows";
+  return select.descending ? "ORDER BY TIME DESC" : undefined;
+}
+
+/** `INTO a, root.b.${2}.c`. A path that does not begin with root lies below that of FROM, or below the last level. */
+function intoSeries(select: SelectStatement, { place, targets }: WrittenInto, { limitsInto }: Syntax): Into {
+  const [from, second] = select.from;
+  if (from === undefined || second !== undefined)
+    refuse(second?.place ?? place, "INTO with a list of series takes one path after FROM");
+  const late = targets.find(({ isAligned }, at) => isAligned && at > 0);
+  if (late !== undefined)
+    throw new Fault("SQL_SYNTAX", placeOf(late.path), "ALIGNED stands once, in front of a list of series");
+  const { length } = select.items;
+  if (limitsInto && targets.length !== length) refuse(place, `INTO names ${targets.length} series for ${length} items`);
+  const depth = select.groupByLevels?.at(-1) ?? new PathPattern(from.text).nodes.length - 1;
+  const above = ["root", ...Array.from({ length: depth }, (_, at) => `\${${at + 1}}`)];
+  const series = targets.map(({ path }) => {
+    const nodes = nodesIn(path);
+    if (nodes.includes(SAME)) refuse(placeOf(path), ":: stands only in targets with (measurements)");
+    const level = nodes.flatMap(levelsIn).find((one) => one < 1 || one > depth);
+    if (level !== undefined) refuse(placeOf(path), `\${${level}} is none of the ${depth} levels of FROM or GROUP BY`);
+    return nodes[0] === "root" ? nodes : [...above, ...nodes];
+  });
+  return { form: "series", isAligned: targets[0]?.isAligned === true, series };
+}
+
+/** `INTO root.b.d(s1, s2), ALIGNED root.c.::(::)`. */
+function intoDevices(select: SelectStatement, { place, targets }: WrittenInto, { limitsInto }: Syntax): Into {
+  const devices = targets.map(deviceOf);
+  const inDevices = devices.some(({ device }) => device.some(hasPlaceholder));
+  const withPlaceholders = devices.filter(({ measurements }) => measurements.some(hasPlaceholder));
+  const inMeasurements = withPlaceholders.length > 0;
+  const { alignByDevice, items } = select;
+  const isComputed = items.some(({ expression }) => expression.kind !== "series");
+  if (limitsInto && isComputed && (inMeasurements || (inDevices && !alignByDevice)))
+    refuse(place, "these placeholders stand for series, and SELECT has what is computed of them");
+  const single = alignByDevice ? withPlaceholders : inMeasurements ? devices : [];
+  if (single.some(({ measurements }) => measurements.length > 1))
+    refuse(place, "INTO does not tell which column goes where: beside a placeholder, a list has no other measurement");
+  if (inDevices && (inMeasurements || alignByDevice) && devices.length > 1)
+    refuse(place, "INTO does not tell which column goes where: a target with such placeholders has to be the only one");
+  return { form: "devices", devices };
+}
+
+function deviceOf({ isAligned, path, measurements }: WrittenTarget): IntoDevice {
+  const nodes = nodesIn(path);
+  if (nodes.slice(0, -1).includes(SAME)) refuse(placeOf(path), ":: stands at the end of a device only");
+  return {
+    isAligned,
+    device: nodes[0] === "root" || nodes[0] === SAME ? nodes : ["root", ...nodes],
+    measurements: measurements.map((token) => {
+      if (nodesIn(token).length > 1)
+        refuse(placeOf(token), `${quote(token.image)} is no measurement: expected a single name`);
+      return token.image;
+    }),
+  };
+}
+
+/** The nodes of a target, which are names once their placeholders are filled. */
+function nodesIn(token: IToken): readonly string[] {
+  const place = placeOf(token);
+  const text = token.image.replace(/^root(?=\.|$)/i, "root");
+  const odd = /\$\{(?!\d{1,4}\})[^}.]*\}/.exec(text);
+  if (odd !== null) refuse(place, `${quote(odd[0])} is no placeholder: it has the number of a level, such as \${1}`);
+  locate(place, () => splitPath(`root.${text.replaceAll(/\$\{\d+\}/g, "x")}`));
+  return nodesOfTarget(text);
+}
+
+/** The query of EXPLAIN or TRACING. */
+export function withoutInto(statement: SelectStatement | SelectIntoStatement, word: IToken): SelectStatement {
+  if (statement.kind === "select") return statement;
+  return refuse(placeOf(word), `${word.image.toUpperCase()} takes a query without INTO`);
+}
