@@ -49,6 +49,7 @@ function packed(type: DataTypeName, values: readonly unknown[]): Values {
     case "BOOLEAN":
       return Uint8Array.from(values as boolean[], Number);
     case "TEXT":
+    case "BLOB":
       return values as string[];
   }
 }

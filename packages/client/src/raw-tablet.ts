@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { Init, RawColumn, RawTablet as RawMessage } from "@ringtide/proto";
-import { bytesOf, type Column, DataType, type Times, typeName } from "@ringtide/tsfile";
+import { bytesOf, type Column, hasBytes, type Times, typeName } from "@ringtide/tsfile";
 import { type TabletInput, valuesOf } from "./tablet.ts";
 import { type Precision, tabletTimes } from "./time.ts";
 
@@ -31,10 +31,10 @@ export function rawTabletFromArrays(input: TabletInput): RawTablet {
   return new RawTablet(input.device, timeBytes(times), columns, madeFor);
 }
 
-function rawColumn(name: string, { type, values, present }: Column): Init<RawColumn> {
-  const column = { name, type: typeName(type), present };
-  if (type !== DataType.TEXT) return { ...column, values: bytesOf(values as ArrayBufferView) };
-  const { offsets, bytes } = values;
+function rawColumn(name: string, given: Column): Init<RawColumn> {
+  const column = { name, type: typeName(given.type), present: given.present };
+  if (!hasBytes(given)) return { ...column, values: bytesOf(given.values) };
+  const { offsets, bytes } = given.values;
   return { ...column, texts: Array.from(offsets.subarray(1), (end, i) => bytes.subarray(offsets[i], end)) };
 }
 

@@ -98,14 +98,29 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
+const HEX_DIGITS = "0123456789abcdef";
+
 /** Two hexadecimal digits a byte. */
 export function hexText(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const digits = new Uint8Array(2 * bytes.length);
+  for (let i = 0; i < bytes.length; i++) {
+    digits[2 * i] = HEX_DIGITS.charCodeAt((bytes[i] as number) >>> 4);
+    digits[2 * i + 1] = HEX_DIGITS.charCodeAt((bytes[i] as number) & 15);
+  }
+  return utf8Text(digits);
 }
 
 /** The reverse of `hexText`. */
 export function hexBytes(text: string): Uint8Array {
-  return Uint8Array.from({ length: text.length / 2 }, (_, i) => Number.parseInt(text.slice(i * 2, i * 2 + 2), 16));
+  const bytes = new Uint8Array(text.length >>> 1);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = 16 * digitAt(text, 2 * i) + digitAt(text, 2 * i + 1);
+  return bytes;
+}
+
+/** The last four bits of a letter, capital or not, are 9 less than its value. */
+function digitAt(text: string, at: number): number {
+  const code = text.charCodeAt(at);
+  return (code & 15) + (code > 0x39 ? 9 : 0);
 }
 
 /** Returns false when the text has other characters than ASCII. Then the bytes from `at` on are undefined. */

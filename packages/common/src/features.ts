@@ -71,6 +71,8 @@ const FEATURES = {
   seriesProperties: 3,
   /** The meta group keeps continuous queries, and nodes run them. */
   continuousQueries: 3,
+  /** Series of the types STRING, BLOB, DATE and TIMESTAMP, and writes that name them. */
+  laterTypes: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

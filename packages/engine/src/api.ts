@@ -30,6 +30,8 @@ export interface CheckedWrite {
   readonly numbers: NumberRules;
   /** True when the devices that `rows` create are aligned. */
   readonly isAligned?: boolean;
+  /** True when one of its blocks has a BLOB, which nodes of earlier releases cannot store. */
+  readonly hasBlobs?: boolean;
   /** The devices and time ranges of all rows that have times. */
   readonly spans: readonly DeviceSpan[];
   /** Paths of the series that the write creates, or of devices in which it creates some, by the current schema. */

@@ -1,11 +1,8 @@
 import type { PathPattern } from "@ringtide/common";
-import type { DataType } from "@ringtide/tsfile";
+import type { DataType, Meaning } from "@ringtide/tsfile";
 
 /** Texts by key. Those of a stored series are in the order of their keys, never empty, and shared with other series. */
 export type Pairs = ReadonlyMap<string, string>;
-
-/** What the values of a series stand for, beyond the type that stores them. */
-export type Meaning = "STRING" | "DATE" | "TIMESTAMP";
 
 /** What users say of a series. None of it changes how points are stored. */
 export interface SeriesProperties {

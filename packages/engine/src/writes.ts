@@ -1,5 +1,5 @@
 import type { RequestId } from "@ringtide/common";
-import type { DataType } from "@ringtide/tsfile";
+import type { DataType, Meaning } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { Pairs, SeriesExtras, SeriesProperties } from "./series.ts";
@@ -9,6 +9,8 @@ export interface DeviceBlock {
   readonly device: string;
   readonly measurements: readonly string[];
   readonly block: Uint8Array;
+  /** By column: the meanings of the series that the block creates. Series that exist keep theirs. */
+  readonly meanings?: readonly (Meaning | undefined)[] | undefined;
 }
 
 /**
@@ -19,7 +21,10 @@ export type LooseValue =
   | { readonly kind: "boolean"; readonly value: boolean; readonly text?: string }
   | { readonly kind: "integer"; readonly value: bigint; readonly text?: string }
   | { readonly kind: "decimal"; readonly value: number; readonly text?: string }
-  | { readonly kind: "text"; readonly value: string }
+  /** `ticks`: the time that the text reads as in the zone of its writer, if it does. */
+  | { readonly kind: "text"; readonly value: string; readonly ticks?: bigint }
+  /** Its `blobText`. */
+  | { readonly kind: "blob"; readonly value: string }
   | { readonly kind: "null" };
 
 export interface LooseRow {

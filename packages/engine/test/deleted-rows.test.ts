@@ -12,6 +12,7 @@ const VALUE_OF: Record<DataType, (row: number) => Value> = {
   [DataType.FLOAT]: (row) => row + 0.5,
   [DataType.DOUBLE]: (row) => row + 0.25,
   [DataType.TEXT]: (row) => "ä".repeat(row % 4),
+  [DataType.BLOB]: (row) => `0x${"ff".repeat(row % 4)}`,
 };
 const TYPES = Object.values(DataType);
 

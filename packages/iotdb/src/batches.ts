@@ -49,7 +49,9 @@ function rowsOf(statement: Statement): readonly WrittenRow[] | undefined {
   if (statement.kind !== "insert") return undefined;
   const { device, measurements } = statement;
   const rows = statement.rows.flatMap(({ time, values }) =>
-    time?.kind === "ticks" ? [{ device, measurements, values, time: time.value }] : [],
+    time?.kind === "ticks" && values.every((value) => value.kind !== "now")
+      ? [{ device, measurements, values, time: time.value }]
+      : [],
   );
   return rows.length === statement.rows.length ? rows : undefined;
 }

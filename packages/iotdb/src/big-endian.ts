@@ -1,4 +1,13 @@
-import { type Column, DataType, isPresent, type TimeVector, valuesOver, widthOf } from "@ringtide/tsfile";
+import {
+  type BytesType,
+  type Column,
+  type FixedType,
+  hasBytes,
+  isPresent,
+  type TimeVector,
+  valuesOver,
+  widthOf,
+} from "@ringtide/tsfile";
 
 /*
  * Numbers have their most significant byte first on this wire, and their least significant byte first in memory.
@@ -19,7 +28,7 @@ export function reversed(bytes: Uint8Array, width: number): Uint8Array<ArrayBuff
 }
 
 /** Values as they come. The number of bytes has to fit. */
-export function valuesFrom(type: Exclude<DataType, typeof DataType.TEXT>, bytes: Uint8Array) {
+export function valuesFrom(type: FixedType, bytes: Uint8Array) {
   return valuesOver(type, reversed(bytes, widthOf(type)).buffer);
 }
 
@@ -36,7 +45,7 @@ export function timeBytes(times: TimeVector | undefined, rows: number): Uint8Arr
 
 /** The values of the rows that have one, as they are sent. */
 export function valueBytes(column: Column, rows: number): Uint8Array {
-  if (column.type === DataType.TEXT) return textBytes(column, rows);
+  if (hasBytes(column)) return textBytes(column, rows);
   const { values, type } = column;
   const width = widthOf(type);
   const all = new Uint8Array(values.buffer, values.byteOffset, rows * width);
@@ -55,7 +64,7 @@ export function valueBytes(column: Column, rows: number): Uint8Array {
 const SHORT_BYTES = 48;
 
 /** Each text has its length before it. */
-function textBytes(column: Extract<Column, { readonly type: typeof DataType.TEXT }>, rows: number): Uint8Array {
+function textBytes(column: Extract<Column, { readonly type: BytesType }>, rows: number): Uint8Array {
   const { offsets, bytes } = column.values;
   const size = (offsets[rows] as number) - (offsets[0] as number) + 4 * rows;
   const out = new Uint8Array(size);

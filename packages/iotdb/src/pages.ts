@@ -29,6 +29,7 @@ const LAYOUTS: Readonly<Record<DataType, number>> = {
   [DataType.INT64]: Layout.DOUBLE_WORDS,
   [DataType.DOUBLE]: Layout.DOUBLE_WORDS,
   [DataType.TEXT]: Layout.TEXTS,
+  [DataType.BLOB]: Layout.TEXTS,
 };
 
 /** Rows as clients from release 1.0 on read them: a block for each batch. */

@@ -1,6 +1,6 @@
 import { type Clock, inTurns, RingtideError, utf8Text } from "@ringtide/common";
 import type { SentRows } from "@ringtide/session";
-import { columnFromValues, DataType, type Value } from "@ringtide/tsfile";
+import { blobText, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
 import { typeOfCode } from "./tablets.ts";
 
 /** A row as clients send it: the values with their types, one after the other. */
@@ -88,10 +88,11 @@ function readValues({ device, measurements, values: bytes }: SentRecord) {
         return view.getFloat32(take(4));
       case DataType.DOUBLE:
         return view.getFloat64(take(8));
-      case DataType.TEXT: {
+      case DataType.TEXT:
+      case DataType.BLOB: {
         const length = view.getInt32(take(4));
         const from = take(length);
-        return utf8Text(bytes.subarray(from, from + length));
+        return (type === DataType.TEXT ? utf8Text : blobText)(bytes.subarray(from, from + length));
       }
     }
   };

@@ -1,6 +1,14 @@
 import { RingtideError } from "@ringtide/common";
 import type { DeviceRows } from "@ringtide/session";
-import { type Column, type ColumnValues, DataType, type TextVector, widthOf } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnValues,
+  DataType,
+  hasBytes,
+  isBytesType,
+  type TextVector,
+  widthOf,
+} from "@ringtide/tsfile";
 import { timesFrom, valuesFrom } from "./big-endian.ts";
 import { decodeColumn } from "./compressed/columns.ts";
 
@@ -63,7 +71,7 @@ class TabletReader {
   }
 
   values(type: DataType, encoding: number | undefined): ColumnValues {
-    if (type === DataType.TEXT) return { type, values: this.#texts() };
+    if (isBytesType(type)) return { type, values: this.#texts() };
     if (encoding !== undefined) {
       const { values, end } = decodeColumn(type, encoding, this.#tablet.values, this.#at, this.#tablet.rows);
       this.#at = end;
@@ -114,7 +122,7 @@ class TabletReader {
 function withoutNulls(column: ColumnValues, present: Uint8Array | undefined, rows: number): Column {
   if (present === undefined) return { ...column, present };
   const isNull = (row: number) => (((present[row >>> 3] as number) >>> (row & 7)) & 1) === 0;
-  if (column.type === DataType.TEXT) return { type: column.type, values: keepTexts(column.values, isNull), present };
+  if (hasBytes(column)) return { type: column.type, values: keepTexts(column.values, isNull), present };
   for (let row = 0; row < rows; row++) {
     if (!isNull(row)) continue;
     if (column.type === DataType.INT64) column.values[row] = 0n;

@@ -1,7 +1,7 @@
 import type { Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
-import type { ColumnBatch, DataType } from "@ringtide/tsfile";
+import type { ColumnBatch, Typed } from "@ringtide/tsfile";
 
 /** How queries see the cluster. */
 export interface QueryCluster {
@@ -71,9 +71,8 @@ export interface QueryOptions {
   readonly computesHere?: boolean;
 }
 
-export interface ResultColumn {
+export interface ResultColumn extends Typed {
   readonly name: string;
-  readonly type: DataType;
 }
 
 export interface ResultSet {

@@ -9,8 +9,11 @@ import {
   DataType,
   decodedBytesOfBlock,
   emptyColumn,
+  hasBytes,
   isDataType,
   isPresent,
+  isSeriesType,
+  type SeriesType,
   type TextVector,
   takeRows,
 } from "@ringtide/tsfile";
@@ -21,20 +24,28 @@ export function dataTypeOf(code: number): DataType {
   return code;
 }
 
+/** The same for the type of a series, which may have a meaning. */
+export function seriesTypeFrom(code: number): SeriesType {
+  return isSeriesType(code) ? code : dataTypeOf(code);
+}
+
 export function textColumn(texts: readonly (string | undefined)[]): Column {
   return columnFromValues(DataType.TEXT, texts);
 }
 
 /** The same text in every row. */
 export function constantText(text: string, rows: number): Column {
-  const one = utf8Bytes(text);
+  return { type: DataType.TEXT, values: repeated(utf8Bytes(text), rows), present: undefined };
+}
+
+export function repeated(one: Uint8Array, rows: number): TextVector {
   const bytes = new Uint8Array(one.length * rows);
   const offsets = new Uint32Array(rows + 1);
   for (let row = 0; row < rows; row++) {
     bytes.set(one, row * one.length);
     offsets[row + 1] = (row + 1) * one.length;
   }
-  return { type: DataType.TEXT, values: { offsets, bytes }, present: undefined };
+  return { offsets, bytes };
 }
 
 /** Bytes that a batch holds in memory. */
@@ -44,7 +55,7 @@ export function batchBytes(batch: ColumnBatch): number {
   let bytes = 64 + (batch.times?.offsets.byteLength ?? 0);
   for (const column of batch.columns) {
     bytes += 48 + (column.present?.byteLength ?? 0);
-    if (column.type !== DataType.TEXT) bytes += column.values.byteLength;
+    if (!hasBytes(column)) bytes += column.values.byteLength;
     else bytes += column.values.offsets.byteLength + textBytes(column.values.offsets);
   }
   return bytes;
@@ -79,9 +90,8 @@ export function spreadColumn(column: Column, targets: Int32Array, rows: number):
     const row = targets[i] as number;
     present[row >>> 3] = (present[row >>> 3] as number) | (1 << (row & 7));
   }
-  if (column.type === DataType.TEXT)
-    return { type: DataType.TEXT, values: spreadText(column.values, targets, rows), present };
-  if (out.type === DataType.TEXT) return out;
+  if (hasBytes(column)) return { type: column.type, values: spreadText(column.values, targets, rows), present };
+  if (hasBytes(out)) return out;
   if (column.type === DataType.BOOLEAN) spreadBytes(column.values, out.values as Uint8Array, targets);
   else if (column.values.BYTES_PER_ELEMENT === 4) spreadWords(wordsOf(column.values), wordsOf(out.values), targets);
   else spreadPairs(wordsOf(column.values), wordsOf(out.values), targets);

@@ -1,8 +1,8 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
 import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows } from "@ringtide/sql";
-import type { ColumnBatch, DataType, DataTypeName, EncoderVersion } from "@ringtide/tsfile";
-import type { AnswerStyle, ResultColumn, ResultSet } from "./api.ts";
+import type { ColumnBatch, EncoderVersion, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
+import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 /** A series that a group has for the fragment's patterns. */
@@ -11,7 +11,7 @@ export interface ResolvedSeries {
   readonly path: string;
   readonly device: string;
   readonly measurement: string;
-  readonly type: DataType;
+  readonly type: SeriesType;
   /**
    * The patterns that the series matches: indexes into `patterns`, and from patterns.length on into `filterPatterns`.
    */
@@ -27,7 +27,7 @@ export interface AggregateColumn {
   readonly item: number;
   /** Index into the series that the answer named; in ALIGN BY DEVICE, into the series of the device. */
   readonly series: number;
-  readonly type: DataType;
+  readonly type: SeriesType;
 }
 
 export const WHOLE = -1;
@@ -194,7 +194,7 @@ export interface AggregateItem {
 
 /** How to fill series of a type. Type undefined: all types. Distances are in ticks; undefined: any distance. */
 export interface FillRule {
-  readonly type: DataType | undefined;
+  readonly type: SeriesType | undefined;
   /** `untilLast`: the value before, if there is one behind, too. */
   readonly method: "previous" | "weighted" | "linear" | "untilLast";
   readonly before: bigint | undefined;
@@ -257,7 +257,7 @@ export interface ComputedItem {
   /** Later steps use it, and the result does not show it. */
   readonly isHidden: boolean;
   /** The type of a series that no device has. Left out: that of its column. */
-  readonly typeIfMissing?: DataTypeName;
+  readonly typeIfMissing?: SeriesTypeName;
 }
 
 export interface ComputeStep {
@@ -409,10 +409,11 @@ export interface KeyedColumn {
   readonly item: number;
   /** The path of the series; in GROUP BY LEVEL its name by level; in ALIGN BY DEVICE its measurement. */
   readonly key: string;
-  readonly type: DataType;
+  readonly type: SeriesType;
 }
 
-export interface RowColumn extends KeyedColumn, ResultColumn {
+export interface RowColumn extends KeyedColumn {
+  readonly name: string;
   /** The series that the column has the values of. */
   readonly series?: ResolvedSeries;
   /** It is no column of the batches, but collected from some. */

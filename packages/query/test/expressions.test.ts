@@ -1,9 +1,10 @@
-import { type Expression, OF_ROWS, type TypeName } from "@ringtide/sql";
+import { type Expression, OF_ROWS } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, timesFromBigints, typeOf, type Value, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { Dice } from "../../../test/support/sql/dice.ts";
 import { type Cell, valueIn } from "../../../test/support/sql/expressions.ts";
+import type { TypeName } from "../../../test/support/sql/model.ts";
 import { type Ingredients, randomExpression, TEXTS } from "../../../test/support/sql/random-expressions.ts";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";

@@ -1,4 +1,4 @@
-import { completeParameters, entryOf, type FunctionName, type TypeName } from "@ringtide/sql";
+import { completeParameters, entryOf, type FunctionName } from "@ringtide/sql";
 import {
   type Column,
   type ColumnBatch,
@@ -12,6 +12,7 @@ import {
 import { expect, it } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { Dice } from "../../../test/support/sql/dice.ts";
+import { modelTypes, type TypeName } from "../../../test/support/sql/model.ts";
 import { type Parameters, type Point, SERIES_RULES } from "../../../test/support/sql/series-functions.ts";
 import { randomParameters } from "../../../test/support/sql/series-parameters.ts";
 import { MemoryBudget } from "../src/budget.ts";
@@ -107,7 +108,7 @@ it("computes over batches what a plain evaluation makes of the whole series", ()
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const name = dice.pick(Object.keys(SERIES_RULES)) as FunctionName;
-    const type = dice.pick(entryOf(name).takes[0]?.types ?? []);
+    const type = dice.pick(modelTypes(entryOf(name).takes[0]?.types ?? []));
     // Buckets refuse sums that do not fit, and measure distances in doubles.
     const { points, batches } = randomBatches(dice, type, name.startsWith("equal_size") ? 0 : 0.05);
     const parameters = randomParameters(dice, name);

@@ -8,7 +8,7 @@ import {
   type InsertStatement,
   type PathText,
 } from "@ringtide/sql";
-import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME, SeriesType, typedAs } from "@ringtide/tsfile";
 import type { Dialect, NeededPaths } from "./dialects/dialect.ts";
 import { partlyRefused, withoutRefused, writePartially } from "./partial-writes.ts";
 import type { Session } from "./session.ts";
@@ -44,7 +44,7 @@ export class Writes {
   /** Series of one device are created together or not at all. */
   createTimeseries(request: RequestId | undefined, statements: readonly CreateTimeseriesStatement[]): Promise<Written> {
     const series = statements.map(({ path, type, encoding = "", compression = "" }) => {
-      return { path, type: DataType[type], encoding, compression };
+      return { path, ...typedAs(SeriesType[type]), encoding, compression };
     });
     return this.#cluster.data.write({ kind: "series", series }, request);
   }
@@ -110,6 +110,6 @@ export function writtenRows({ device, measurements, rows }: InsertStatement, now
     device,
     time: time === undefined ? undefined : fixTime(time, now),
     measurements,
-    values,
+    values: values.map((value) => (value.kind === "now" ? { kind: "integer", value: fixTime(value, now) } : value)),
   }));
 }

@@ -17,7 +17,10 @@ export type Literal =
   | { readonly kind: "boolean"; readonly value: boolean; readonly text?: string }
   | { readonly kind: "integer"; readonly value: bigint; readonly text?: string }
   | { readonly kind: "decimal"; readonly value: number; readonly text?: string }
-  | { readonly kind: "text"; readonly value: string }
+  /** `ticks`: the time that the text reads as, if it does. */
+  | { readonly kind: "text"; readonly value: string; readonly ticks?: bigint }
+  /** `X'CAFE'` has the value `0xcafe`. */
+  | { readonly kind: "blob"; readonly value: string; readonly text?: string }
   | { readonly kind: "null" };
 
 /**
@@ -202,7 +205,7 @@ export interface InsertStatement {
   /** Values are in the order of `measurements`. A row without a time gets a time of its own, at or after now(). */
   readonly rows: readonly {
     readonly time: TimeExpression | undefined;
-    readonly values: readonly Literal[];
+    readonly values: readonly (Literal | Extract<TimeExpression, { kind: "now" }>)[];
     readonly place: Place;
   }[];
 }

@@ -22,6 +22,7 @@ const CONSTANT_TYPES = {
   integer: "INT64",
   decimal: "DOUBLE",
   text: "TEXT",
+  blob: "BLOB",
   ticks: "INT64",
   now: "INT64",
 } as const;
@@ -45,7 +46,7 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
 
 function constantOf(operand: Exclude<Operand, { kind: "call" | "series" }>, options: ParseOptions) {
   if (operand.kind === "date") return timeAt(operand.token, options);
-  return operand.kind === "time" ? operand.time : typedLiteralOf(operand);
+  return operand.kind === "time" ? operand.time : typedLiteralOf(operand, options);
 }
 
 /** A call of an operator or a function. Throws where inputs can be seen to have a wrong type. */
@@ -74,7 +75,11 @@ function typeOf(
   // Nothing can be wrong with series whose types are not known.
   if (inputs.every(({ type }) => type === undefined) && typeof result === "string")
     return result === "input" ? undefined : result;
-  const named = inputs.map(({ type, expression }) => ({ type, name: nameOf(expression) }));
+  const named = inputs.map(({ type, expression }) => ({
+    type,
+    name: nameOf(expression),
+    isConstant: expression.kind === "constant",
+  }));
   return locate(place, () => resultTypeIfKnown(name, named, parameters));
 }
 

@@ -7,6 +7,7 @@ import { callOf } from "./expressions.ts";
 import { type Comparison, FLIPPED, type FunctionName } from "./functions.ts";
 import { movedTime } from "./moved-time.ts";
 import { fitnessAsSeries, literalOf, type Operand, placeOver, seriesOf, timeAt, timeOf, unquote } from "./operand.ts";
+import { ticksOf } from "./times.ts";
 import { Fault, lengthOf, Plus, Prefix } from "./tokens.ts";
 
 const SIGNS: Readonly<Record<string, Comparison>> = {
@@ -29,7 +30,8 @@ const INT64_MIN = -(2 ** 63);
 export function comparisonOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const comparison = SIGNS[sign.image] ?? "=";
   const place = placeOver(left, right);
-  if (isComputed(left) || isComputed(right) || (left.kind === "series" && right.kind === "series" && !isSpan(right))) {
+  const areSeries = left.kind === "series" && right.kind === "series" && !isSpan(right);
+  if (isComputed(left) || isComputed(right) || areSeries || meetsNow(left, right) || meetsNow(right, left)) {
     const isNumber = isKnownNumber(left) || isKnownNumber(right);
     return callWith(comparison, [inputOf(left, options, isNumber), inputOf(right, options, isNumber)], place);
   }
@@ -46,6 +48,11 @@ function isComputed(operand: Operand): boolean {
   return operand.kind === "call";
 }
 
+/** `due > now() - 1d`: the constant is known only when the statement runs. */
+function meetsNow(subject: Operand, other: Operand): boolean {
+  return subject.kind === "series" && !subject.isTime && other.kind === "time" && other.time.kind === "now";
+}
+
 function isKnownNumber(operand: Operand): boolean {
   return operand.kind === "call" && operand.type !== undefined && sortOf(operand.type) === "DOUBLE";
 }
@@ -59,7 +66,7 @@ function simpleTest(name: FunctionName, subject: Operand, objects: readonly Oper
   const isTime = subject.kind === "series" && subject.isTime;
   const inputs: Expression[] = [isTime ? { kind: "time" } : { kind: "series", path: seriesOf(subject) }];
   for (const object of objects)
-    inputs.push({ kind: "constant", value: isTime ? timeOf(object, options) : comparableOf(object) });
+    inputs.push({ kind: "constant", value: isTime ? timeOf(object, options) : comparableOf(object, options) });
   return callOf(name, inputs);
 }
 
@@ -135,7 +142,7 @@ export function rangeOf(
   if (
     !isFilter ||
     isComputed(subject) ||
-    [low, high].some((end) => isComputed(end) || (end.kind === "series" && !isSpan(end)))
+    [low, high].some((end) => isComputed(end) || meetsNow(subject, end) || (end.kind === "series" && !isSpan(end)))
   ) {
     const inputs = [subject, low, high].map((operand) => inputOf(operand, options));
     return callWith("between", inputs, place);
@@ -179,8 +186,11 @@ function isSpan(operand: Operand): boolean {
   return operand.kind === "series" && /^(?:\d+(?:m[os]|[un]s|[ywdhms]))+$/i.test(operand.path.text);
 }
 
-function comparableOf(operand: Operand): Literal {
-  const literal = literalOf(operand);
+function comparableOf(operand: Operand, options: ParseOptions): Literal {
+  // The series decides whether it is a day or a time.
+  if (operand.kind === "date")
+    return { kind: "text", value: operand.token.image, ticks: ticksOf(timeAt(operand.token, options)) };
+  const literal = literalOf(operand, options);
   if (literal.kind === "null") {
     throw new Fault("SQL_SEMANTIC", operand.place, "NULL cannot be compared: rows without a value never match");
   }

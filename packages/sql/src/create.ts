@@ -3,7 +3,6 @@ import type {
   CreateTimeseriesStatement,
   Expression,
   InsertStatement,
-  Literal,
   ParseOptions,
   PathText,
   Place,
@@ -183,11 +182,12 @@ function measurementsOf(columns: readonly IToken[]): string[] {
 }
 
 function rowOf(row: Row, timeColumn: number, options: ParseOptions): InsertStatement["rows"][number] {
-  const values: Literal[] = [];
+  const values: InsertStatement["rows"][number]["values"][number][] = [];
   let time: TimeExpression | undefined;
   for (const [column, operand] of row.values.entries()) {
     if (column === timeColumn) time = timeOf(operand, options);
-    else values.push(typedLiteralOf(operand));
+    else if (operand.kind === "time" && operand.time.kind === "now") values.push(operand.time);
+    else values.push(typedLiteralOf(operand, options));
   }
   return { time, values, place: row.place };
 }

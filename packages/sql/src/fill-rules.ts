@@ -55,7 +55,7 @@ export class FillRules extends ExpressionRules {
   private readonly fillValue: ParserMethod<[], FillMethod> = this.RULE("fillValue", () => {
     const operand = this.SUBRULE(this.value);
     return this.ACTION((): FillMethod => {
-      const value = literalOf(operand);
+      const value = literalOf(operand, this.options);
       if (value.kind === "null") throw new Fault("SQL_SEMANTIC", operand.place, "FILL needs a value, not NULL");
       // A column of texts has a number as it was typed.
       const typed = operand.kind === "integer" || operand.kind === "decimal" ? { text: operand.text } : {};
@@ -91,6 +91,10 @@ export class FillRules extends ExpressionRules {
       { ALT: () => this.CONSUME(K.FLOAT) },
       { ALT: () => this.CONSUME(K.DOUBLE) },
       { ALT: () => this.CONSUME(K.TEXT) },
+      { ALT: () => this.CONSUME(K.STRING) },
+      { ALT: () => this.CONSUME(K.DATE) },
+      { ALT: () => this.CONSUME(K.TIMESTAMP) },
+      { ALT: () => this.CONSUME(K.BLOB) },
     ]);
     return this.ACTION(() => token.tokenType.name as TypeName);
   });

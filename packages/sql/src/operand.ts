@@ -1,9 +1,10 @@
-import { PathPattern, splitPath, splitSeries } from "@ringtide/common";
+import { PathPattern, RingtideError, splitPath, splitSeries } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression } from "./ast.ts";
 import type { TypeName } from "./data-types.ts";
-import { parseInt64, parseTimestamp } from "./times.ts";
+import { parseInt64, parseTimestamp, ticksOf } from "./times.ts";
 import {
+  Bytes,
   DateTime,
   Decimal,
   DoubleQuoted,
@@ -124,6 +125,7 @@ export function operandAt(token: IToken): Operand {
       return { kind: "string", token, place };
     case DateTime:
       return { kind: "date", token, place };
+    case Bytes:
     case K.TRUE:
     case K.FALSE:
     case K.NULL:
@@ -137,23 +139,21 @@ export function operandAt(token: IToken): Operand {
   }
 }
 
-/** The operand as a value. Throws for dates and series. */
-export function literalOf(operand: Operand): Literal {
+/** The operand as a value. A date without quotes is its ticks. Throws for now() and series. */
+export function literalOf(operand: Operand, options: ParseOptions): Literal {
   switch (operand.kind) {
     case "word":
       return wordLiteral(operand.token);
     case "string":
-      return { kind: "text", value: unquote(operand.token) };
+      return textLiteral(unquote(operand.token), options);
     case "integer":
     case "decimal":
       return numberOf(operand);
     case "date":
+      return { kind: "integer", value: ticksOf(timeAt(operand.token, options)), text: operand.token.image };
     case "time":
-      throw new Fault(
-        "SQL_SEMANTIC",
-        operand.place,
-        "a date or now() stands for a time; as a TEXT value it needs quotes",
-      );
+      if (operand.time.kind === "ticks") return { kind: "integer", value: operand.time.value };
+      throw new Fault("SQL_SEMANTIC", operand.place, "now() cannot stand here: write the time itself");
     case "series":
       throw new Fault("SQL_SEMANTIC", operand.place, `${quote(operand.path.text)} is a series; a value was expected`);
     case "call":
@@ -162,11 +162,30 @@ export function literalOf(operand: Operand): Literal {
 }
 
 /** A literal with the typed text, where the value alone does not show it. A TEXT series stores that text. */
-export function typedLiteralOf(operand: Operand): Literal {
-  const literal = literalOf(operand);
+export function typedLiteralOf(operand: Operand, options: ParseOptions): Literal {
+  const literal = literalOf(operand, options);
   if (literal.kind === "null" || literal.kind === "text") return literal;
   const text = operand.kind === "word" ? operand.token.image : "text" in operand ? operand.text : undefined;
   return text === undefined || text === String(literal.value) ? literal : { ...literal, text };
+}
+
+/** A text as a value. If it reads as a time, it has its ticks for a TIMESTAMP: only here the time zone is known. */
+export function textLiteral(value: string, options: ParseOptions): Literal {
+  if (!/^\d{4}[-/.]\d\d?[-/.]\d/.test(value)) return { kind: "text", value };
+  try {
+    return { kind: "text", value, ticks: parseTimestamp(value, options) };
+  } catch (error) {
+    if (!(error instanceof RingtideError)) throw error;
+    return { kind: "text", value };
+  }
+}
+
+/** The bytes of `X'CAFE'`, which may have blanks between its digits. Undefined for any other text. */
+function blobLiteral(text: string): Literal | undefined {
+  const digits = /^[Xx]'([\dA-Fa-f\s]*)'$/.exec(text)?.[1]?.replaceAll(/\s/g, "");
+  return digits === undefined || digits.length % 2 !== 0
+    ? undefined
+    : { kind: "blob", value: `0x${digits.toLowerCase()}` };
 }
 
 function numberOf({ kind, text, place }: Extract<Operand, { text: string }>): Literal {
@@ -287,6 +306,11 @@ export function unquote(token: IToken, isRegularExpression = false): string {
 }
 
 function wordLiteral(token: IToken): Literal {
+  if (token.tokenType === Bytes) {
+    const blob = blobLiteral(token.image);
+    if (blob !== undefined) return blob;
+    throw new Fault("SQL_SEMANTIC", placeOf(token), "a BLOB has two hexadecimal digits for each byte, as in X'CAFE'");
+  }
   if (token.tokenType === K.NULL) return { kind: "null" };
   if (token.tokenType === K.NAN) return { kind: "decimal", value: Number.NaN };
   return { kind: "boolean", value: token.tokenType === K.TRUE };

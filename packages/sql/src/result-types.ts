@@ -7,6 +7,7 @@ import { type AggregateName, entryOf, type FunctionName, isComparison } from "./
 export interface TypedInput<Type = TypeName> {
   readonly type: Type;
   readonly name: string;
+  readonly isConstant?: boolean;
 }
 
 /**
@@ -31,12 +32,12 @@ export function resultTypeIfKnown(
 ): TypeName | undefined {
   const entry = entryOf(name);
   const known: TypedInput[] = [];
-  for (const [at, { type, name: input }] of inputs.entries()) {
+  for (const [at, { type, name: input, isConstant = false }] of inputs.entries()) {
     if (type === undefined) continue;
     const set = typesOfInput(entry, at, inputs.length);
     if (set !== undefined && !set.types.includes(type))
       throw new RingtideError("SQL_SEMANTIC", `${writtenName(name)} needs ${set.words}: ${input} is ${type}`);
-    known.push({ type, name: input });
+    known.push({ type, name: input, isConstant });
   }
   if (entry.compares === true) checkComparable(name, known);
   const { result } = entry;
@@ -62,7 +63,12 @@ function typesOfInput({ takes, more }: FunctionEntry, at: number, count: number)
   return takes.at(isFirstOfPair ? -2 : -1);
 }
 
-function checkComparable(name: FunctionName, inputs: readonly TypedInput[]): void {
+function checkComparable(name: FunctionName, all: readonly TypedInput[]): void {
+  // A constant may be a date as it is written. Whether it is one shows when it is compared.
+  const hasDates = all.some(({ type }) => type === "DATE" || type === "TIMESTAMP");
+  const inputs = all.filter(
+    ({ type, isConstant }) => !(hasDates && isConstant && (type === "TEXT" || type === "INT64")),
+  );
   const [first] = inputs;
   if (first === undefined) return;
   const other = inputs.find(({ type }) => sortOf(type) !== sortOf(first.type));
@@ -72,8 +78,9 @@ function checkComparable(name: FunctionName, inputs: readonly TypedInput[]): voi
       `${first.name} is ${first.type} and ${other.name} is ${other.type}: they cannot be compared`,
     );
   }
-  if (first.type === "BOOLEAN" && isComparison(name) && name !== "=" && name !== "!=")
-    throw new RingtideError("TYPE_MISMATCH", `${first.name} is BOOLEAN: only = and != compare it, not ${name}`);
+  const hasOrder = first.type !== "BOOLEAN" && first.type !== "BLOB";
+  if (!hasOrder && isComparison(name) && name !== "=" && name !== "!=")
+    throw new RingtideError("TYPE_MISMATCH", `${first.name} is ${first.type}: only = and != compare it, not ${name}`);
 }
 
 /** The type of an aggregate over series of a type. SQL_SEMANTIC where it has no meaning. */

@@ -5,6 +5,7 @@ import { type Patterns, patternsFor } from "./patterns.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import {
+  Bytes,
   CloseRound,
   Comma,
   DateTime,
@@ -27,6 +28,7 @@ import {
 } from "./tokens.ts";
 
 const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
+const BYTES = /[Xx]'[^']*'/y;
 
 interface ScanOptions extends Pick<ParseOptions, "syntax" | "quotesKeywords">, Pick<TextSyntax, "endsAtBackslashes"> {}
 
@@ -114,6 +116,8 @@ class Scanner {
       const numeric = numericAt(text, at, patterns);
       if (numeric !== undefined) return numeric;
     }
+    const bytes = (code | 0x20) === 0x78 ? matchAt(BYTES, text, at) : undefined;
+    if (bytes !== undefined) return tokenOf(bytes, Bytes, at);
     const operator = this.#operatorAt(at);
     if (operator !== undefined) return operator;
     const word = matchAt(patterns.word, text, at);

@@ -182,6 +182,9 @@ const NOT_RESERVED = [
   "FLOAT",
   "DOUBLE",
   "TEXT",
+  "STRING",
+  "DATE",
+  "BLOB",
 ] as const;
 
 /** Words of the statements about users and roles. They are not reserved either. */
@@ -294,6 +297,8 @@ export const SingleQuoted = single("SingleQuoted");
 export const DoubleQuoted = single("DoubleQuoted");
 /** `'k'` in `top_k(s, 'k'='2')`. The grammar tells it from other texts. */
 export const ParameterKey = createToken({ name: "ParameterKey" });
+/** `X'CAFE'`. */
+export const Bytes = single("Bytes");
 export const DateTime = single("DateTime");
 export const DurationText = single("DurationText");
 export const Decimal = single("Decimal");
@@ -367,6 +372,7 @@ export const VOCABULARY: TokenType[] = [
   SingleQuoted,
   DoubleQuoted,
   ParameterKey,
+  Bytes,
   DateTime,
   DurationText,
   Decimal,

@@ -5,6 +5,7 @@ import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf, unquote
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { parseDuration } from "./times.ts";
 import {
+  Bytes,
   CloseRound,
   Comma,
   DateTime,
@@ -127,6 +128,7 @@ export class ValueRules extends EmbeddedActionsParser {
     this.OR([
       { ALT: () => this.stringOperand(this.CONSUME(SingleQuoted)) },
       { ALT: () => this.stringOperand(this.CONSUME(DoubleQuoted)) },
+      { ALT: () => this.wordOperand(this.CONSUME(Bytes)) },
       { ALT: () => this.wordOperand(this.CONSUME(K.TRUE)) },
       { ALT: () => this.wordOperand(this.CONSUME(K.FALSE)) },
       { ALT: () => this.wordOperand(this.CONSUME(K.NULL)) },

@@ -1,5 +1,17 @@
 import { concatBytes, RingtideError, utf8Bytes } from "@ringtide/common";
-import { type Column, type ColumnValues, DataType, type DataTypeName, type TextVector, type Value } from "./types.ts";
+import { blobBytes, blobText } from "./blobs.ts";
+import { type SeriesType, storedType, typeName } from "./series-types.ts";
+import {
+  type Column,
+  type ColumnValues,
+  DataType,
+  type DataTypeName,
+  type FixedType,
+  hasBytes,
+  isBytesType,
+  type TextVector,
+  type Value,
+} from "./types.ts";
 
 /*
  * Null maps: one bit per row, least significant first; 1 means that the row has a value. Bits past the last row are 0.
@@ -65,31 +77,14 @@ export function presentRows(present: Uint8Array, rows: number): Uint32Array {
   return out;
 }
 
-/** Values of all types but TEXT. */
+/** Values of all types but TEXT and BLOB. */
 export type FixedValues = Exclude<ColumnValues["values"], TextVector>;
 
-const TYPE_NAMES: readonly DataTypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
-const WIDTHS: readonly number[] = [1, 4, 8, 4, 8, 4];
+/** By type code. */
+const WIDTHS: readonly number[] = [1, 4, 8, 4, 8, 4, 0, 0, 0, 0, 4];
 
 // `ignoreBOM` keeps a byte order mark: it is part of the text.
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-/** `DOUBLE` for 4. */
-export function typeName(type: DataType): DataTypeName {
-  return TYPE_NAMES[type] as DataTypeName;
-}
-
-/** The type with this name, in upper or lower case. TYPE_MISMATCH when there is none. */
-export function typeOf(name: string): DataType {
-  const code = TYPE_NAMES.indexOf(name.toUpperCase() as DataTypeName);
-  if (code < 0) throw new RingtideError("TYPE_MISMATCH", `no data type '${name}': expected one of ${TYPE_NAMES}`);
-  return code as DataType;
-}
-
-/** True for a code that this version can read; 6–11 are reserved. */
-export function isDataType(code: number): code is DataType {
-  return code < TYPE_NAMES.length;
-}
 
 const WIDER: Partial<Record<DataTypeName, readonly DataTypeName[]>> = { INT32: ["INT64", "DOUBLE"], FLOAT: ["DOUBLE"] };
 
@@ -98,9 +93,10 @@ export function canWiden(have: DataTypeName, want: DataTypeName): boolean {
   return WIDER[have]?.includes(want) === true;
 }
 
-/** The column with numbers of a wider type. Undefined when the series has none that is wider. */
+/** The column with values of a wider type. Undefined when the series has none that is wider. */
 export function castColumn(column: Column, want: string | undefined): Column | undefined {
   const { type, values, present } = column;
+  if (type === DataType.TEXT && want === "BLOB") return { type: DataType.BLOB, values, present };
   if (type === DataType.INT32 && want === "INT64")
     return { type: DataType.INT64, values: BigInt64Array.from(values, BigInt), present };
   if (type === DataType.INT32 && want === "FLOAT")
@@ -131,6 +127,7 @@ export function allocateValues(type: DataType, rows: number, textBytes = 0): Col
     case DataType.DOUBLE:
       return { type, values: new Float64Array(rows) };
     case DataType.TEXT:
+    case DataType.BLOB:
       return { type, values: { offsets: new Uint32Array(rows + 1), bytes: new Uint8Array(textBytes) } };
   }
 }
@@ -139,12 +136,7 @@ export function allocateValues(type: DataType, rows: number, textBytes = 0): Col
  * Values that use `memory` without copying, from byte `start` (a multiple of 8) on. There are `rows` values, or as many
  * as fit.
  */
-export function valuesOver(
-  type: Exclude<DataType, typeof DataType.TEXT>,
-  memory: ArrayBuffer,
-  rows?: number,
-  start = 0,
-): ColumnValues {
+export function valuesOver(type: FixedType, memory: ArrayBuffer, rows?: number, start = 0): ColumnValues {
   switch (type) {
     case DataType.BOOLEAN:
       return { type, values: new Uint8Array(memory, start, rows) };
@@ -164,12 +156,12 @@ export function valuesOver(
  * `types`. This is much faster for a block with a thousand short columns than a buffer per column. TEXT still gets its
  * own memory.
  */
-export function sharedMemory(types: readonly DataType[], rows: number): typeof allocateValues {
-  const sizeOf = (type: DataType) => (type === DataType.TEXT ? 0 : 8 * Math.ceil((rows * widthOf(type)) / 8));
-  const memory = new ArrayBuffer(types.reduce<number>((bytes, type) => bytes + sizeOf(type), 0));
+export function sharedMemory(types: readonly SeriesType[], rows: number): typeof allocateValues {
+  const sizeOf = (type: DataType) => (isBytesType(type) ? 0 : 8 * Math.ceil((rows * widthOf(type)) / 8));
+  const memory = new ArrayBuffer(types.reduce<number>((bytes, type) => bytes + sizeOf(storedType(type)), 0));
   let end = 0;
   return (type, ofRows, textBytes) => {
-    if (type === DataType.TEXT) return allocateValues(type, ofRows, textBytes);
+    if (isBytesType(type)) return allocateValues(type, ofRows, textBytes);
     const start = end;
     end += sizeOf(type);
     return valuesOver(type, memory, ofRows, start);
@@ -190,8 +182,11 @@ export function wordsOf(values: Exclude<FixedValues, Uint8Array>): Int32Array {
 }
 
 /** A column of `rows` rows without a value. */
-export function emptyColumn(type: DataType, rows: number): Column {
-  return { ...allocateValues(type, rows), present: rows === 0 ? undefined : new Uint8Array(presenceBytes(rows)) };
+export function emptyColumn(type: SeriesType, rows: number): Column {
+  return {
+    ...allocateValues(storedType(type), rows),
+    present: rows === 0 ? undefined : new Uint8Array(presenceBytes(rows)),
+  };
 }
 
 /** True when row `i` has a value. */
@@ -199,11 +194,15 @@ export function isPresent(column: Column, i: number): boolean {
   return hasBit(column.present, i);
 }
 
+/** The bytes of row `i`, not copied. */
+export function bytesAt(values: TextVector, i: number): Uint8Array {
+  return values.bytes.subarray(values.offsets[i], values.offsets[i + 1]);
+}
+
 /** The text of row `i`; BLOCK_MALFORMED when it is not UTF-8. */
 export function textAt(values: TextVector, i: number): string {
-  const bytes = values.bytes.subarray(values.offsets[i], values.offsets[i + 1]);
   try {
-    return textDecoder.decode(bytes);
+    return textDecoder.decode(bytesAt(values, i));
   } catch {
     throw new RingtideError("BLOCK_MALFORMED", `text of row ${i} is not valid UTF-8`);
   }
@@ -217,6 +216,8 @@ export function valueAt(column: Column, i: number): Value | null {
       return column.values[i] === 1;
     case DataType.TEXT:
       return textAt(column.values, i);
+    case DataType.BLOB:
+      return blobText(bytesAt(column.values, i));
     case DataType.INT64:
       return column.values[i] as bigint;
     case DataType.INT32:
@@ -261,7 +262,7 @@ function asciiOf(bytes: Uint8Array): string | undefined {
 
 /** Rows of a column. */
 export function rowsOf(column: Column): number {
-  return column.type === DataType.TEXT ? column.values.offsets.length - 1 : column.values.length;
+  return hasBytes(column) ? column.values.offsets.length - 1 : column.values.length;
 }
 
 /**
@@ -270,15 +271,39 @@ export function rowsOf(column: Column): number {
  * for a value that does not fit; both name the row.
  */
 export function columnFromValues(
-  type: DataType,
+  seriesType: SeriesType,
   values: readonly (Value | null | undefined)[],
   allocate = allocateValues,
 ): Column {
+  const type = storedType(seriesType);
+  if (type === DataType.BLOB) return blobColumn(values);
   const filled = type === DataType.TEXT ? textsOf(values) : fixedOf(type, values, allocate);
   return { ...filled, present: presenceOf(values) };
 }
 
-function presenceOf(values: readonly (Value | null | undefined)[]): Uint8Array | undefined {
+/** Like columnFromValues for a BLOB, which may be given as bytes, too. */
+export function blobColumn(values: readonly (Value | Uint8Array | null | undefined)[]): Column {
+  const blobs = values.map((value, i) => {
+    if (value === null || value === undefined) return NO_BYTES;
+    if (value instanceof Uint8Array) return value;
+    const bytes = typeof value === "string" ? blobBytes(value) : undefined;
+    if (bytes === undefined) throw mismatch(DataType.BLOB, i, value);
+    return bytes;
+  });
+  return { type: DataType.BLOB, values: vectorOf(blobs, concatBytes(blobs)), present: presenceOf(values) };
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+/** The values as a TEXT, each written by `textOf`. */
+export function textsFor(column: Column, textOf: (value: Value) => string = String): Column {
+  return columnFromValues(
+    DataType.TEXT,
+    valuesIn(column).map((value) => (value === null ? null : textOf(value))),
+  );
+}
+
+function presenceOf(values: readonly unknown[]): Uint8Array | undefined {
   if (!values.includes(undefined) && !values.includes(null)) return undefined;
   const present = new Uint8Array(presenceBytes(values.length));
   for (const [i, value] of values.entries()) if (value !== null && value !== undefined) setBit(present, i);
@@ -286,7 +311,7 @@ function presenceOf(values: readonly (Value | null | undefined)[]): Uint8Array |
 }
 
 function fixedOf(
-  type: Exclude<DataType, typeof DataType.TEXT>,
+  type: FixedType,
   values: readonly (Value | null | undefined)[],
   allocate: typeof allocateValues,
 ): ColumnValues {
@@ -325,6 +350,7 @@ function setValue(out: ColumnValues, i: number, value: Value): void {
       out.values[i] = value;
       break;
     case DataType.TEXT:
+    case DataType.BLOB:
       throw mismatch(out.type, i, value);
   }
 }
@@ -345,15 +371,15 @@ function textsOf(values: readonly (Value | null | undefined)[]): ColumnValues {
   const joined = texts.join("");
   const bytes = utf8Bytes(joined);
   // When all texts are ASCII, a text's length is its number of bytes, and one call has encoded all of them.
-  if (bytes.length === joined.length) return textColumn(texts, bytes);
+  if (bytes.length === joined.length) return { type: DataType.TEXT, values: vectorOf(texts, bytes) };
   const encoded = texts.map(utf8Bytes);
-  return textColumn(encoded, concatBytes(encoded));
+  return { type: DataType.TEXT, values: vectorOf(encoded, concatBytes(encoded)) };
 }
 
-function textColumn(texts: readonly { readonly length: number }[], bytes: Uint8Array): ColumnValues {
+function vectorOf(texts: readonly { readonly length: number }[], bytes: Uint8Array): TextVector {
   const offsets = new Uint32Array(texts.length + 1);
   for (let i = 0; i < texts.length; i++) offsets[i + 1] = (offsets[i] as number) + (texts[i]?.length ?? 0);
-  return { type: DataType.TEXT, values: { offsets, bytes } };
+  return { offsets, bytes };
 }
 
 function mismatch(type: DataType, row: number, value: Value): RingtideError {

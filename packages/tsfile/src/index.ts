@@ -1,3 +1,4 @@
+export * from "./blobs.ts";
 export { type BlockView, checkBlock, decodedBytesOf, encodeBlock, openBlock } from "./block/block.ts";
 export type { BlockPart } from "./block/block-batch.ts";
 export {
@@ -15,6 +16,8 @@ export {
   typeAt,
 } from "./block/block-batch.ts";
 export {
+  blobColumn,
+  bytesAt,
   bytesOf,
   canWiden,
   castColumn,
@@ -22,20 +25,19 @@ export {
   countBits,
   emptyColumn,
   hasBit,
-  isDataType,
   isPresent,
   presenceBytes,
   rowsOf,
   setBit,
   sharedMemory,
   textAt,
-  typeName,
-  typeOf,
+  textsFor,
   valueAt,
   valuesIn,
   valuesOver,
   widthOf,
 } from "./columns.ts";
+export * from "./dates.ts";
 export {
   commonEncoderVersion,
   type EncoderVersion,
@@ -63,6 +65,7 @@ export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
 export { mergeBatches } from "./merging.ts";
 export { concatBatches, filterRows, reverseBatch, sliceBatch, takeRows } from "./rows.ts";
+export * from "./series-types.ts";
 export {
   addSums,
   aggregateRange,

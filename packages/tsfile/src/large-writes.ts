@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { blockBatch, columnAt, columnCountOf, typeAt } from "./block/block-batch.ts";
-import { DataType } from "./types.ts";
+import { hasBytes, isBytesType } from "./types.ts";
 
 /** An encoded block with the names of its device and of the measurement of each column. */
 interface NamedBlock {
@@ -24,9 +24,9 @@ export function longestText(blocks: readonly NamedBlock[]): LargeText | undefine
   for (const { device, measurements, block } of blocks) {
     const batch = blockBatch(block);
     for (let i = 0; i < columnCountOf(batch); i++) {
-      if (typeAt(batch, i) !== DataType.TEXT) continue;
+      if (!isBytesType(typeAt(batch, i))) continue;
       const column = columnAt(batch, i);
-      if (column.type !== DataType.TEXT) continue;
+      if (!hasBytes(column)) continue;
       const { offsets } = column.values;
       for (let row = 1; row < offsets.length; row++) {
         const sizeBytes = (offsets[row] as number) - (offsets[row - 1] as number);

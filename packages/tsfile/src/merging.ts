@@ -2,7 +2,15 @@ import { assert } from "@ringtide/common";
 import { allocateValues, countBits, emptyColumn, hasBit, presenceBytes, rowsOf, setBit, wordsOf } from "./columns.ts";
 import { columnOf, concatBatches, sliceBatch } from "./rows.ts";
 import { unionOfTimes } from "./times.ts";
-import { type Column, type ColumnBatch, DataType, type TextVector } from "./types.ts";
+import {
+  type BytesType,
+  type Column,
+  type ColumnBatch,
+  type DataType,
+  hasBytes,
+  isBytesType,
+  type TextVector,
+} from "./types.ts";
 
 /** Where the rows of one version end up among the merged rows. */
 interface Place {
@@ -91,17 +99,18 @@ function mergeColumn(type: DataType, versions: readonly Version[], rows: number)
   if (newest?.targets === undefined && newest?.column.present === undefined && newest !== undefined)
     return newest.column;
   const present = new Uint8Array(presenceBytes(rows));
-  const values =
-    type === DataType.TEXT ? mergeTexts(versions, rows, present) : mergeFixed(type, versions, rows, present);
+  const values = isBytesType(type)
+    ? mergeTexts(type, versions, rows, present)
+    : mergeFixed(type, versions, rows, present);
   return { ...values, present: countBits(present, 0, rows) === rows ? undefined : present } as Column;
 }
 
 function mergeFixed(type: DataType, versions: readonly Version[], rows: number, present: Uint8Array) {
   const out = allocateValues(type, rows);
-  assert(out.type !== DataType.TEXT, "texts are merged by themselves");
+  assert(!hasBytes(out), "texts are merged by themselves");
   const target = out.values instanceof Uint8Array ? out.values : wordsOf(out.values);
   for (const { column, targets, bits } of versions) {
-    if (column.type === DataType.TEXT) continue;
+    if (hasBytes(column)) continue;
     const source = column.values instanceof Uint8Array ? column.values : wordsOf(column.values);
     const units = source.length / column.values.length;
     if (column.present !== undefined) copySome(source, target, units, column.present, targets, present);
@@ -149,7 +158,7 @@ function copySome(
   }
 }
 
-function mergeTexts(versions: readonly Version[], rows: number, present: Uint8Array) {
+function mergeTexts(type: BytesType, versions: readonly Version[], rows: number, present: Uint8Array) {
   const vectors: TextVector[] = [];
   /**
    * For each merged row: the number of the vector that has its text (from 1, 0 = no text), and the row in that vector.
@@ -157,7 +166,7 @@ function mergeTexts(versions: readonly Version[], rows: number, present: Uint8Ar
   const owners = new Uint32Array(rows);
   const places = new Uint32Array(rows);
   for (const { column, targets } of versions) {
-    if (column.type !== DataType.TEXT) continue;
+    if (!hasBytes(column)) continue;
     const owner = vectors.push(column.values);
     for (let i = 0; i < rowsOf(column); i++) {
       if (!hasBit(column.present, i)) continue;
@@ -184,5 +193,5 @@ function mergeTexts(versions: readonly Version[], rows: number, present: Uint8Ar
     const text = textOf(row);
     if (text !== undefined && text.length > 0) bytes.set(text, offsets[row]);
   }
-  return { type: DataType.TEXT, values: { offsets, bytes } };
+  return { type, values: { offsets, bytes } };
 }

@@ -17,6 +17,7 @@ import {
   type ColumnBatch,
   type ColumnValues,
   DataType,
+  hasBytes,
   type TextVector,
   type TimeVector,
 } from "./types.ts";
@@ -35,7 +36,8 @@ function sliceColumn(column: Column, from: number, to: number): Column {
       return { type: column.type, values: column.values.subarray(from, to), present };
     case DataType.DOUBLE:
       return { type: column.type, values: column.values.subarray(from, to), present };
-    case DataType.TEXT: {
+    case DataType.TEXT:
+    case DataType.BLOB: {
       const { offsets, bytes } = column.values;
       return { type: column.type, values: { offsets: offsets.subarray(from, to + 1), bytes }, present };
     }
@@ -130,7 +132,7 @@ function concatColumns(columns: readonly Column[]): Column {
   for (const column of columns) {
     assert(column.type === type, "columns of one type");
     rows += rowsOf(column);
-    if (column.type === DataType.TEXT) textBytes += textBytesOf(column.values);
+    if (hasBytes(column)) textBytes += textBytesOf(column.values);
   }
   assert(textBytes < 2 ** 32, "offsets of texts have 32 bits");
   const out = allocateValues(type, rows, textBytes);
@@ -143,9 +145,9 @@ function concatColumns(columns: readonly Column[]): Column {
 }
 
 function appendValues(out: ColumnValues, at: number, column: Column): void {
-  if (out.type !== DataType.TEXT) {
-    if (column.type !== DataType.TEXT) bytesOf(out.values).set(bytesOf(column.values), at * widthOf(out.type));
-  } else if (column.type === DataType.TEXT) {
+  if (!hasBytes(out)) {
+    if (!hasBytes(column)) bytesOf(out.values).set(bytesOf(column.values), at * widthOf(out.type));
+  } else if (hasBytes(column)) {
     const { offsets, bytes } = column.values;
     const start = offsets[0] as number;
     const shift = (out.values.offsets[at] as number) - start;
@@ -180,9 +182,9 @@ export function takeTimes(times: TimeVector, rows: Uint32Array): TimeVector {
 /** The rows with the given numbers of one column. */
 export function takeColumn(column: Column, rows: Uint32Array): Column {
   const present = takeBits(column.present, rows);
-  if (column.type === DataType.TEXT) return { type: column.type, values: takeTexts(column.values, rows), present };
+  if (hasBytes(column)) return { type: column.type, values: takeTexts(column.values, rows), present };
   const out = allocateValues(column.type, rows.length);
-  if (out.type !== DataType.TEXT) takeFixed(column.values, rows, out.values);
+  if (!hasBytes(out)) takeFixed(column.values, rows, out.values);
   return { ...out, present };
 }
 

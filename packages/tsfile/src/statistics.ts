@@ -1,4 +1,5 @@
-import { countBits, hasBit, rowsOf, textAt, wordsOf } from "./columns.ts";
+import { blobText } from "./blobs.ts";
+import { bytesAt, countBits, hasBit, rowsOf, textAt, wordsOf } from "./columns.ts";
 import { doubles, loops, summary } from "./loops.ts";
 import { type Column, type ColumnStatistics, DataType, MAX_BLOCK_ROWS, type TimeVector } from "./types.ts";
 
@@ -97,6 +98,8 @@ function endValues(column: Column, first: number, last: number): Pick<ColumnStat
       return { first: column.values[first] === 1, last: column.values[last] === 1 };
     case DataType.TEXT:
       return { first: textAt(column.values, first), last: textAt(column.values, last) };
+    case DataType.BLOB:
+      return { first: blobText(bytesAt(column.values, first)), last: blobText(bytesAt(column.values, last)) };
     case DataType.INT32:
     case DataType.INT64:
     case DataType.FLOAT:
@@ -109,6 +112,7 @@ function numbersOf(column: Column, from: number, to: number): Numbers {
   switch (column.type) {
     case DataType.BOOLEAN:
     case DataType.TEXT:
+    case DataType.BLOB:
       return NO_NUMBERS;
     case DataType.INT64:
       return longNumbers(column.values, column.present, from, to);

@@ -1,9 +1,21 @@
 import { RingtideError } from "@ringtide/common";
 
-/** Type codes on the wire and on disk. 0–5 are those of the IoTDB client protocol, 6–11 are reserved. */
-export const DataType = { BOOLEAN: 0, INT32: 1, INT64: 2, FLOAT: 3, DOUBLE: 4, TEXT: 5 } as const;
+/** Type codes on the wire and on disk. They are those of the IoTDB client protocol; the others up to 11 are reserved. */
+export const DataType = { BOOLEAN: 0, INT32: 1, INT64: 2, FLOAT: 3, DOUBLE: 4, TEXT: 5, BLOB: 10 } as const;
 export type DataType = (typeof DataType)[keyof typeof DataType];
 export type DataTypeName = keyof typeof DataType;
+
+/** The types whose values differ in length. They lie in a TextVector. */
+export type BytesType = typeof DataType.TEXT | typeof DataType.BLOB;
+export type FixedType = Exclude<DataType, BytesType>;
+
+export function isBytesType(type: DataType): type is BytesType {
+  return type === DataType.TEXT || type === DataType.BLOB;
+}
+
+export function hasBytes<Of extends ColumnValues>(column: Of): column is Extract<Of, { readonly type: BytesType }> {
+  return isBytesType(column.type);
+}
 
 /**
  * The times of a batch, in the cluster's precision: time i is `base + offsets[i]`. All times of a batch lie within one
@@ -17,8 +29,8 @@ export interface TimeVector {
 }
 
 /**
- * UTF-8 texts, one after the other. Text i is bytes[offsets[i], offsets[i+1]), so there is one offset more than there
- * are rows.
+ * UTF-8 texts, or the bytes of BLOBs, one after the other. Text i is bytes[offsets[i], offsets[i+1]), so there is one
+ * offset more than there are rows.
  */
 export interface TextVector {
   readonly offsets: Uint32Array;
@@ -35,7 +47,8 @@ export type ColumnValues =
   | { readonly type: typeof DataType.INT64; readonly values: BigInt64Array }
   | { readonly type: typeof DataType.FLOAT; readonly values: Float32Array }
   | { readonly type: typeof DataType.DOUBLE; readonly values: Float64Array }
-  | { readonly type: typeof DataType.TEXT; readonly values: TextVector };
+  | { readonly type: typeof DataType.TEXT; readonly values: TextVector }
+  | { readonly type: typeof DataType.BLOB; readonly values: TextVector };
 
 /**
  * A column of a batch. `present` has one bit per row, least significant first; 1 means that the row has a value.
@@ -54,7 +67,7 @@ export interface ColumnBatch {
   readonly columns: readonly Column[];
 }
 
-/** One value as JavaScript has it. INT64 is a bigint. */
+/** One value as JavaScript has it. INT64 is a bigint. A BLOB is its `blobText`, so that all values compare with `===`. */
 export type Value = boolean | number | bigint | string;
 
 /** A timestamp with its value. */
@@ -66,8 +79,8 @@ export interface Point {
 /**
  * Statistics of the present values of one column in a block or file.
  * - `first` and `last` are those by time. `firstTime` and `lastTime` are offsets from the block's base.
- * - `sum` is the float64 sum in row order; INT64 values are summed as float64. It is 0 for BOOLEAN and TEXT.
- * - `min` and `max` ignore NaN, and −0 < +0. They are undefined for BOOLEAN and TEXT, and when all values are NaN.
+ * - `sum` is the float64 sum in row order; INT64 values are summed as float64. It is 0 for what is no number.
+ * - `min` and `max` ignore NaN, and −0 < +0. They are undefined for what is no number, and when all values are NaN.
  */
 export interface ColumnStatistics {
   readonly count: number;

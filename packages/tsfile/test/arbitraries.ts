@@ -1,9 +1,11 @@
 import fc from "fast-check";
 import {
+  blobText,
   type Column,
   type ColumnBatch,
   columnFromValues,
   DataType,
+  hasBytes,
   type TimeVector,
   type Value,
 } from "../src/index.ts";
@@ -37,6 +39,7 @@ const VALUES: Record<DataType, fc.Arbitrary<Value>> = {
     fc.constantFrom("", "ok", "\uFEFFmark", "fail"),
     fc.string({ unit: "binary", maxLength: 20 }),
   ),
+  [DataType.BLOB]: fc.uint8Array({ maxLength: 20 }).map(blobText),
 };
 
 const ALL_TYPES = Object.values(DataType);
@@ -98,7 +101,7 @@ export function anyBatch(maxRows: number, minRows = 0): fc.Arbitrary<ColumnBatch
 /** A column in a form that can be compared: bits instead of numbers, so that NaN payloads and −0 count. */
 export function bitsOf(column: Column): unknown {
   const present = column.present && [...column.present];
-  if (column.type === DataType.TEXT) {
+  if (hasBytes(column)) {
     const { offsets, bytes } = column.values;
     const texts: number[][] = [];
     for (let i = 0; i + 1 < offsets.length; i++) texts.push([...bytes.subarray(offsets[i], offsets[i + 1])]);

@@ -10,6 +10,7 @@ import {
   DataType,
   emptyColumn,
   encodeBlock,
+  hasBytes,
   MAX_BLOCK_ROWS,
   openBlock,
   selectColumns,
@@ -135,6 +136,6 @@ describe("a block", () => {
 
 /** The bytes of a column's values. */
 function memoryOf(column: Column): Uint8Array {
-  const array = column.type === DataType.TEXT ? column.values.bytes : column.values;
+  const array = hasBytes(column) ? column.values.bytes : column.values;
   return new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
 }

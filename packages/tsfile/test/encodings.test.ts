@@ -2,12 +2,20 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { BlockHeader } from "../src/block/header.ts";
 import { Encoding, TimeEncoding } from "../src/encoding/codes.ts";
-import { type Column, columnFromValues, DataType, encodeBlock, openBlock, timesFromNumbers } from "../src/index.ts";
+import {
+  type Column,
+  columnFromValues,
+  DataType,
+  encodeBlock,
+  hasBytes,
+  openBlock,
+  timesFromNumbers,
+} from "../src/index.ts";
 import { ascendingTimes, bitsOf } from "./arbitraries.ts";
 import { gaussianWalk } from "./data.ts";
 
 function roundTrip(column: Column): Column {
-  const rows = column.type === DataType.TEXT ? column.values.offsets.length - 1 : column.values.length;
+  const rows = hasBytes(column) ? column.values.offsets.length - 1 : column.values.length;
   return openBlock(encodeBlock({ rows, times: undefined, columns: [column] })).column(0);
 }
 
@@ -17,7 +25,7 @@ function expectExact(column: Column): void {
 
 /** The encoding and the encoded bytes of a single column. */
 function encodingOf(column: Column): { encoding: number; sizeBytes: number } {
-  const rows = column.type === DataType.TEXT ? column.values.offsets.length - 1 : column.values.length;
+  const rows = hasBytes(column) ? column.values.offsets.length - 1 : column.values.length;
   const header = new BlockHeader(encodeBlock({ rows, times: undefined, columns: [column] }), true);
   return { encoding: header.encoding(0), sizeBytes: header.columnBytes(0) };
 }

@@ -62,7 +62,7 @@ describe("columns of JavaScript values", () => {
 
   it("have named types", () => {
     for (const type of Object.values(DataType)) expect(typeOf(typeName(type).toLowerCase())).toBe(type);
-    expectCode(() => typeOf("DATE"), "TYPE_MISMATCH", "no data type 'DATE'");
+    expectCode(() => typeOf("OBJECT"), "TYPE_MISMATCH", "no data type 'OBJECT'");
   });
 });
 

@@ -48,6 +48,7 @@ function cellOf(literal: Literal): Cell {
     case "decimal":
       return { type: "DOUBLE", value: literal.value };
     case "text":
+    case "blob":
       return { type: "TEXT", value: literal.value };
     case "null":
       return { type: "TEXT", value: null };

@@ -1,6 +1,7 @@
-import { AGGREGATES, type Call, type Expression, entryOf, type FunctionName, type TypeName } from "@ringtide/sql";
+import { AGGREGATES, type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
+import { modelTypes, type TypeName } from "./model.ts";
 import { randomExpression } from "./random-expressions.ts";
 import { ingredients, isCondition, isSelectable, type Subject, TYPES, until } from "./subject.ts";
 
@@ -34,7 +35,7 @@ export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsL
     }),
   );
   const { result, takes: inputs } = entryOf(name);
-  const types = result === "input" ? [type] : (inputs[0]?.types ?? []);
+  const types = result === "input" ? [type] : modelTypes(inputs[0]?.types ?? []);
   const inputOf = (of: readonly TypeName[]) =>
     until(
       () => randomExpression(dice, ingredients(subject), { types: of, depth: joinsLevels ? 0 : dice.pick([0, 0, 2]) }),

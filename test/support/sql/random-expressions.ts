@@ -1,5 +1,6 @@
-import { type Call, type Expression, entryOf, type FunctionName, type TypeName } from "@ringtide/sql";
+import { type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
+import { modelTypes, type TypeName } from "./model.ts";
 
 /** What random expressions are made of. */
 export interface Ingredients {
@@ -141,7 +142,7 @@ function inputTypes(dice: Dice, name: FunctionName, type: TypeName): readonly (r
   const last = takes.at(-1);
   const others = more === true && last !== undefined ? Array.from({ length: dice.below(3) }, () => last) : [];
   return [...takes.slice(0, takes.length - dice.below(optional + 1)), ...others].map(({ types }, at) =>
-    at === 0 && result === "input" ? [type] : types,
+    at === 0 && result === "input" ? [type] : modelTypes(types),
   );
 }
 

@@ -1,6 +1,6 @@
-import type { TypeName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { textOf } from "./expression-text.ts";
+import type { TypeName } from "./model.ts";
 import { randomExpression } from "./random-expressions.ts";
 import { ingredients, isCondition, isSelectable, type Subject, TYPES, until } from "./subject.ts";
 

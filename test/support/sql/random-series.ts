@@ -1,5 +1,6 @@
-import { DataType, type DataTypeName, type Point, type Value } from "@ringtide/tsfile";
+import { DataType, type Point, type Value } from "@ringtide/tsfile";
 import type { Dice } from "./dice.ts";
+import type { TypeName } from "./model.ts";
 import { TEXTS } from "./random-expressions.ts";
 
 /** They lie in several storage groups and data groups. */
@@ -14,7 +15,7 @@ export const MEASUREMENTS = {
   TEXT: ["t1", "t2"],
 } as const;
 
-const TYPES = Object.keys(MEASUREMENTS) as DataTypeName[];
+const TYPES = Object.keys(MEASUREMENTS) as TypeName[];
 
 export interface RandomSeries {
   readonly device: string;
@@ -99,7 +100,7 @@ export function* smallerData(data: RandomData): Generator<RandomData> {
   }
 }
 
-export function randomValue(dice: Dice, type: DataTypeName): Value {
+export function randomValue(dice: Dice, type: TypeName): Value {
   const small = dice.below(21) - 10;
   switch (type) {
     case "BOOLEAN":

@@ -1,4 +1,5 @@
-import { type Expression, entryOf, type FunctionName, type TypeName } from "@ringtide/sql";
+import { type Expression, entryOf, type FunctionName } from "@ringtide/sql";
+import type { TypeName } from "./model.ts";
 import type { Ingredients } from "./random-expressions.ts";
 import { seriesTexts } from "./selects.ts";
 

@@ -1,13 +1,13 @@
 import { type Session, tabletFromArrays } from "@ringtide/client";
-import { type DataTypeName, typeName } from "@ringtide/tsfile";
+import { typeName } from "@ringtide/tsfile";
 import { Dice } from "./dice.ts";
-import { type Cell, literal } from "./model.ts";
+import { type Cell, literal, type TypeName } from "./model.ts";
 import { type RandomData, type RandomSeries, randomValue, STORAGE_GROUPS } from "./random-series.ts";
 
 /** Rows of a device, with some of its columns. */
 interface Piece {
   readonly device: string;
-  readonly columns: readonly { readonly name: string; readonly type: DataTypeName }[];
+  readonly columns: readonly { readonly name: string; readonly type: TypeName }[];
   readonly rows: readonly { readonly time: bigint; readonly cells: readonly Cell[] }[];
 }
 
@@ -77,7 +77,7 @@ function* writesOf(dice: Dice, device: string, series: readonly RandomSeries[]):
 function piecesOf(dice: Dice, device: string, series: readonly RandomSeries[]): readonly Piece[] {
   const groups = Map.groupBy(series, () => dice.below(3));
   return [...groups.values()].flatMap((some) => {
-    const columns = some.map(({ measurement, type }) => ({ name: measurement, type: typeName(type) }));
+    const columns = some.map(({ measurement, type }) => ({ name: measurement, type: typeName(type) as TypeName }));
     const values = some.map(({ points }) => new Map(points.map(({ time, value }) => [time, value])));
     const times = [...new Set(values.flatMap((one) => [...one.keys()]))].sort((a, b) => (a < b ? -1 : 1));
     const rows = times.map((time) => ({ time, cells: values.map((one): Cell => one.get(time) ?? null) }));
@@ -141,7 +141,7 @@ async function expire(
     if (dice.chance(0.5)) continue;
     const time = oldest - BigInt(1000 * (1 + dice.below(100)));
     await execute(
-      `INSERT INTO ${device}(time, ${measurement}) VALUES (${time}, ${literal(randomValue(dice, typeName(type)))})`,
+      `INSERT INTO ${device}(time, ${measurement}) VALUES (${time}, ${literal(randomValue(dice, typeName(type) as TypeName))})`,
     );
   }
 }

@@ -1,5 +1,5 @@
 import { parseInt64 } from "@ringtide/sql";
-import type { DataTypeName, Value } from "@ringtide/tsfile";
+import { blobBytes, type DataTypeName, type Value } from "@ringtide/tsfile";
 import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
 import { type DecimalSign, Refusal, shown } from "./options.ts";
 import type { TimeReader } from "./times.ts";
@@ -65,6 +65,8 @@ function readerOf(
       return (text) => floatOf(plainNumber(text, decimal));
     case "DOUBLE":
       return (text) => doubleOf(plainNumber(text, decimal));
+    case "BLOB":
+      return (text) => (blobBytes(text) === undefined ? undefined : text);
     case "DATE":
       return dayOf;
     case "TIMESTAMP":

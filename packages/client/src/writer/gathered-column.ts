@@ -1,10 +1,15 @@
 import { RingtideError } from "@ringtide/common";
 import {
+  type BytesType,
+  blobBytes,
+  blobText,
   bytesOf,
   type Column,
   type ColumnValues,
   columnFromValues,
   DataType,
+  type FixedType,
+  isBytesType,
   MAX_TIME as MAX_INT64,
   MIN_TIME as MIN_INT64,
   typeName,
@@ -41,6 +46,9 @@ export function fitValue(type: DataType, value: unknown): Value | undefined {
       return typeof value === "boolean" ? value : undefined;
     case DataType.TEXT:
       return typeof value === "string" ? value : undefined;
+    case DataType.BLOB:
+      if (value instanceof Uint8Array) return blobText(value);
+      return typeof value === "string" && blobBytes(value) !== undefined ? value : undefined;
     case DataType.INT32: {
       const number = numberOf(value);
       return Number.isInteger(number) && number >= MIN_INT32 && number <= MAX_INT32 ? number : undefined;
@@ -92,8 +100,7 @@ function numberOf(value: unknown): number {
   return Number.isFinite(number) && BigInt(number) === value ? number : Number.NaN;
 }
 
-type FixedType = Exclude<DataType, typeof DataType.TEXT>;
-type Fixed = Exclude<ColumnValues, { type: typeof DataType.TEXT }>;
+type Fixed = Exclude<ColumnValues, { type: BytesType }>;
 
 /** Values of one series, added row by row. The bitmap of present values exists only once a row has no value. */
 export class GatheredColumn {
@@ -109,7 +116,7 @@ export class GatheredColumn {
   constructor(name: string, type: DataType, capacity: number) {
     this.name = name;
     this.type = type;
-    if (type !== DataType.TEXT) this.#fixed = allocate(type, capacity);
+    if (!isBytesType(type)) this.#fixed = allocate(type, capacity);
   }
 
   grow(capacity: number): void {
@@ -170,7 +177,7 @@ export class GatheredColumn {
   column(rows: number): Column {
     if (this.#fixed === undefined)
       return columnFromValues(
-        DataType.TEXT,
+        this.type,
         Array.from({ length: rows }, (_, i) => this.#texts[i]),
       );
     const present =
@@ -181,7 +188,7 @@ export class GatheredColumn {
 
 /** Bytes for `capacity` values. Texts are counted as they come. */
 export function fixedBytes(type: DataType, capacity: number): number {
-  return type === DataType.TEXT ? 0 : capacity * widthOf(type);
+  return isBytesType(type) ? 0 : capacity * widthOf(type);
 }
 
 function allocate(type: FixedType, capacity: number): Fixed {

@@ -35,11 +35,13 @@ import {
   type WrittenRow,
 } from "@ringtide/engine";
 import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
+import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
+import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
@@ -96,6 +98,7 @@ export interface DataRouterParts {
     | "compactFiles"
   >;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
+  readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
   readonly expiry: { hidden(): readonly Expired[] };
 }
 
@@ -143,7 +146,8 @@ export class DataRouter {
     this.#storageGroups = new NewStorageGroups(parts);
   }
 
-  async write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
+  async write(given: DeviceWrite, request: RequestId | undefined): Promise<Written> {
+    const what = knows(this.#parts.metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "an insert without blocks");
@@ -180,6 +184,22 @@ export class DataRouter {
           creates: ({ kind }) => kind === "series" || kind === "rows",
         });
     }
+  }
+
+  /** UNSUPPORTED for what the earlier types cannot do. */
+  async #withEarlierTypes(what: DeviceWrite): Promise<DeviceWrite> {
+    const isLater =
+      what.kind === "blocks"
+        ? what.blocks.some(blockHasBlobs)
+        : what.kind === "rows"
+          ? what.rows.some(rowHasBlobs)
+          : "series" in what && what.series.some(hasLaterType);
+    if (isLater) {
+      await requireFeature(this.#parts, "laterTypes", "series can be STRING, BLOB, DATE or TIMESTAMP");
+      return what;
+    }
+    if (what.kind === "blocks") return { ...what, blocks: what.blocks.map(withoutMeanings) };
+    return what.kind === "rows" ? { ...what, rows: what.rows.map(withoutTicks) } : what;
   }
 
   #isAligned({ isAligned }: InsertOptions): boolean {

@@ -1,4 +1,13 @@
-import { Deadline, type GroupNumber, groupName, inTurns, type NodeId, RingtideError, within } from "@ringtide/common";
+import {
+  Deadline,
+  type GroupNumber,
+  groupName,
+  inTurns,
+  knows,
+  type NodeId,
+  RingtideError,
+  within,
+} from "@ringtide/common";
 import {
   addsRows,
   type CheckedWrite,
@@ -212,6 +221,9 @@ export class DataGroup implements GroupReplica {
     // During a rolling upgrade a client may use a newer encoder than some nodes know.
     const payload = encoderVersion === NEWEST_ENCODER_VERSION ? named : await recoded(named, encoderVersion, clock);
     const write = await inTurns(clock, this.storage.check(payload, leaderReady, agreed.writeRules));
+    // Nodes of earlier releases pass blocks on without looking into them.
+    if (write.hasBlobs === true && !knows(agreed, "laterTypes"))
+      throw new RingtideError("UNSUPPORTED", "series can be BLOB once all nodes have this version");
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);
   }

@@ -5,7 +5,7 @@ import { type FormationRecord, memberOf, type NodeRecord } from "../base/members
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
-import { DataRouter } from "../coordinator/data-router.ts";
+import { DataRouter, type DataRouterParts } from "../coordinator/data-router.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
 import type { ClusterData, ClusterFront } from "../front.ts";
 import { currentShares } from "../group/group-host.ts";
@@ -109,7 +109,7 @@ export class RunningCluster implements ClusterFront {
     const { metaState, coordinator } = this;
     const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, doubts };
     this.expiry = new Expiry(parts);
-    this.data = new DataRouter({ ...parts, reader: coordinator.reader, expiry: this.expiry });
+    this.data = this.#dataRouter(parts);
     this.whereabouts = new Whereabouts({ ...parts, nodeUuid: start.identity.now.nodeUuid });
     const host: DataGroupHost = {
       ...start,
@@ -288,6 +288,11 @@ export class RunningCluster implements ClusterFront {
 
   localStatus(): NodeStatus {
     return this.#statuses.own();
+  }
+
+  #dataRouter(parts: Omit<DataRouterParts, "reader" | "expiry" | "clusterStatus">): DataRouter {
+    const clusterStatus = () => this.clusterStatus();
+    return new DataRouter({ ...parts, clusterStatus, reader: this.coordinator.reader, expiry: this.expiry });
   }
 
   /** Status of every member. Undefined for a member that does not answer within a second. */

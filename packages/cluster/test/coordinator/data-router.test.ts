@@ -60,6 +60,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
   const router = new DataRouter({
     ...{ self: 1, clock: systemClock, metaState, coordinator, time: { nowTicks: () => 1n } },
     expiry: { hidden: () => [] },
+    clusterStatus: unexpected,
     reader: { read: unexpected, readsHere: unexpected },
     options: { maxEntryBytes: 1 << 20, allowLateTimes: false, autoCreateSchema: true },
   });

@@ -147,7 +147,7 @@ function rowsOf({ rows, times, columns }: ColumnBatch): Cells[] {
 
 function judgeBlock(
   creations: Creations,
-  { device, measurements, block }: DeviceBlock,
+  { device, measurements, block, meanings }: DeviceBlock,
   { autoCreate, isAligned }: CreationRules,
 ): BlockView {
   const view = openBlock(block);
@@ -163,7 +163,7 @@ function judgeBlock(
     const path = `${device}.${measurement}`;
     if (want !== undefined) throw typeMismatch(path, typeName(have), typeName(want));
     if (!autoCreate) throw notFound(path);
-    creations.plan(device, measurement, { type: have, isAligned });
+    creations.plan(device, measurement, { type: have, meaning: meanings?.[i], isAligned });
   }
   return view;
 }

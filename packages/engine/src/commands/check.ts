@@ -13,13 +13,16 @@ import {
 import {
   type BlockView,
   checkBlock,
-  type DataType,
+  DataType,
   type EncoderVersion,
   encodeBlock,
+  firstNonDate,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_DECODED_BYTES,
   MAX_TIME,
   openBlock,
+  type SeriesType,
+  seriesTypeOf,
   typeName,
 } from "@ringtide/tsfile";
 import type {
@@ -36,6 +39,7 @@ import type {
 } from "../api.ts";
 import { decodeWrite, encodeCommand } from "./commands.ts";
 import { checkDefinition } from "./definitions.ts";
+import { checkMeaning, noDate } from "./meanings.ts";
 import { checkAlias } from "./properties.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
@@ -93,7 +97,7 @@ export interface CheckOptions {
 }
 
 /** Throws for a value that does not fit the type of its series. False means that types are not checked. */
-type TypeCheck = false | ((value: LooseValue, type: DataType, path: string) => unknown);
+type TypeCheck = false | ((value: LooseValue, type: SeriesType, path: string) => unknown);
 
 /** What a check collects on its way; see CheckedWrite. */
 interface Found {
@@ -104,6 +108,7 @@ interface Found {
   readonly types: Map<string, DataType>;
   /** One for each column of another type than its series. */
   readonly misfits: RingtideError[];
+  hasBlobs: boolean;
 }
 
 /**
@@ -127,7 +132,7 @@ export function* checkPayload(
   const { request, epoch, write, numbers } = decodeWrite(payload);
   const settles = numbers !== undefined || rules === "newest";
   const isFirst = request?.retry !== true;
-  const found: Found = { spans: [], creates: new Set(), deletes: [], types: new Map(), misfits: [] };
+  const found: Found = { spans: [], creates: new Set(), deletes: [], types: new Map(), misfits: [], hasBlobs: false };
   const isLimited = numbers === undefined || numbers === "exact";
   // For other rows `fitRows` tells all values that do not fit.
   const checksTypes = isCurrent && isFirst && isLimited;
@@ -145,6 +150,7 @@ export function* checkPayload(
     epoch,
     rows: settles && write.kind === "insertRows" ? write.rows : undefined,
     numbers: numbers ?? "exact",
+    ...(found.hasBlobs && { hasBlobs: true }),
     ...(write.kind === "insertRows" && write.isAligned && { isAligned: true }),
   };
 }
@@ -244,7 +250,7 @@ function* checkBlocks(
 }
 
 function checkDeviceBlock(
-  { device, measurements, block }: DeviceBlock,
+  { device, measurements, block, meanings }: DeviceBlock,
   schema: KnownSeries,
   checkType: TypeCheck,
   found: Found,
@@ -258,13 +264,21 @@ function checkDeviceBlock(
       "TABLET_SHAPE",
       `block of ${device}: ${measurements.length} measurements but ${view.columnCount} columns`,
     );
-  if (!checkType) return view;
   known.forEach((series, i) => {
     const have = view.type(i);
-    if (series?.type === have) return;
+    const meaning = meanings?.[i];
+    if (have === DataType.BLOB) found.hasBlobs = true;
+    if (meaning !== undefined) checkMeaning(`${device}.${measurements[i]}`, { type: have, meaning });
+    const other =
+      (series === undefined ? meaning : series.meaning) === "DATE" ? firstNonDate(view.column(i)) : undefined;
+    if (other !== undefined) found.misfits.push(noDate(`${device}.${measurements[i]}`, other));
+    if (!checkType || series?.type === have) return;
     const path = `${device}.${measurements[i]}`;
     const want = series?.type ?? found.types.get(path) ?? have;
-    if (want !== have) found.misfits.push(typeMismatch(path, typeName(have), typeName(want)));
+    if (want !== have)
+      found.misfits.push(
+        typeMismatch(path, typeName(have), typeName(series === undefined ? want : seriesTypeOf(series))),
+      );
     else found.types.set(path, have);
   });
   return view;
@@ -294,7 +308,10 @@ function checkRow(
       "TABLET_SHAPE",
       `a row of ${device} has ${measurements.length} values, at most ${MAX_BLOCK_COLUMNS} are taken`,
     );
-  const textLength = values.reduce((length, one) => length + (one.kind === "text" ? one.value.length : 0), 0);
+  const textLength = values.reduce(
+    (length, one) => length + (one.kind === "text" || one.kind === "blob" ? one.value.length : 0),
+    0,
+  );
   if (textLength > MAX_ROW_TEXT)
     throw new RingtideError(
       "TABLET_TOO_LARGE",
@@ -305,8 +322,7 @@ function checkRow(
   if (!checkType) return;
   known.forEach((series, i) => {
     if (series === undefined) return;
-    const { type, measurement } = series;
-    checkType(values[i] as LooseValue, type, `${device}.${measurement}`);
+    checkType(values[i] as LooseValue, seriesTypeOf(series), `${device}.${series.measurement}`);
   });
 }
 

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, type RequestId, RingtideError } from "@ringtide/common";
 import type { Command, DecodedCommand, DeviceBlock, NumberRules, SeriesDefinition, Write, WrittenRow } from "../api.ts";
+import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
 import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from "./row-bytes.ts";
@@ -41,6 +42,8 @@ const KIND_CODES = {
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases do not know. */
 const CREATE_EXTENDED = 13;
+/** `insertBlocks` with the meanings of the columns behind each block. */
+const BLOCKS_WITH_MEANINGS = 20;
 /** Rows on their way to a leader, by what happens to their numbers. These kinds are never in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -56,6 +59,8 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
   writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
   if (command.kind === "createSeries" && command.series.some(isExtended))
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
+  else if (command.kind === "insertBlocks" && command.blocks.some(hasMeanings))
+    writeBlocks(writer.u8(BLOCKS_WITH_MEANINGS), command.blocks, true);
   else writeBody(writer.u8(KIND_CODES[command.kind]), command);
   return writer.view();
 }
@@ -105,11 +110,7 @@ function estimateRowBytes(rows: readonly WrittenRow[]): number {
 function writeBody(writer: ByteWriter, command: Command): void {
   switch (command.kind) {
     case "insertBlocks":
-      writer.u32(command.blocks.length);
-      for (const { device, measurements, block } of command.blocks) {
-        writeTexts(writer.text(device), measurements);
-        writer.bytes(block);
-      }
+      writeBlocks(writer, command.blocks, false);
       break;
     case "insertRows":
       writer.u32(command.rows.length);
@@ -153,6 +154,19 @@ function writeBody(writer: ByteWriter, command: Command): void {
   }
 }
 
+function hasMeanings({ meanings }: DeviceBlock): boolean {
+  return meanings?.some((meaning) => meaning !== undefined) === true;
+}
+
+function writeBlocks(writer: ByteWriter, blocks: readonly DeviceBlock[], withMeanings: boolean): void {
+  writer.u32(blocks.length);
+  for (const { device, measurements, block, meanings } of blocks) {
+    writeTexts(writer.text(device), measurements);
+    writer.bytes(block);
+    if (withMeanings) for (const i of measurements.keys()) writeExtras(writer, { meaning: meanings?.[i] });
+  }
+}
+
 function writeDefinitions(writer: ByteWriter, series: readonly SeriesDefinition[], extended: boolean): void {
   writer.u32(series.length);
   for (const definition of series) writeDefinition(writer, definition, extended);
@@ -168,6 +182,7 @@ export function addsRows(payload: Uint8Array): boolean {
   const kind = kindCodeOf(payload);
   return (
     kind === KIND_CODES.insertBlocks ||
+    kind === BLOCKS_WITH_MEANINGS ||
     kind === KIND_CODES.insertRows ||
     kind === KIND_CODES.import ||
     numbersOf(kind) !== undefined
@@ -267,6 +282,8 @@ function readBody(reader: ByteReader, kind: number): Command {
   switch (kind) {
     case KIND_CODES.insertBlocks:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
+    case BLOCKS_WITH_MEANINGS:
+      return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithMeanings) };
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
     case KIND_CODES.createSeries:
@@ -323,6 +340,11 @@ function readTexts(reader: ByteReader): string[] {
 
 function readDeviceBlock(reader: ByteReader): DeviceBlock {
   return { device: reader.text(), measurements: readTexts(reader), block: reader.bytes() };
+}
+
+function readBlockWithMeanings(reader: ByteReader): DeviceBlock {
+  const block = readDeviceBlock(reader);
+  return { ...block, meanings: block.measurements.map(() => readExtras(reader).meaning) };
 }
 
 function readDefinitions(reader: ByteReader, extended: boolean): SeriesDefinition[] {

@@ -2,6 +2,7 @@ import { type ByteReader, type ByteWriter, RingtideError, splitSeries } from "@r
 import { DataType } from "@ringtide/tsfile";
 import type { Alteration, SeriesDefinition } from "../api.ts";
 import { hasExtras, readExtras, readPairs, writeExtras, writePairs } from "../store/extras.ts";
+import { checkMeaning } from "./meanings.ts";
 import { checkAlias, checkSize } from "./properties.ts";
 
 /** False for a definition that all releases know. */
@@ -32,6 +33,7 @@ export function checkDefinition(definition: SeriesDefinition): void {
   const { device } = splitSeries(path);
   if (alias !== undefined) checkAlias(device, alias);
   if (template === "") throw new RingtideError("FRAME_MALFORMED", `${path} comes from a template without a name`);
+  checkMeaning(path, definition);
   checkSize(path, definition);
 }
 

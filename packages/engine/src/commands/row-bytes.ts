@@ -1,5 +1,5 @@
-import { type ByteReader, type ByteWriter, RingtideError } from "@ringtide/common";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { assert, type ByteReader, type ByteWriter, RingtideError } from "@ringtide/common";
+import { blobBytes, blobText, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { LooseRow, LooseValue, WrittenRow } from "../api.ts";
 
 /*
@@ -7,11 +7,13 @@ import type { LooseRow, LooseValue, WrittenRow } from "../api.ts";
  * A row on its way to a leader has a u8 before the time: 1 if there is a time, 0 if not. If the kind of a
  * value has the bit TYPED, the typed text comes before the value.
  */
-const VALUE_CODES = { null: 0, boolean: 1, integer: 2, decimal: 3, text: 4 } as const satisfies Record<
+const VALUE_CODES = { null: 0, boolean: 1, integer: 2, decimal: 3, text: 4, blob: 5 } as const satisfies Record<
   LooseValue["kind"],
   number
 >;
 const TYPED = 0x80;
+/** A text and an i64 with its ticks. Only on the way to a leader. */
+const TIME_TEXT = 6;
 
 export function writeTime(writer: ByteWriter, time: bigint): ByteWriter {
   if (time < MIN_TIME || time > MAX_TIME)
@@ -33,8 +35,18 @@ export function writeWrittenRow(writer: ByteWriter, row: WrittenRow): void {
   if (row.time !== undefined) writeTime(writer, row.time);
   writer.u32(row.values.length);
   row.values.forEach((value, i) => {
+    if (value.kind === "text" && value.ticks !== undefined) {
+      writeTime(
+        writer
+          .text(row.measurements[i] as string)
+          .u8(TIME_TEXT)
+          .text(value.value),
+        value.ticks,
+      );
+      return;
+    }
     const code = VALUE_CODES[value.kind];
-    const typed = "text" in value ? value.text : undefined;
+    const typed = value.kind !== "blob" && "text" in value ? value.text : undefined;
     writer.text(row.measurements[i] as string).u8(typed === undefined ? code : code | TYPED);
     if (typed !== undefined) writer.text(typed);
     writeValue(writer, value);
@@ -67,6 +79,12 @@ function writeValue(writer: ByteWriter, value: LooseValue): void {
     case "text":
       writer.text(value.value);
       break;
+    case "blob": {
+      const bytes = blobBytes(value.value);
+      assert(bytes !== undefined, "a BLOB is written as hexadecimal digits");
+      writer.bytes(bytes);
+      break;
+    }
   }
 }
 
@@ -97,10 +115,11 @@ function readValues(reader: ByteReader, read: () => LooseValue): Pick<LooseRow, 
 
 function readTypedValue(reader: ByteReader): LooseValue {
   const code = reader.u8();
+  if (code === TIME_TEXT) return { kind: "text", value: reader.text(), ticks: reader.i64() };
   if ((code & TYPED) === 0) return readValue(reader, code);
   const text = reader.text();
   const value = readValue(reader, code & ~TYPED);
-  return value.kind === "null" || value.kind === "text"
+  return value.kind === "null" || value.kind === "text" || value.kind === "blob"
     ? reader.fail(`a ${value.kind} with a text`)
     : { ...value, text };
 }
@@ -119,6 +138,8 @@ function readValue(reader: ByteReader, code: number): LooseValue {
       return { kind: "decimal", value: reader.f64() };
     case VALUE_CODES.text:
       return { kind: "text", value: reader.text() };
+    case VALUE_CODES.blob:
+      return { kind: "blob", value: blobText(reader.bytes()) };
     default:
       return reader.fail(`unknown value kind ${code}`);
   }

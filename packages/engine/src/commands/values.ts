@@ -1,6 +1,7 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
-import { DataType, typeName, type Value } from "@ringtide/tsfile";
+import { DataType, type SeriesType, seriesTypeOf, storedType, typeName, type Value } from "@ringtide/tsfile";
 import type { LooseValue, NumberRules, SchemaView, WrittenRow } from "../api.ts";
+import { asMeant, isWrittenAsTime } from "./meanings.ts";
 
 /** The types that round values. */
 type Real = typeof DataType.FLOAT | typeof DataType.DOUBLE;
@@ -78,6 +79,8 @@ export function inferredType(value: LooseValue): DataType | undefined {
       return DataType.DOUBLE;
     case "text":
       return DataType.TEXT;
+    case "blob":
+      return DataType.BLOB;
   }
 }
 
@@ -99,11 +102,12 @@ export function newType(value: LooseValue, numbers: NumberRules): DataType | und
  * Converts a value to the form that the log has for a series of `type`. TYPE_MISMATCH or VALUE_OUT_OF_RANGE when it
  * does not fit the series.
  */
-export function fitLoose(value: LooseValue, type: DataType, path: string): LooseValue {
-  const fitting = convertLoose(value, type);
+export function fitLoose(value: LooseValue, seriesType: SeriesType, path: string): LooseValue {
+  const type = storedType(seriesType);
+  const fitting = convertLoose(asMeant(value, seriesType, path), type);
   if ((type === DataType.INT32 || type === DataType.INT64) && isHugeInteger(fitting))
-    throw outOfRange(path, fitting.text ?? fitting.value, typeName(type));
-  castLoose(fitting, type, path);
+    throw outOfRange(path, fitting.text ?? fitting.value, typeName(seriesType));
+  castLoose(fitting, seriesType, path);
   return fitting;
 }
 
@@ -116,9 +120,9 @@ function isHugeInteger(value: LooseValue): value is Extract<LooseValue, { readon
   );
 }
 
-/** A TEXT series takes any value as text. A BOOLEAN series takes 0 and 1 as false and true. */
+/** A TEXT series takes any value but a BLOB as text. A BOOLEAN series takes 0 and 1 as false and true. */
 function convertLoose(value: LooseValue, type: DataType): LooseValue {
-  if (value.kind === "null" || value.kind === "text") return value;
+  if (value.kind === "null" || value.kind === "text" || value.kind === "blob") return value;
   if (type === DataType.TEXT) return { kind: "text", value: value.text ?? String(value.value) };
   if (type !== DataType.BOOLEAN || value.kind !== "integer" || (value.value !== 0n && value.value !== 1n)) return value;
   return { kind: "boolean", value: value.value === 1n };
@@ -128,7 +132,7 @@ function convertLoose(value: LooseValue, type: DataType): LooseValue {
  * VALUE_OUT_OF_RANGE when a series of `type` would change a whole number by rounding. The error names a type that keeps
  * it.
  */
-function refuseChange(value: LooseValue, type: DataType, path: string): void {
+function refuseChange(value: LooseValue, type: SeriesType, path: string): void {
   if (type !== DataType.FLOAT && type !== DataType.DOUBLE) return;
   if (value.kind === "integer" && !keepsInteger(value.value, type)) throw changed(path, value.value, type, "INT64");
   if (value.kind !== "decimal") return;
@@ -158,7 +162,8 @@ function shorten(text: string): string {
  * its rules never change: what should not be stored is refused before the log. TYPE_MISMATCH when the kinds differ:
  * whole numbers fit every number type, fractions fit FLOAT and DOUBLE. VALUE_OUT_OF_RANGE when the number does not fit.
  */
-export function castLoose(value: LooseValue, type: DataType, path: string): Value | undefined {
+export function castLoose(value: LooseValue, seriesType: SeriesType, path: string): Value | undefined {
+  const type = storedType(seriesType);
   switch (value.kind) {
     case "null":
       return undefined;
@@ -167,6 +172,9 @@ export function castLoose(value: LooseValue, type: DataType, path: string): Valu
       break;
     case "text":
       if (type === DataType.TEXT) return value.value;
+      break;
+    case "blob":
+      if (type === DataType.BLOB) return value.value;
       break;
     case "decimal":
       if (type === DataType.DOUBLE) return value.value;
@@ -179,13 +187,18 @@ export function castLoose(value: LooseValue, type: DataType, path: string): Valu
       if (type === DataType.INT32) return toInt32(value.value, path);
       break;
   }
-  throw typeMismatch(path, value.kind, typeName(type));
+  throw typeMismatch(path, value.kind, typeName(seriesType));
 }
 
 export function typeMismatch(path: string, have: string, want: string): RingtideError {
   return new RingtideError("TYPE_MISMATCH", `${path} is ${want}, the value is ${have}`, {
     details: { path, have, want },
   });
+}
+
+function noSeriesForTime(path: string): RingtideError {
+  const message = `${path} does not exist: create it as TIMESTAMP or DATE, or put the date in quotes for a TEXT`;
+  return new RingtideError("TYPE_MISMATCH", message, { details: { path } });
 }
 
 function toFloat(value: number, path: string): number {
@@ -227,7 +240,7 @@ class Misfits {
   readonly #refused = new Map<string, RefusedValues & { readonly times: string[] }>();
 
   /** The value as its series takes it, or as it is when the series cannot take it. */
-  fit(value: LooseValue, type: DataType, path: string, time: bigint | undefined): LooseValue {
+  fit(value: LooseValue, type: SeriesType, path: string, time: bigint | undefined): LooseValue {
     try {
       return fitLoose(value, type, path);
     } catch (thrown) {
@@ -256,18 +269,20 @@ export function fitRows(
   numbers: NumberRules = "exact",
 ): WrittenRow[] {
   /** The types of the series that these rows create, by path. */
-  const created = new Map<string, DataType>();
+  const created = new Map<string, SeriesType>();
   const misfits = new Misfits();
   const fitting = rows.map((row) => {
     const { device, measurements, time } = row;
     const values = row.values.map((value, i) => {
       const measurement = measurements[i] as string;
       const path = `${device}.${measurement}`;
-      const known = schema.find(device, measurement)?.type ?? created.get(path);
+      const series = schema.find(device, measurement);
+      const known = series === undefined ? created.get(path) : seriesTypeOf(series);
       const type = known ?? newType(value, numbers);
       if (type === undefined || value.kind === "null") return value;
       if (known === undefined) created.set(path, type);
       if (numbers !== "exact") return misfits.fit(value, type, path, time);
+      if (known === undefined && isWrittenAsTime(value)) throw noSeriesForTime(path);
       const fitted = fitLoose(value, type, path);
       refuseChange(fitted, type, path);
       return fitted;

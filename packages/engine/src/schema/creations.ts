@@ -14,6 +14,7 @@ const DEFAULT_ENCODINGS: Record<DataType, string> = {
   [DataType.FLOAT]: "GORILLA",
   [DataType.DOUBLE]: "GORILLA",
   [DataType.TEXT]: "PLAIN",
+  [DataType.BLOB]: "PLAIN",
 };
 const DEFAULT_COMPRESSION = "SNAPPY";
 const NONE: readonly Series[] = [];

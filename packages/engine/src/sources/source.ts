@@ -191,6 +191,7 @@ function zeroed(column: ColumnValues, ranges: readonly RowRange[]): ColumnValues
     case DataType.DOUBLE:
       return { type: column.type, values: filled(column.values.slice(), 0, ranges) };
     case DataType.TEXT:
+    case DataType.BLOB:
       return { type: column.type, values: emptied(column.values, ranges) };
   }
 }

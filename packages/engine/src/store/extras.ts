@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
-import type { Meaning, Pairs, SeriesExtras } from "../api.ts";
+import type { Meaning } from "@ringtide/tsfile";
+import type { Pairs, SeriesExtras } from "../api.ts";
 
 /*
  * The extras of a series, in records and in the log: a u8 with a bit for each that is there, then these in the order of

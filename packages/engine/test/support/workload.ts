@@ -88,6 +88,8 @@ function randomValue(random: SeededRandom, type: DataType): Value {
       return BigInt(number);
     case DataType.TEXT:
       return random.pick(["", "a", "grün", `text ${number}`]);
+    case DataType.BLOB:
+      return random.pick(["0x", "0x00", "0xff00fe", `0xc0${1000 + Math.abs(number)}`]);
     case DataType.INT32:
       return number;
     case DataType.FLOAT:

@@ -27,6 +27,7 @@ const DELTA_TYPES: Readonly<Record<DataTypeName, string>> = {
   FLOAT: "float",
   DOUBLE: "double",
   TEXT: "string",
+  BLOB: "string",
 };
 
 /** Beyond this, readers and files get slow, and users should export less in one table. */
@@ -115,7 +116,7 @@ export class TableColumns {
       valueColumn(DEVICE, "TEXT"),
       timeColumn(TIME, "us"),
       ...(this.#precision === "ns" ? [valueColumn(TIME_NS, "INT64")] : []),
-      ...this.#columns.map(({ name, type }) => valueColumn(name, type)),
+      ...this.#columns.map(({ name, type }) => valueColumn(name, type === "BLOB" ? "TEXT" : type)),
     ];
   }
 

@@ -1,5 +1,15 @@
 import { RingtideError } from "@ringtide/common";
-import { type ColumnValues, DataType, type TextVector, typeName, valueAt, valuesOver, widthOf } from "@ringtide/tsfile";
+import {
+  type ColumnValues,
+  DataType,
+  type FixedType,
+  isBytesType,
+  type TextVector,
+  typeName,
+  valueAt,
+  valuesOver,
+  widthOf,
+} from "@ringtide/tsfile";
 import { addFloats, readDeltas, readRegular, readRunsOfWidths } from "./differences.ts";
 import { longOf, readCamel, readScaled, readWaves } from "./fractions.ts";
 import { Input, MAX_INPUT_BYTES, malformed } from "./input.ts";
@@ -45,7 +55,7 @@ const OF_FLOATS: Readonly<Record<number, Decoder>> = {
   [Encoding.SPRINTZ]: (input, out) => readSprintz(input, out, { isFloat: true }),
 };
 
-type NumberType = Exclude<DataType, typeof DataType.BOOLEAN | typeof DataType.TEXT>;
+type NumberType = Exclude<FixedType, typeof DataType.BOOLEAN>;
 
 /** What a file says of some FLOAT, DOUBLE or INT64 values. */
 export interface Known {
@@ -78,7 +88,7 @@ export function decodeValues(
   rows: number,
   known?: Known,
 ): ColumnValues {
-  if (type === DataType.TEXT) return { type, values: readTexts(input, encoding, rows) };
+  if (isBytesType(type)) return { type, values: readTexts(input, encoding, rows) };
   if (type === DataType.BOOLEAN) return { type, values: readBooleans(input, encoding, rows) };
   if (encoding === Encoding.FREQ) return fromWaves(input, type, rows);
   if (encoding === Encoding.SPRINTZ && widthOf(type) === 8 && known !== undefined)

@@ -3,7 +3,8 @@ import {
   bytesOf,
   type Column,
   type ColumnValues,
-  DataType,
+  type DataType,
+  hasBytes,
   presenceBytes,
   setBit,
   valuesOver,
@@ -146,7 +147,7 @@ export function alignedValues({ input, statistics }: Page, chunk: Chunk, type: D
 function spread(dense: ColumnValues, filled: Uint32Array, rows: number): Column {
   const present = new Uint8Array(presenceBytes(rows));
   for (const row of filled) setBit(present, row);
-  if (dense.type === DataType.TEXT) {
+  if (hasBytes(dense)) {
     const offsets = new Uint32Array(rows + 1);
     for (let row = 0, i = 0; row < rows; row++) {
       if (filled[i] === row) i++;

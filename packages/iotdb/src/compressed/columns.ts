@@ -1,11 +1,9 @@
 import { RingtideError } from "@ringtide/common";
 import { decodeValues, Encoding, Input } from "@ringtide/iotdb-files";
-import { type ColumnValues, DataType } from "@ringtide/tsfile";
-
-type Fixed = Exclude<DataType, typeof DataType.TEXT>;
+import { type BytesType, type ColumnValues, DataType, type FixedType } from "@ringtide/tsfile";
 
 /** How clients from release 2.0 on encode the columns of a tablet by themselves. */
-const ENCODINGS: Readonly<Record<Fixed, number>> = {
+const ENCODINGS: Readonly<Record<FixedType, number>> = {
   [DataType.BOOLEAN]: Encoding.RLE,
   [DataType.INT32]: Encoding.TS_2DIFF,
   [DataType.INT64]: Encoding.TS_2DIFF,
@@ -15,12 +13,18 @@ const ENCODINGS: Readonly<Record<Fixed, number>> = {
 
 /** Decoded values, and where the next column begins. */
 interface Decoded {
-  readonly values: Exclude<ColumnValues, { readonly type: typeof DataType.TEXT }>;
+  readonly values: Exclude<ColumnValues, { readonly type: BytesType }>;
   readonly end: number;
 }
 
 /** Decodes `rows` values that begin at byte `from`. UNSUPPORTED for encodings that clients do not choose by themselves. */
-export function decodeColumn(type: Fixed, encoding: number, bytes: Uint8Array, from: number, rows: number): Decoded {
+export function decodeColumn(
+  type: FixedType,
+  encoding: number,
+  bytes: Uint8Array,
+  from: number,
+  rows: number,
+): Decoded {
   if (encoding !== ENCODINGS[type])
     throw new RingtideError(
       "UNSUPPORTED",

@@ -1,6 +1,7 @@
 import type { GroupNumber } from "@ringtide/common";
 import { asRingtideError } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
+import { typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
@@ -87,7 +88,7 @@ async function start(
   const { columns, batches, foundNothing } = rows;
   return {
     ...(foundNothing === true ? answerOfNothing(plan) : plan.answer),
-    columns: columns.map(({ name, type }) => ({ name, type })),
+    columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
     batches: closingBatches(run, batches),
     sources: () => sourcesOf(chosen, rows, planned.found),
   };

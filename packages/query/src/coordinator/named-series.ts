@@ -1,6 +1,6 @@
 import { PathPattern, splitSeries } from "@ringtide/common";
+import { type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
-import type { ResolvedSeries } from "../model.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -12,8 +12,8 @@ export async function findNamedSeries(
   paths: readonly string[],
   cluster: QueryCluster,
   options: QueryOptions,
-): Promise<ReadonlyMap<string, ResolvedSeries>> {
-  const found = new Map<string, ResolvedSeries>();
+): Promise<ReadonlyMap<string, Typed & { readonly path: string }>> {
+  const found = new Map<string, Typed & { readonly path: string }>();
   for (let from = 0; from < paths.length; from += PATHS_AT_ONCE) {
     const patterns = paths.slice(from, from + PATHS_AT_ONCE);
     const run = new QueryRun(cluster, options, false);
@@ -28,7 +28,7 @@ export async function findNamedSeries(
       for (const { series } of await run.openSelect(asked))
         for (const one of series)
           for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
-            if (splitSeries(path).device === one.device) found.set(path, one);
+            if (splitSeries(path).device === one.device) found.set(path, { path: one.path, ...typedAs(one.type) });
     } finally {
       await run.close();
     }

@@ -1,5 +1,6 @@
 import { QUOTED_CHAR } from "@ringtide/common";
 import { type SelectStatement, seriesIn } from "@ringtide/sql";
+import { typedAs } from "@ringtide/tsfile";
 import type { ResultSources } from "../api.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import type { Found } from "../series.ts";
@@ -24,7 +25,7 @@ export function sourcesOf(
   return {
     columns: columns.slice(alignByDevice ? 1 : 0).map((column) => {
       const { name, type, isMissing = false } = column;
-      return { name, type, isMissing, series: seriesOf(column) };
+      return { name, ...typedAs(type), isMissing, series: seriesOf(column) };
     }),
     devices: alignByDevice ? aligned.map(({ device }) => device) : undefined,
     series: [...found, ...aligned.map(({ series }) => series)].flat().map(({ path }) => path),

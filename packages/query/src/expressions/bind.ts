@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import { completeParameters, type Expression } from "@ringtide/sql";
-import { DataType } from "@ringtide/tsfile";
+import { DataType, type SeriesType } from "@ringtide/tsfile";
 import type { BoundExpression, Program } from "./bound.ts";
 import { withFittingTypes } from "./missing.ts";
 import { isOperand, isTime } from "./operands.ts";
@@ -9,7 +9,7 @@ import { programOf } from "./program.ts";
 /** A column of the batches that an operand stands for. */
 interface OperandColumn {
   readonly at: number;
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** For messages. */
   readonly name: string;
   /** It has no value in any row, and another type if the expression needs that. */
@@ -52,7 +52,7 @@ interface Leaves {
   /** The next operand. */
   readonly next: () => BoundExpression;
   /** What has no value in any row. */
-  readonly missing: (type?: DataType) => BoundExpression;
+  readonly missing: (type?: SeriesType) => BoundExpression;
 }
 
 function bind(expression: Expression, leaves: Leaves): BoundExpression {

@@ -1,5 +1,5 @@
 import type { FunctionName, Literal } from "@ringtide/sql";
-import type { Column, ColumnBatch, DataType } from "@ringtide/tsfile";
+import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
 
 /** An expression over the columns of batches. Names have become positions, and all types are known. */
 export type BoundExpression =
@@ -7,9 +7,9 @@ export type BoundExpression =
   /** The time of the row. */
   | { readonly kind: "time" }
   /** `name` is for messages. */
-  | { readonly kind: "column"; readonly at: number; readonly type: DataType; readonly name: string }
+  | { readonly kind: "column"; readonly at: number; readonly type: SeriesType; readonly name: string }
   /** A series that is not there: it has no value in any row. */
-  | { readonly kind: "missing"; readonly type: DataType }
+  | { readonly kind: "missing"; readonly type: SeriesType }
   | {
       readonly kind: "call";
       readonly function: FunctionName;
@@ -19,7 +19,7 @@ export type BoundExpression =
 
 /** A checked expression, ready to be computed. */
 export interface Program {
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** Begins with the first row of a series of batches. Functions that look at earlier rows remember them from here on. */
   begin(): ProgramRun;
 }

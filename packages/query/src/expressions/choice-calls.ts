@@ -1,5 +1,5 @@
 import { type ChoiceFunctionName, isChoice, resultTypeOf } from "@ringtide/sql";
-import { type DataType, typeName, typeOf } from "@ringtide/tsfile";
+import { type SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import type { BoundExpression, Program } from "./bound.ts";
 import { programOf } from "./program.ts";
 
@@ -12,7 +12,7 @@ export interface ChoiceCall {
   readonly reads: readonly number[];
   /** The place and the type of its own column. */
   readonly at: number;
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** 0, or more than that of the calls in its input: those come first. */
   readonly stage: number;
 }
@@ -33,7 +33,7 @@ export function withoutChoices(expression: BoundExpression, firstPlace: number):
     const [first] = inputs;
     if (!isChoice(name) || first === undefined) return { ...part, inputs };
     const input = programOf(first);
-    const type = typeOf(
+    const type = seriesTypeNamed(
       resultTypeOf(
         name,
         [{ type: typeName(input.type), name: first.kind === "column" ? first.name : "what it takes" }],

@@ -1,5 +1,5 @@
 import { type FunctionName, type Literal, resultTypeIfKnown, resultTypeOf, type TypeName } from "@ringtide/sql";
-import { typeName, typeOf } from "@ringtide/tsfile";
+import { seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import type { BoundExpression } from "./bound.ts";
 import { TAKES_NULL } from "./nulls.ts";
 
@@ -11,12 +11,13 @@ interface Typed {
 }
 
 /** A series that is not there has the first of these types that fits. */
-const TYPES = ["DOUBLE", "TEXT", "BOOLEAN", "INT64"] as const;
+const TYPES = ["DOUBLE", "TEXT", "BOOLEAN", "INT64", "DATE", "BLOB"] as const;
 const TYPES_OF_CONSTANTS: Readonly<Record<Literal["kind"], TypeName>> = {
   boolean: "BOOLEAN",
   integer: "INT64",
   decimal: "DOUBLE",
   text: "TEXT",
+  blob: "BLOB",
   null: "TEXT",
 };
 
@@ -46,11 +47,15 @@ function fittedCall(call: Call): Typed {
   for (const wanted of known.some(isMissing) ? TYPES : TYPES.slice(0, 1)) {
     const inputs = known.map((input, at) => (isMissing(input) ? missingInput(call, at, wanted) : input));
     try {
-      const named = inputs.map((input) => ({ type: input.type, name: "a series" }));
+      const named = inputs.map((input) => ({
+        type: input.type,
+        name: "a series",
+        isConstant: input.expression.kind === "constant",
+      }));
       const result = resultTypeOf(call.function, named, call.parameters);
       // It gets another type if the call around it needs that.
       if (hasNoValue(call.function, known))
-        return { expression: { kind: "missing", type: typeOf(result) }, type: result };
+        return { expression: { kind: "missing", type: seriesTypeNamed(result) }, type: result };
       return { expression: { ...call, inputs: inputs.map((input) => input.expression) }, type: result };
     } catch (error) {
       refusal ??= error;
@@ -90,7 +95,7 @@ function missingInput({ function: name, inputs }: Call, at: number, wanted: Type
     }
   };
   const type = isTaken(wanted) ? wanted : (TYPES.find(isTaken) ?? wanted);
-  return { expression: { kind: "missing", type: typeOf(type) }, type };
+  return { expression: { kind: "missing", type: seriesTypeNamed(type) }, type };
 }
 
 function isMissing({ expression }: Typed): boolean {

@@ -6,8 +6,9 @@ import {
   columnAt,
   DataType,
   emptyColumn,
+  type SeriesType,
+  seriesTypeNamed,
   typeName,
-  typeOf,
   valueAt,
 } from "@ringtide/tsfile";
 import { constantColumn } from "../functions/constant-column.ts";
@@ -111,7 +112,7 @@ class ProgramBuilder {
     }
   }
 
-  #constant(type: DataType, constant: Literal): number {
+  #constant(type: SeriesType, constant: Literal): number {
     const text = constant.kind === "null" ? "NULL" : Object.is(constant.value, -0) ? "-0" : String(constant.value);
     return this.#slot(`${type} ${text}`, () => {
       let column: Column | undefined;
@@ -162,7 +163,7 @@ class ProgramBuilder {
       return computation.doubles?.includes(at) === true ? this.#asDouble(place) : place;
     });
     const isConstant = places.every((place) => this.slotAt(place).constant !== undefined);
-    const constant = isConstant ? this.#fold(computation, read) : undefined;
+    const constant = isConstant ? this.#fold(slot.type, computation, read) : undefined;
     return constant === undefined ? this.#step(slot, computation, read) : this.#constant(slot.type, constant);
   }
 
@@ -175,13 +176,13 @@ class ProgramBuilder {
   }
 
   /** The value of a call that has only constants. Undefined when it has none. */
-  #fold(computation: Computation, inputs: readonly number[]): Literal | undefined {
+  #fold(type: SeriesType, computation: Computation, inputs: readonly number[]): Literal | undefined {
     const columns = inputs.map((at) => this.slotAt(at).read?.(ONE_ROW)).filter((column) => column !== undefined);
     const value = valueAt(
       computation.begin()(columns, ONE_ROW, (rows) => new Float64Array(rows)),
       0,
     );
-    return value === null ? undefined : literalOf(value);
+    return value === null ? undefined : literalOf(value, type);
   }
 
   #asDouble(at: number): number {
@@ -203,7 +204,7 @@ const TO_DOUBLES = ofColumns([0], ([column], _, allocate) => {
   return toDoubles(column, allocate);
 });
 
-function typeOfLiteral({ kind }: Literal): DataType {
+function typeOfLiteral({ kind }: Literal): SeriesType {
   switch (kind) {
     case "boolean":
       return DataType.BOOLEAN;
@@ -211,6 +212,8 @@ function typeOfLiteral({ kind }: Literal): DataType {
       return DataType.INT64;
     case "decimal":
       return DataType.DOUBLE;
+    case "blob":
+      return DataType.BLOB;
     case "text":
     case "null":
       return DataType.TEXT;
@@ -222,9 +225,13 @@ function memberOf(member: BoundExpression): Input {
   return { type: typeOfLiteral(member.value), name: "a value", constant: member.value };
 }
 
-function checkedType(name: FunctionName, inputs: readonly Input[], parameters: Parameters): DataType {
-  const typed = inputs.map((input) => ({ type: typeName(input.type), name: input.name }));
-  return typeOf(resultTypeOf(name, typed, parameters));
+function checkedType(name: FunctionName, inputs: readonly Input[], parameters: Parameters): SeriesType {
+  const typed = inputs.map((input) => ({
+    type: typeName(input.type),
+    name: input.name,
+    isConstant: input.constant !== undefined,
+  }));
+  return seriesTypeNamed(resultTypeOf(name, typed, parameters));
 }
 
 function computationOf(name: FunctionName, inputs: readonly Input[], parameters: Parameters): Computation {

@@ -3,6 +3,7 @@ import { type ColumnStatistics, greater, lesser, type Value } from "@ringtide/ts
 import { type CollectedName, isCollected } from "./collectors.ts";
 import { type Fold, outermost, pairwise, spreadFold, summed } from "./folds.ts";
 import type { Spread } from "./spread.ts";
+import { greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
 import type { ValueCounts } from "./value-counts.ts";
 
 /** All points of a series in a window. The first and the last time each count from the start of their own era. */
@@ -13,10 +14,11 @@ export interface Gathered {
   /** These are there only for functions that are made from them. */
   readonly spread?: Spread;
   readonly counts?: ValueCounts;
+  readonly texts?: TextExtremes;
 }
 
 /** What is made of the points one by one, because their statistics do not tell it. */
-export type PointsPart = "spread" | "counts";
+export type PointsPart = "spread" | "counts" | "texts";
 
 /** What an aggregate does, wherever it runs. */
 export interface Aggregate {
@@ -24,6 +26,8 @@ export interface Aggregate {
   readonly value: (window: Gathered) => Value | undefined;
   /** It is made from this, too. Left out: the statistics of blocks are enough. */
   readonly madeFrom?: PointsPart;
+  /** The same for a STRING. */
+  readonly ofStrings?: PointsPart;
   /** Its value in a window without points. Left out: none. */
   readonly withoutPoints?: Value;
   /** It returns values of the series themselves, which may be long texts. */
@@ -47,8 +51,11 @@ export interface Composed {
 }
 
 /** Functions take and return numbers of one type: INT64 as bigints, all other types as numbers. */
-function ofNumbers(join: <T extends number | bigint>(a: T, b: T) => T | undefined) {
-  return pairwise((a, b) => (typeof a === "bigint" && typeof b === "bigint" ? join(a, b) : join(Number(a), Number(b))));
+function ofNumbers(join: <T extends number | bigint>(a: T, b: T) => T | undefined, joinTexts?: typeof lesserText) {
+  return pairwise((a, b) => {
+    if (typeof a === "string" && typeof b === "string") return joinTexts?.(a, b);
+    return typeof a === "bigint" && typeof b === "bigint" ? join(a, b) : join(Number(a), Number(b));
+  });
 }
 
 function plus(a: Value, b: Value): Value {
@@ -102,12 +109,14 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
     byLevel: { parts: ["sum", "count"], compose: ([sum, count]) => Number(sum) / Number(count) },
   },
   min_value: {
-    value: ({ statistics }) => statistics.min,
-    byLevel: { fold: ofNumbers(lesser) },
+    value: ({ statistics, texts }) => texts?.least ?? statistics.min,
+    ofStrings: "texts",
+    byLevel: { fold: ofNumbers(lesser, lesserText) },
   },
   max_value: {
-    value: ({ statistics }) => statistics.max,
-    byLevel: { fold: ofNumbers(greater) },
+    value: ({ statistics, texts }) => texts?.greatest ?? statistics.max,
+    ofStrings: "texts",
+    byLevel: { fold: ofNumbers(greater, greaterText) },
   },
   min_time: {
     value: ({ firstBase, statistics }) => firstBase + BigInt(statistics.firstTime),
@@ -184,8 +193,12 @@ export function gathersTogether(name: AggregateName): boolean {
 }
 
 /** What the functions are made from, besides the statistics of the points. */
-export function madeFrom(functions: readonly { readonly name: AggregateName }[]): ReadonlySet<PointsPart> {
-  return new Set(functions.flatMap(({ name }) => (isCollected(name) ? [] : (AGGREGATES[name].madeFrom ?? []))));
+export function madeFrom(
+  functions: readonly { readonly name: AggregateName }[],
+  isString: boolean,
+): ReadonlySet<PointsPart> {
+  const aggregates = functions.flatMap(({ name }) => (isCollected(name) ? [] : [AGGREGATES[name]]));
+  return new Set(aggregates.flatMap((one) => one.madeFrom ?? (isString ? one.ofStrings : undefined) ?? []));
 }
 
 /** True when one of the functions returns values of the series themselves. */

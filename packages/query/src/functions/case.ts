@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import { type Column, DataType } from "@ringtide/tsfile";
+import { type Column, DataType, SeriesType } from "@ringtide/tsfile";
 import { type Kernel, ofColumns, type Preparation } from "./kernel.ts";
 import { doublesIn } from "./numbers.ts";
 import { hasValue, withoutUnfit } from "./presence.ts";
@@ -13,7 +13,7 @@ const NO_VALUE = -1;
 export const caseWhen: Preparation = (inputs) => {
   const type = inputs[1]?.type;
   const positions = [...inputs.keys()];
-  if (type === DataType.TEXT) return ofColumns(positions, chosenTexts);
+  if (type === DataType.TEXT || type === SeriesType.STRING) return ofColumns(positions, chosenTexts);
   if (type === DataType.BOOLEAN) return ofColumns(positions, chosenConditions);
   const doubles = positions.filter((at) => isValue(at, inputs.length));
   return { ...ofColumns(positions, chosenNumbers), doubles };

@@ -1,6 +1,7 @@
 import type { AggregateName, Comparison } from "@ringtide/sql";
 import { type Column, DataType, isPresent, type TimeVector, type Value, valueAt } from "@ringtide/tsfile";
 import { type Key, keysOf } from "./keys.ts";
+import { comesBefore } from "./order.ts";
 
 /** The rows [from, to) of a batch. */
 export interface RunOfRows {
@@ -120,7 +121,11 @@ class ValueAtExtreme implements Collector {
   #isBeyond(key: Key, base: bigint, offset: number): boolean {
     if (this.#extreme === undefined) return true;
     if (key === this.#extreme) return base === this.#base ? offset < this.#offset : base < this.#base;
-    return key > this.#extreme === this.#isGreatest;
+    const isGreater =
+      typeof key === "string" || typeof this.#extreme === "string"
+        ? comesBefore(String(this.#extreme), String(key))
+        : key > this.#extreme;
+    return isGreater === this.#isGreatest;
   }
 
   value(): Value | undefined {

@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import type { Comparison } from "@ringtide/sql";
-import { type Column, DataType, type TextVector } from "@ringtide/tsfile";
+import { type Column, DataType, hasBytes, type TextVector } from "@ringtide/tsfile";
 import { doublesIn, halvesOf } from "./numbers.ts";
 
 /** What is said of a value that is less than another, equal to it or greater. */
@@ -30,8 +30,8 @@ const VERDICTS: Readonly<Record<Comparison, Verdicts>> = {
  */
 export function compareColumns(left: Column, comparison: Comparison, right: Column): Uint8Array {
   const verdicts = VERDICTS[comparison];
-  if (left.type === DataType.TEXT || right.type === DataType.TEXT) {
-    assert(left.type === DataType.TEXT && right.type === DataType.TEXT, "texts are compared with texts only");
+  if (hasBytes(left) || hasBytes(right)) {
+    assert(hasBytes(left) && hasBytes(right), "texts are compared with texts only");
     return compareTexts(left.values, right.values, verdicts);
   }
   if (left.type === DataType.INT64) {

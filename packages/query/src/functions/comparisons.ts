@@ -1,6 +1,7 @@
 import { RingtideError, utf8Bytes } from "@ringtide/common";
 import type { Comparison, Literal } from "@ringtide/sql";
-import { type Column, DataType, type TextVector, typeName } from "@ringtide/tsfile";
+import { blobBytes, type Column, DataType, hasBytes, SeriesType, type TextVector, typeName } from "@ringtide/tsfile";
+import { dateOf } from "./value-text.ts";
 
 /**
  * A comparison made exact for the type of a column. A literal between two values of the type moves to one of them: `i <
@@ -11,26 +12,37 @@ export type TypedComparison =
   | { readonly kind: "always" }
   | { readonly kind: "number"; readonly comparison: Comparison; readonly value: number }
   | { readonly kind: "int64"; readonly comparison: Comparison; readonly value: bigint }
-  | { readonly kind: "text"; readonly comparison: Comparison; readonly value: string };
+  | { readonly kind: "text"; readonly comparison: Comparison; readonly value: Uint8Array };
 
 /** Throws TYPE_MISMATCH when a column of this type cannot be compared so. `name` is the series, for the message. */
 export function typedComparison(
   name: string,
-  type: DataType,
+  type: SeriesType,
   comparison: Comparison,
   literal: Literal,
 ): TypedComparison {
   switch (type) {
     case DataType.TEXT:
+    case SeriesType.STRING:
       if (literal.kind !== "text") throw mismatch(name, type, literal);
-      return { kind: "text", comparison, value: literal.value };
+      return { kind: "text", comparison, value: utf8Bytes(literal.value) };
+    case DataType.BLOB:
+      if (literal.kind !== "blob") throw mismatch(name, type, literal);
+      requireEquality(name, type, comparison);
+      return { kind: "text", comparison, value: blobBytes(literal.value) ?? new Uint8Array(0) };
+    case SeriesType.DATE: {
+      const value = dateOf(literal);
+      if (value !== undefined) return { kind: "number", comparison, value };
+      throw new RingtideError("TYPE_MISMATCH", `${name} is DATE: it is compared with a day such as '2026-12-31'`);
+    }
     case DataType.BOOLEAN:
       if (literal.kind !== "boolean") throw mismatch(name, type, literal);
-      if (comparison !== "=" && comparison !== "!=") {
-        throw new RingtideError("TYPE_MISMATCH", `${name} is BOOLEAN: only = and != compare it, not ${comparison}`);
-      }
+      requireEquality(name, type, comparison);
       return { kind: "number", comparison, value: literal.value ? 1 : 0 };
     case DataType.INT64:
+    case SeriesType.TIMESTAMP:
+      if (literal.kind === "text" && literal.ticks !== undefined)
+        return { kind: "int64", comparison, value: literal.ticks };
       if (literal.kind === "integer") return { kind: "int64", comparison, value: literal.value };
       if (literal.kind === "decimal") return wholeComparison(comparison, literal.value);
       throw mismatch(name, type, literal);
@@ -47,7 +59,12 @@ export function typedComparison(
   }
 }
 
-function mismatch(name: string, type: DataType, literal: Literal): RingtideError {
+function requireEquality(name: string, type: SeriesType, comparison: Comparison): void {
+  if (comparison === "=" || comparison === "!=") return;
+  throw new RingtideError("TYPE_MISMATCH", `${name} is ${typeName(type)}: only = and != compare it, not ${comparison}`);
+}
+
+function mismatch(name: string, type: SeriesType, literal: Literal): RingtideError {
   return new RingtideError(
     "TYPE_MISMATCH",
     `${name} is ${typeName(type)}: it cannot be compared with ${IN_WORDS[literal.kind]}`,
@@ -60,6 +77,7 @@ const IN_WORDS: Readonly<Record<Literal["kind"], string>> = {
   integer: "a number",
   decimal: "a number",
   text: "a text",
+  blob: "a BLOB",
 };
 
 const NEVER: TypedComparison = { kind: "never" };
@@ -100,10 +118,10 @@ export function compareColumn(column: Column, rows: number, test: TypedCompariso
   }
   if (test.kind === "always") mask.fill(1);
   else if (test.kind === "text") {
-    if (column.type === DataType.TEXT) compareTexts(column.values, rows, test.comparison, utf8Bytes(test.value), mask);
+    if (hasBytes(column)) compareTexts(column.values, rows, test.comparison, test.value, mask);
   } else if (test.kind === "int64") {
     if (column.type === DataType.INT64) compareInt64(column.values, rows, test.comparison, test.value, mask);
-  } else if (column.type !== DataType.TEXT && column.type !== DataType.INT64) {
+  } else if (!hasBytes(column) && column.type !== DataType.INT64) {
     compareNumbers(column.values, rows, test.comparison, test.value, mask);
   }
   clearMissing(column.present, rows, mask);

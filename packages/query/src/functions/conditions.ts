@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import { type Comparison, FLIPPED } from "@ringtide/sql";
-import { type Column, DataType, rowsOf } from "@ringtide/tsfile";
+import { type Column, DataType, isBytesType, rowsOf, storedType } from "@ringtide/tsfile";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
 import { type Input, type Kernel, ofColumns, type Preparation } from "./kernel.ts";
@@ -11,10 +11,12 @@ import { hasValue, inBoth } from "./presence.ts";
 export function comparison(name: Comparison): Preparation {
   return ([left, right]) => {
     assert(left !== undefined && right !== undefined, "a comparison has two sides");
-    if (right.constant !== undefined) return ofColumns([0], comparisonWith(left, name, right));
+    // Of two constants, a text is read as the date that the other one is.
+    const isRightRead = left.constant === undefined || left.type !== DataType.TEXT;
+    if (right.constant !== undefined && isRightRead) return ofColumns([0], comparisonWith(left, name, right));
     if (left.constant !== undefined) return ofColumns([1], comparisonWith(right, FLIPPED[name], left));
     const doubles = [left, right].flatMap(({ type }, at) =>
-      type === DataType.INT64 || type === DataType.TEXT ? [] : [at],
+      storedType(type) === DataType.INT64 || isBytesType(storedType(type)) ? [] : [at],
     );
     return { ...ofColumns([0, 1], betweenColumns(name)), doubles };
   };

@@ -1,11 +1,10 @@
 import type { Literal } from "@ringtide/sql";
-import { type Column, columnFromValues, DataType, emptyColumn } from "@ringtide/tsfile";
-import { constantText } from "../columns.ts";
+import { type Column, columnFromValues, DataType, emptyColumn, type SeriesType } from "@ringtide/tsfile";
+import { repeated } from "../columns.ts";
 
 /** The same value in every row. */
-export function constantColumn(type: DataType, literal: Literal, rows: number): Column {
+export function constantColumn(type: SeriesType, literal: Literal, rows: number): Column {
   if (literal.kind === "null") return emptyColumn(type, rows);
-  if (literal.kind === "text") return constantText(literal.value, rows);
   const one = columnFromValues(type, [literal.value]);
   switch (one.type) {
     case DataType.BOOLEAN:
@@ -19,6 +18,7 @@ export function constantColumn(type: DataType, literal: Literal, rows: number): 
     case DataType.DOUBLE:
       return { ...one, values: new Float64Array(rows).fill(one.values[0] as number) };
     case DataType.TEXT:
-      throw new TypeError("a text is no number");
+    case DataType.BLOB:
+      return { ...one, values: repeated(one.values.bytes, rows) };
   }
 }

@@ -4,6 +4,7 @@ import type { Gathered, PointsPart } from "./aggregates.ts";
 import type { RunOfRows } from "./collectors.ts";
 import { toDoubles } from "./numbers.ts";
 import { joinSpreads, spreadOf } from "./spread.ts";
+import { type TextExtremes, withTextsOf } from "./text-extremes.ts";
 import { ValueCounts } from "./value-counts.ts";
 
 /** The most memory that a JavaScript string takes for each of its code units. */
@@ -77,12 +78,13 @@ export class Gatherer {
     for (let at = from; at < to; at += SUMMED_ROWS) {
       const end = Math.min(to, at + SUMMED_ROWS);
       const span = aggregateRange(column, times, at, end);
-      const { spread, counts } = gathered ?? {};
+      const { spread, counts, texts } = gathered ?? {};
       gathered = this.withSpan(gathered, times.base, span);
       if (this.#parts.size === 0 || span.count === 0 || gathered === undefined) continue;
       gathered = {
         ...gathered,
         ...(this.#parts.has("spread") && { spread: this.#spread(spread, column, [at, end], span) }),
+        ...(this.#parts.has("texts") && { texts: this.#texts(texts, column, at, end) }),
         ...(this.#parts.has("counts") && { counts: counts ?? this.newCounts(column.type) }),
       };
       gathered.counts?.add(column, times, at, end);
@@ -100,6 +102,13 @@ export class Gatherer {
 
   newCounts(type: DataType): ValueCounts {
     return new ValueCounts(type, (bytes) => this.#points.reserve(bytes));
+  }
+
+  #texts(before: TextExtremes | undefined, column: Column, from: number, to: number): TextExtremes {
+    const texts = withTextsOf(before, column, from, to);
+    const lengthOf = (one?: TextExtremes) => (one === undefined ? 0 : one.least.length + one.greatest.length);
+    this.#points.reserve((lengthOf(texts) - lengthOf(before)) * BYTES_PER_UNIT);
+    return texts;
   }
 
   #spread(

@@ -1,11 +1,11 @@
 import type { Literal } from "@ringtide/sql";
-import { type Column, type ColumnBatch, DataType } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, type SeriesType } from "@ringtide/tsfile";
 import { doublesIn } from "./numbers.ts";
 import { inBoth } from "./presence.ts";
 
 /** What is known of an input of a function before there are rows. */
 export interface Input {
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** For messages: the series, or what stands in its place. */
   readonly name: string;
   /** The value, if it is the same in all rows. */

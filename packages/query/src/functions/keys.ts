@@ -1,4 +1,4 @@
-import { type Column, DataType, type TextVector, textAt } from "@ringtide/tsfile";
+import { type Column, DataType, hasBytes, type TextVector, valueAt } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
 /** INT64 that a double holds exactly are numbers: bigints would cost an object for each row. A BOOLEAN is 0 or 1. */
@@ -6,7 +6,7 @@ export type Key = number | bigint | string;
 
 /** Returns a function that gives the key of a row. Equal values have equal keys. */
 export function keysOf(column: Column): (row: number) => Key {
-  if (column.type === DataType.TEXT) return textsOf(column.values);
+  if (hasBytes(column)) return textsOf(column);
   const { values } = column;
   if (column.type !== DataType.INT64) return (row) => values[row] as number;
   const halves = halvesOf(column.values);
@@ -17,13 +17,14 @@ export function keysOf(column: Column): (row: number) => Key {
 }
 
 /** Neighbours are often the same, and then need no new string. */
-function textsOf(texts: TextVector): (row: number) => string {
-  const { offsets, bytes } = texts;
+function textsOf(column: Column & { readonly values: TextVector }): (row: number) => string {
+  const { offsets, bytes } = column.values;
   let known: { readonly start: number; readonly end: number; readonly text: string } | undefined;
   return (row) => {
     const start = offsets[row] as number;
     const end = offsets[row + 1] as number;
-    if (known === undefined || !areSame(bytes, start, end, known)) known = { start, end, text: textAt(texts, row) };
+    if (known === undefined || !areSame(bytes, start, end, known))
+      known = { start, end, text: String(valueAt(column, row) ?? "") };
     return known.text;
   };
 }

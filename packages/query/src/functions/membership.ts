@@ -1,6 +1,6 @@
-import { assert, utf8Bytes } from "@ringtide/common";
+import { assert } from "@ringtide/common";
 import type { Literal } from "@ringtide/sql";
-import { type Column, DataType } from "@ringtide/tsfile";
+import { type Column, DataType, hasBytes, isBytesType, type SeriesType, storedType } from "@ringtide/tsfile";
 import { typedComparison } from "./comparisons.ts";
 import { halvesOf } from "./numbers.ts";
 
@@ -8,10 +8,12 @@ import { halvesOf } from "./numbers.ts";
 export type ListTest = (column: Column) => Uint8Array;
 
 /** The list is sorted, so that a long one takes little longer. TYPE_MISMATCH when a member has another type. */
-export function listTest(name: string, type: DataType, members: readonly Literal[]): ListTest {
+export function listTest(name: string, type: SeriesType, members: readonly Literal[]): ListTest {
   const tests = members.map((member) => typedComparison(name, type, "=", member));
-  if (type === DataType.TEXT) return amongTexts(tests.flatMap((test) => (test.kind === "text" ? [test.value] : [])));
-  if (type === DataType.INT64) return amongInt64s(tests.flatMap((test) => (test.kind === "int64" ? [test.value] : [])));
+  const stored = storedType(type);
+  if (isBytesType(stored)) return amongTexts(tests.flatMap((test) => (test.kind === "text" ? [test.value] : [])));
+  if (stored === DataType.INT64)
+    return amongInt64s(tests.flatMap((test) => (test.kind === "int64" ? [test.value] : [])));
   return amongNumbers(tests.flatMap((test) => (test.kind === "number" ? [test.value] : [])));
 }
 
@@ -22,7 +24,7 @@ export function listTest(name: string, type: DataType, members: readonly Literal
 export function amongNumbers(members: readonly number[]): ListTest {
   const sorted = Float64Array.from(members).sort();
   return (column) => {
-    assert(column.type !== DataType.TEXT && column.type !== DataType.INT64, "a column of numbers");
+    assert(!hasBytes(column) && column.type !== DataType.INT64, "a column of numbers");
     const { values } = column;
     const found = new Uint8Array(values.length);
     for (let row = 0; row < found.length; row++) {
@@ -64,10 +66,10 @@ function amongInt64s(members: readonly bigint[]): ListTest {
   };
 }
 
-function amongTexts(members: readonly string[]): ListTest {
-  const sorted = members.map(utf8Bytes).sort((a, b) => orderOf(a, b, 0, b.length));
+function amongTexts(members: readonly Uint8Array[]): ListTest {
+  const sorted = members.toSorted((a, b) => orderOf(a, b, 0, b.length));
   return (column) => {
-    assert(column.type === DataType.TEXT, "a column of texts");
+    assert(hasBytes(column), "a column of texts");
     const { offsets, bytes } = column.values;
     const found = new Uint8Array(offsets.length - 1);
     for (let row = 0; row < found.length; row++) {

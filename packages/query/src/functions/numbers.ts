@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import { type Column, DataType } from "@ringtide/tsfile";
+import { type Column, DataType, hasBytes } from "@ringtide/tsfile";
 
 /** The values of a DOUBLE. */
 export function doublesIn(column: Column | undefined): Float64Array {
@@ -11,9 +11,9 @@ export function doublesIn(column: Column | undefined): Float64Array {
 export function toDoubles(column: Column, allocate: (rows: number) => Float64Array): Column {
   const { type, present } = column;
   if (type === DataType.DOUBLE) return column;
-  if (type === DataType.TEXT) throw new TypeError("texts are no numbers");
+  if (hasBytes(column)) throw new TypeError("texts are no numbers");
   const values = allocate(column.values.length);
-  if (type === DataType.INT64) widen(halvesOf(column.values), values);
+  if (column.type === DataType.INT64) widen(halvesOf(column.values), values);
   else values.set(column.values);
   return { type: DataType.DOUBLE, values, present };
 }

@@ -1,4 +1,4 @@
-import { type Column, DataType } from "@ringtide/tsfile";
+import { type Column, DataType, hasBytes } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
 /** Below 0 when row `a` has less than row `b`, above 0 when it has more. */
@@ -6,7 +6,7 @@ export type CompareRows = (a: number, b: number) => number;
 
 /** Compares rows that have values. NaN is neither less nor more than anything. Texts compare by their UTF-8 bytes. */
 export function comparerOf(column: Column): CompareRows {
-  if (column.type === DataType.TEXT) {
+  if (hasBytes(column)) {
     const { bytes, offsets } = column.values;
     return (a, b) => {
       let [atA, atB] = [offsets[a] as number, offsets[b] as number];
@@ -42,7 +42,7 @@ type Extremes = (from: number, to: number) => readonly [least: number, greatest:
 
 /** Finds the extremes of a column of numbers. Passes over NaN. */
 export function extremesOf(column: Column): Extremes {
-  if (column.type !== DataType.INT64 && column.type !== DataType.TEXT) return extremesOfNumbers(column.values);
+  if (column.type !== DataType.INT64 && !hasBytes(column)) return extremesOfNumbers(column.values);
   const compare = comparerOf(column);
   return (from, to) => {
     let [least, greatest] = [from, from];
@@ -67,4 +67,11 @@ function extremesOfNumbers(values: Uint8Array | Int32Array | Float32Array | Floa
     }
     return [least, greatest];
   };
+}
+
+/** True when a text comes before another by their UTF-8 bytes, which have the order of their code points. */
+export function comesBefore(a: string, b: string): boolean {
+  let at = 0;
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return (a.codePointAt(at) ?? -1) < (b.codePointAt(at) ?? -1);
 }

@@ -1,11 +1,13 @@
+import { utf8Bytes } from "@ringtide/common";
 import { type Literal, parseInt64 } from "@ringtide/sql";
-import { DataType, type Value } from "@ringtide/tsfile";
+import { blobText, DataType, dateText, isDate, parseDate, SeriesType, type Value } from "@ringtide/tsfile";
 
 /** From here on JavaScript writes whole numbers with an exponent. */
 const EXPONENT_FROM = 1e21;
 
 /** A value as text. Decimals always have a point. A FLOAT has only the digits that tell it from its neighbours. */
-export function valueText(type: DataType, value: Value): string {
+export function valueText(type: SeriesType, value: Value): string {
+  if (type === SeriesType.DATE) return dateText(Number(value));
   if (typeof value !== "number" || type === DataType.INT32) return String(value);
   const text = type === DataType.FLOAT ? floatText(value) : String(value);
   return Number.isInteger(value) && Math.abs(value) < EXPONENT_FROM ? `${text}.0` : text;
@@ -23,8 +25,10 @@ const WHOLE = /^[+-]?\d+$/;
 const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?Infinity$|^NaN$/;
 
 /** The value that a text stands for. Decimals of whole numbers are cut off. Undefined: it has no value of that type. */
-export function valueOfText(type: DataType, text: string): Value | undefined {
-  if (type === DataType.TEXT) return text;
+export function valueOfText(type: SeriesType, text: string): Value | undefined {
+  if (type === DataType.TEXT || type === SeriesType.STRING) return text;
+  if (type === DataType.BLOB) return blobText(utf8Bytes(text));
+  if (type === SeriesType.DATE) return parseDate(text.trim());
   if (type === DataType.BOOLEAN) return text !== "" && text.toLowerCase() !== "false";
   const trimmed = text.trim();
   if (!NUMBER.test(trimmed)) return undefined;
@@ -33,6 +37,7 @@ export function valueOfText(type: DataType, text: string): Value | undefined {
     case DataType.INT32:
       return number > -(2 ** 31) - 1 && number < 2 ** 31 ? Math.trunc(number) : undefined;
     case DataType.INT64:
+    case SeriesType.TIMESTAMP:
       if (WHOLE.test(trimmed)) return parseInt64(trimmed);
       return Math.abs(number) < 2 ** 63 ? BigInt(Math.trunc(number)) : undefined;
     case DataType.FLOAT: {
@@ -44,14 +49,21 @@ export function valueOfText(type: DataType, text: string): Value | undefined {
   }
 }
 
-export function literalOf(value: Value): Literal {
+/** The day that a constant stands for: `'2026-12-31'`, or its number. */
+export function dateOf(literal: Literal): number | undefined {
+  if (literal.kind === "text") return parseDate(literal.value);
+  const isNumber = literal.kind === "integer" || literal.kind === "decimal";
+  return isNumber && isDate(Number(literal.value)) ? Number(literal.value) : undefined;
+}
+
+export function literalOf(value: Value, type: SeriesType): Literal {
   switch (typeof value) {
     case "boolean":
       return { kind: "boolean", value };
     case "bigint":
       return { kind: "integer", value };
     case "string":
-      return { kind: "text", value };
+      return { kind: type === DataType.BLOB ? "blob" : "text", value };
     default:
       return { kind: "decimal", value: Number(value) };
   }

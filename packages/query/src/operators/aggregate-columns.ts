@@ -1,6 +1,6 @@
 import { asRingtideError, RingtideError, splitPath } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import { DataType, typeName } from "@ringtide/tsfile";
+import { SeriesType, typeName } from "@ringtide/tsfile";
 import { partsOf } from "../functions/aggregates.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
 
@@ -53,7 +53,7 @@ export function aggregateColumns(
       const key = `${owner} ${name}`;
       const isMade = made.get(key) ?? new Uint8Array(series.length);
       made.set(key, isMade);
-      return { name, isMade, types: [] as (DataType | undefined)[] };
+      return { name, isMade, types: [] as (SeriesType | undefined)[] };
     });
     const isChecked: boolean[] = [];
     series.forEach((one, at) => {
@@ -64,7 +64,7 @@ export function aggregateColumns(
         if (isMade[at] === 1) continue;
         isMade[at] = 1;
         types[one.type] ??= resultType(name, one);
-        columns.push({ name, item: owner, series: at, type: types[one.type] as DataType });
+        columns.push({ name, item: owner, series: at, type: types[one.type] as SeriesType });
       }
     });
   }
@@ -113,9 +113,9 @@ export class SentColumns {
 }
 
 /** SQL_SEMANTIC when the function has no meaning for the series' type. */
-function resultType(name: AggregateName, series: ResolvedSeries): DataType {
+function resultType(name: AggregateName, series: ResolvedSeries): SeriesType {
   try {
-    return DataType[aggregateResultType(name, typeName(series.type))];
+    return SeriesType[aggregateResultType(name, typeName(series.type))];
   } catch (error) {
     const path = `${series.device}.${series.measurement}`;
     throw new RingtideError("SQL_SEMANTIC", `${name}(${path}): ${asRingtideError(error).message}`, { cause: error });

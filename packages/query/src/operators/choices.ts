@@ -1,4 +1,13 @@
-import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, type TimeVector } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnAt,
+  DataType,
+  emptyColumn,
+  type SeriesType,
+  storedType,
+  type TimeVector,
+} from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { batchBytes, projectColumns } from "../columns.ts";
 import type { ProgramRun } from "../expressions/bound.ts";
@@ -15,7 +24,7 @@ import { withOrder } from "./row-order.ts";
 
 export interface ChoiceOptions {
   /** The types of the columns of the rows. */
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   /** The places of the columns that are needed afterwards. The others may come out without values. */
   readonly needed: ReadonlySet<number>;
   /** All rows stay, as those of windows do. */
@@ -62,7 +71,7 @@ function stageOf({ stage, function: name }: ChoiceCall): number {
 }
 
 interface Stage {
-  readonly columns: readonly DataType[];
+  readonly columns: readonly SeriesType[];
   /** The places of the columns that the rows keep. */
   readonly kept: readonly number[];
   /** False: only rows with a value of a call come out. */
@@ -123,7 +132,7 @@ async function* addStage(
 type Waiting = ColumnBatch[];
 
 interface RunningCall {
-  readonly type: DataType;
+  readonly type: SeriesType;
   readonly run: ProgramRun;
   readonly chooser: Chooser;
   readonly found: Waiting;
@@ -157,7 +166,7 @@ class Feed {
     }));
     const names = calls.map((call) => call.function);
     this.#advice = `select ${names.join(", ")} without other columns, or narrow the time range`;
-    const ofRows = { types: kept.map((at) => columns[at] as DataType), batches: this.#handOut(this.#rows) };
+    const ofRows = { types: kept.map((at) => columns[at] as SeriesType), batches: this.#handOut(this.#rows) };
     const ofCalls = this.#calls.map(({ type, found }) => ({ types: [type], batches: this.#handOut(found) }));
     this.streams = keepsRows ? [ofRows, ...ofCalls] : ofCalls;
   }
@@ -223,7 +232,7 @@ class Feed {
 function chooserOf({ function: name, parameters, input }: ChoiceCall, budget: MemoryBudget): Chooser {
   if (name in NEIGHBOUR_FUNCTIONS)
     return new DescendingNeighbours(() => NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters));
-  return CHOICE_FUNCTIONS[name as keyof typeof CHOICE_FUNCTIONS](input.type, parameters, budget);
+  return CHOICE_FUNCTIONS[name as keyof typeof CHOICE_FUNCTIONS](storedType(input.type), parameters, budget);
 }
 
 /** Results without times have one row. */

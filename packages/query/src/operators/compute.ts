@@ -1,4 +1,4 @@
-import { type ColumnBatch, type DataType, sliceBatch } from "@ringtide/tsfile";
+import { type ColumnBatch, type SeriesType, sliceBatch } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { keepRows } from "../columns.ts";
 import type { Program } from "../expressions/bound.ts";
@@ -43,7 +43,7 @@ function placesOfSelected({ columns }: Rows, { items, condition }: ComputeStep):
 /** `types` are those of the columns of the rows. */
 function computedRows(
   rows: AsyncGenerator<ColumnBatch>,
-  { computed, calls, types }: ComputedColumns & { readonly types: readonly DataType[] },
+  { computed, calls, types }: ComputedColumns & { readonly types: readonly SeriesType[] },
   { needsValue }: ComputeStep,
   { budget, pacer }: AskedRun,
 ): AsyncGenerator<ColumnBatch> {

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { DataType } from "@ringtide/tsfile";
+import { SeriesType } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { compiledFor } from "../expressions/bind.ts";
 import type { Program } from "../expressions/bound.ts";
@@ -90,7 +90,7 @@ function computedColumn(
 ): ComputedColumn & { readonly calls: readonly ChoiceCall[] } {
   const typed = operands.map((operand) => {
     const isOther = operand.isMissing === true && typeIfMissing !== undefined;
-    return isOther ? { ...operand, type: DataType[typeIfMissing] } : operand;
+    return isOther ? { ...operand, type: SeriesType[typeIfMissing] } : operand;
   });
   const compiled = compiledFor(expression, typed, (bound) => {
     const { rest, calls } = withoutChoices(bound, firstPlace);

@@ -8,12 +8,15 @@ import {
   DataType,
   isPresent,
   type Point,
+  parseDate,
   rowsOf,
+  SeriesType,
   takeRows,
   timeAt,
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
+import { dateOf } from "../functions/value-text.ts";
 import type { FillRule } from "../model.ts";
 import { interpolate } from "./lines.ts";
 
@@ -37,23 +40,23 @@ interface FilledRows {
 }
 
 /** Column `at` of the batch, with values in the rows that have none as far as the rule gives them. */
-export function fillColumn(rows: FilledRows, at: number, rule: ColumnFill, edges: Edges): Column {
+export function fillColumn(rows: FilledRows, at: number, type: SeriesType, rule: ColumnFill, edges: Edges): Column {
   const column = columnAt(rows.batch, at);
   if (column.present === undefined) return column;
   switch (rule.method) {
     case "value":
-      return withConstant(column, rule.value);
+      return withConstant(column, valueAs(rule.value, type));
     case "previous":
     case "untilLast":
       return withPrevious(rows, column, rule, edges);
     case "weighted":
     case "linear":
-      return withLines(rows, column, { ...rule, method: rule.method }, edges);
+      return withLines(rows, column, { ...rule, type, method: rule.method }, edges);
   }
 }
 
 /** The value of the constant in a column of that type. Undefined where the type cannot hold it. */
-function valueAs(literal: Literal | undefined, type: DataType): Value | undefined {
+function valueAs(literal: Literal | undefined, type: SeriesType): Value | undefined {
   if (literal === undefined || literal.kind === "null") return undefined;
   const { kind, value } = literal;
   switch (type) {
@@ -67,7 +70,15 @@ function valueAs(literal: Literal | undefined, type: DataType): Value | undefine
       return kind === "integer" || kind === "decimal" ? floatOf(Number(value)) : undefined;
     case DataType.DOUBLE:
       return kind === "integer" || kind === "decimal" ? Number(value) : undefined;
+    case SeriesType.TIMESTAMP:
+      return kind === "integer" ? value : kind === "text" ? literal.ticks : undefined;
+    case SeriesType.DATE:
+      return dateOf(literal) ?? (kind === "integer" ? parseDate(literal.text ?? "") : undefined);
+    case DataType.BLOB:
+      return kind === "blob" ? value : undefined;
     case DataType.TEXT:
+    case SeriesType.STRING:
+      if (kind === "blob") return undefined;
       return kind === "text" ? value : (literal.text ?? String(value));
   }
 }
@@ -77,8 +88,7 @@ function floatOf(value: number): number | undefined {
   return Number.isFinite(float) || !Number.isFinite(value) ? float : undefined;
 }
 
-function withConstant(column: Column, literal: Literal | undefined): Column {
-  const value = valueAs(literal, column.type);
+function withConstant(column: Column, value: Value | undefined): Column {
   if (value === undefined) return column;
   const rows = rowsOf(column);
   const sources = new Uint32Array(rows);
@@ -119,6 +129,7 @@ function withPrevious(
 }
 
 interface Line extends FillRule {
+  readonly type: SeriesType;
   readonly method: "weighted" | "linear";
 }
 
@@ -133,7 +144,7 @@ function withLines({ batch, descending }: FilledRows, column: Column, rule: Line
     const from = i === gap ? undefined : gap === 0 ? before : pointAt(batch, column, rowAt(gap - 1));
     const to = i === gap ? undefined : i === rows ? after : pointAt(batch, column, rowAt(i));
     for (; gap < i; gap++) {
-      const value = from && to && valueBetween(column.type, rule, [from, to], timeOf(batch, rowAt(gap)));
+      const value = from && to && valueBetween(rule, [from, to], timeOf(batch, rowAt(gap)));
       if (value !== undefined) sources[rowAt(gap)] = rows + values.push(value) - 1;
     }
     gap = i + 1;
@@ -142,8 +153,7 @@ function withLines({ batch, descending }: FilledRows, column: Column, rule: Line
 }
 
 function valueBetween(
-  type: DataType,
-  { method, before, after }: Line,
+  { type, method, before, after }: Line,
   [from, to]: readonly [Point, Point],
   time: bigint,
 ): Value | undefined {

@@ -1,16 +1,17 @@
-import { type ColumnBatch, columnAt, type DataType, isPresent, type Point } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, isPresent, type Point, type SeriesType, storedType } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { batchBytes } from "../columns.ts";
 import { deviceOf } from "./devices.ts";
 import { type ColumnFill, fillColumn, outermostPoint } from "./fill-column.ts";
 import { isInterpolated } from "./lines.ts";
 
-/** The rule for this type, else the rule for all types. */
+/** The rule for this type, else that for the type as which it is stored, else the rule for all types. */
 export function ruleFor<Rule extends Pick<ColumnFill, "type">>(
   rules: readonly Rule[],
-  type: DataType,
+  type: SeriesType,
 ): Rule | undefined {
-  return rules.find((rule) => rule.type === type) ?? rules.find((rule) => rule.type === undefined);
+  const ruleOf = (named: SeriesType | undefined) => rules.find((rule) => rule.type === named);
+  return ruleOf(type) ?? ruleOf(storedType(type)) ?? ruleOf(undefined);
 }
 
 export type Side = "before" | "after";
@@ -22,7 +23,7 @@ export type Side = "before" | "after";
 export type ValuesOutside = (side: Side, wanted: readonly boolean[]) => Promise<readonly (Point | undefined)[]>;
 
 export interface FillOptions {
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   /** For each column. Undefined: it stays as it is. */
   readonly rules: readonly (ColumnFill | undefined)[];
   readonly descending: boolean;
@@ -128,7 +129,10 @@ class Filling {
     const columns = this.#options.rules.map((rule, at) =>
       rule === undefined
         ? columnAt(batch, at)
-        : fillColumn({ batch, descending }, at, rule, { before: before[at], after: after[at] }),
+        : fillColumn({ batch, descending }, at, this.#options.types[at] as SeriesType, rule, {
+            before: before[at],
+            after: after[at],
+          }),
     );
     this.#behind = this.#options.rules.map((rule, at) => rule && (outermostPoint(batch, at, "last") ?? behind[at]));
     return { rows: batch.rows, times: batch.times, columns };

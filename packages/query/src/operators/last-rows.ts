@@ -7,6 +7,7 @@ import {
   concatBatches,
   DataType,
   eraOf,
+  parseDate,
   sliceBatch,
   takeRows,
   timesFromBigints,
@@ -44,7 +45,8 @@ export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>
 function numbersOf(batch: ColumnBatch): Column {
   const types = valuesIn(columnAt(batch, TYPE));
   const numbers = valuesIn(columnAt(batch, VALUE)).map((value, row) => {
-    if (types[row] === "TEXT") return undefined;
+    if (types[row] === "TEXT" || types[row] === "STRING" || types[row] === "BLOB") return undefined;
+    if (types[row] === "DATE") return parseDate(String(value));
     return types[row] === "BOOLEAN" ? Number(value === "true") : Number(value);
   });
   return columnFromValues(DataType.DOUBLE, numbers);

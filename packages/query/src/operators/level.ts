@@ -6,6 +6,7 @@ import {
   columnAt,
   columnFromValues,
   DataType,
+  SeriesType,
   typeName,
   type Value,
   valueAt,
@@ -115,7 +116,7 @@ export function foldAggregates(rows: Rows, items: readonly (AggregateName | unde
     return orderedLevels(keys, answers).map((key) => {
       const parts = partsOf(aggregate).map((part) => places.get(columnKey(item, part, key)) ?? -1);
       const { type: ofPart = DataType.DOUBLE } = folded[parts[0] ?? -1] ?? {};
-      const type = "fold" in byLevel ? ofPart : DataType[aggregateResultType(aggregate, typeName(ofPart))];
+      const type = "fold" in byLevel ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];
       return { name: key, aggregate, item, key, type, byLevel, parts };
     });
   });
@@ -138,7 +139,7 @@ async function* foldedBatches(
   }
 }
 
-function composed(parts: readonly Column[], rows: number, { compose }: Composed, type: DataType): Column {
+function composed(parts: readonly Column[], rows: number, { compose }: Composed, type: SeriesType): Column {
   const values: (Value | null | undefined)[] = [];
   const ofRow: Value[] = [];
   for (let row = 0; row < rows; row++) {

@@ -1,13 +1,14 @@
-import { DataType, type Point, type Value } from "@ringtide/tsfile";
+import { DataType, isBytesType, type Point, SeriesType, storedType, type Value } from "@ringtide/tsfile";
 import { floorDivide } from "../ranges.ts";
 
-export function isInterpolated(type: DataType): boolean {
-  return type !== DataType.BOOLEAN && type !== DataType.TEXT;
+/** True for the types whose values have distances. The numbers of days have none: 20261231 lies next to 20270101. */
+export function isInterpolated(type: SeriesType): boolean {
+  return type !== DataType.BOOLEAN && type !== SeriesType.DATE && !isBytesType(storedType(type));
 }
 
-/** The value at `time` on the line between two points. Undefined for BOOLEAN and TEXT. */
+/** The value at `time` on the line between two points. Undefined for types without distances. */
 export function interpolate(
-  type: DataType,
+  type: SeriesType,
   method: "weighted" | "linear",
   [before, after]: readonly [Point, Point],
   time: bigint,
@@ -16,7 +17,7 @@ export function interpolate(
   const passed = time - before.time;
   const whole = after.time - before.time;
   if (method === "weighted") return weightedMean(type, [before, after], passed, whole);
-  if (type === DataType.INT32 || type === DataType.INT64) {
+  if (type === DataType.INT32 || storedType(type) === DataType.INT64) {
     const from = BigInt(before.value);
     // A fraction is cut off from what is added, as in IoTDB. So falling values do not fall too early.
     const value = from + ((BigInt(after.value) - from) * passed) / whole;
@@ -30,7 +31,7 @@ export function interpolate(
 
 /** The two values, each with the weight of its distance. The sum may differ from the line in its last digit. */
 function weightedMean(
-  type: DataType,
+  type: SeriesType,
   [before, after]: readonly [Point, Point],
   passed: bigint,
   whole: bigint,

@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { entryOf } from "@ringtide/sql";
-import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, typeName } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import {
   type AggregateColumn,
@@ -53,7 +53,7 @@ async function columnsOf(
 ): Promise<readonly RowColumn[]> {
   const columns: RowColumn[] = [];
   for (const [at, item] of source.items.entries()) {
-    const seen = new Map<string, { type: DataType; path: string }>();
+    const seen = new Map<string, { type: SeriesType; path: string }>();
     for (const pattern of item.patterns) {
       for (const { series } of devices) {
         if (pacer.isDue) await pacer.pace();
@@ -90,12 +90,12 @@ async function columnsOf(
 }
 
 /** Nothing tells the type of a series that no device has. What a function makes of it may have one. */
-function typeOfMissing({ aggregate }: PlannedItem): DataType {
+function typeOfMissing({ aggregate }: PlannedItem): SeriesType {
   const result = aggregate === undefined ? "input" : entryOf(aggregate).result;
-  return typeof result === "string" && result !== "input" ? DataType[result] : DataType.TEXT;
+  return typeof result === "string" && result !== "input" ? SeriesType[result] : DataType.TEXT;
 }
 
-function typeOfFunction(item: PlannedItem, series: ResolvedSeries): DataType {
+function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
   const { aggregate } = item;
   const [column] =
     aggregate === undefined

@@ -1,8 +1,8 @@
 import {
   type Column,
   type ColumnBatch,
-  type DataType,
   emptyColumn,
+  type SeriesType,
   sliceBatch,
   type TimeVector,
   unionOfTimes,
@@ -83,7 +83,7 @@ export function nextOf<T extends KeyedSource>(sources: readonly T[]): T | undefi
 
 /** Batches of rows in order of time. All have columns of these types. */
 export interface TypedStream {
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   readonly batches: AsyncIterator<ColumnBatch, unknown, undefined>;
 }
 
@@ -182,7 +182,7 @@ async function refillAll(cursors: readonly Cursor[], pacer: QueryPacer): Promise
  * descend.
  */
 class Cursor {
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   readonly #stream: TypedStream;
   readonly #sign: number;
   readonly #budget: MemoryBudget;
@@ -303,8 +303,8 @@ function timesAhead(cursors: readonly Cursor[], wantedShare: number) {
 
 function joinTaken(cursors: readonly Cursor[], times: TimeVector): ColumnBatch {
   const { offsets } = times;
-  const blanks = new Map<DataType, Column>();
-  const blank = (type: DataType): Column => {
+  const blanks = new Map<SeriesType, Column>();
+  const blank = (type: SeriesType): Column => {
     const made = blanks.get(type) ?? emptyColumn(type, offsets.length);
     blanks.set(type, made);
     return made;

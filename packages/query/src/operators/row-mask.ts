@@ -1,9 +1,9 @@
-import type { ColumnBatch, DataType } from "@ringtide/tsfile";
+import type { ColumnBatch, SeriesType } from "@ringtide/tsfile";
 
 /** A column that a series of the predicate stands for. */
 export interface FilterColumn {
   readonly index: number;
-  readonly type: DataType;
+  readonly type: SeriesType;
   readonly name: string;
 }
 

@@ -6,6 +6,7 @@ import {
   columnFromValues,
   DataType,
   eraOf,
+  SeriesType,
   timeAt,
   timesFromBigints,
   typeName,
@@ -18,6 +19,7 @@ import type { AggregateItem, RowColumn, Rows } from "../model.ts";
 import { aggregateColumns, keyedColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { borderOf, Verdict } from "./borders.ts";
+import { isInterpolated } from "./lines.ts";
 import { windowsPerBatch } from "./windows.ts";
 
 /** An aggregate of a column. */
@@ -25,7 +27,7 @@ interface WindowFunction {
   readonly name: AggregateName;
   /** The position of the column. */
   readonly input: number;
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** It is made of several columns instead. */
   readonly collected: CollectedCall | undefined;
 }
@@ -63,7 +65,7 @@ export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows
   }
   const place = places[0] ?? 0;
   const type = inputs[place]?.type ?? DataType.DOUBLE;
-  if (windows.kind === "variation" && windows.delta > 0 && (type === DataType.TEXT || type === DataType.BOOLEAN)) {
+  if (windows.kind === "variation" && windows.delta > 0 && !isInterpolated(type)) {
     throw new RingtideError("SQL_SEMANTIC", `${name} with a difference needs numbers, not ${typeName(type)}`);
   }
   return place;
@@ -126,7 +128,18 @@ class OpenWindow {
       functions.filter(({ collected }) => collected === undefined),
       ({ input }) => input,
     );
-    this.#gatherers = new Map(Array.from(ofInputs, ([input, own]) => [input, new Gatherer(points, madeFrom(own))]));
+    this.#gatherers = new Map(
+      Array.from(ofInputs, ([input, own]) => [
+        input,
+        new Gatherer(
+          points,
+          madeFrom(
+            own,
+            own.some(({ type }) => type === SeriesType.STRING),
+          ),
+        ),
+      ]),
+    );
   }
 
   get isDescending(): boolean {

@@ -1,4 +1,12 @@
-import { type Column, type ColumnBatch, columnAt, DataType, isPresent, type TextVector } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnAt,
+  DataType,
+  hasBytes,
+  isPresent,
+  type TextVector,
+} from "@ringtide/tsfile";
 
 /** What rows are put in order by. */
 export interface SortKey {
@@ -48,7 +56,7 @@ export function keyValues(batch: ColumnBatch, { column: at, descending, nullsFir
       second[row] = end * MISSING;
     }
   }
-  return column.type === DataType.TEXT ? { ...values, texts: column.values } : values;
+  return hasBytes(column) ? { ...values, texts: column.values } : values;
 }
 
 /** The first number of each row, still to be multiplied by `sign`. Columns of numbers are taken as they are. */
@@ -67,7 +75,7 @@ type Numbers = Omit<KeyValues, "texts">;
 
 function setValues(numbers: Numbers, column: Column): void {
   const { first, second, sign } = numbers;
-  if (column.type === DataType.TEXT) {
+  if (hasBytes(column)) {
     for (let row = 0; row < first.length; row++) {
       first[row] = sign * prefixOf(column.values, row, 0);
       second[row] = sign * prefixOf(column.values, row, PREFIX_BYTES);

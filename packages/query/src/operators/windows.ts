@@ -10,6 +10,7 @@ import {
   eraOf,
   lowerBound,
   reverseBatch,
+  SeriesType,
   sharedMemory,
   type TimeVector,
   type Value,
@@ -229,11 +230,13 @@ export function statesOf(
   series: readonly ResolvedSeries[],
   items: readonly AggregateItem[],
 ): readonly WindowState[] {
-  const demanding = items.filter(({ name }) => madeFrom([{ name }]).size > 0);
+  const hasStrings = series.some(({ type }) => type === SeriesType.STRING);
+  const demanding = items.filter(({ name }) => madeFrom([{ name }], hasStrings).size > 0);
   if (demanding.length === 0) return series.map(() => new WindowState(chunk));
-  return series.map(
-    ({ patterns }) => new WindowState(chunk, madeFrom(demanding.filter(({ pattern }) => patterns.includes(pattern)))),
-  );
+  return series.map(({ patterns, type }) => {
+    const own = demanding.filter(({ pattern }) => patterns.includes(pattern));
+    return new WindowState(chunk, madeFrom(own, type === SeriesType.STRING));
+  });
 }
 
 /** Gathers rows in all windows of a chunk. They come in ascending order of time, and have a column for each state. */

@@ -40,5 +40,13 @@ function isKnownToAll(name: AggregateName): boolean {
 function isComputed(condition: Expression): boolean {
   if (condition.kind !== "call") return true;
   const { function: name, inputs } = condition;
-  return name === "and" || name === "or" || name === "not" ? inputs.some(isComputed) : !isTest(condition);
+  return name === "and" || name === "or" || name === "not"
+    ? inputs.some(isComputed)
+    : !isTest(condition) || inputs.some(isLaterConstant);
+}
+
+/** Replicas that compute no conditions cannot read these either. */
+function isLaterConstant(input: Expression): boolean {
+  if (input.kind !== "constant") return false;
+  return input.value.kind === "blob" || (input.value.kind === "text" && input.value.ticks !== undefined);
 }

@@ -12,7 +12,7 @@ import {
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { DataType } from "@ringtide/tsfile";
+import { SeriesType } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { AggregateItem, Source } from "../model.ts";
 import type { ColumnFill } from "../operators/fill-column.ts";
@@ -85,7 +85,7 @@ export function fillRules(
   at?: { readonly time: bigint; readonly calendar: CalendarOptions },
 ): ColumnFill[] {
   return items.map((item) => ({
-    type: item.type === "ALL" ? undefined : DataType[item.type],
+    type: item.type === "ALL" ? undefined : SeriesType[item.type],
     method: item.method === "linear" && !knows(cluster, "exactLines") ? "weighted" : item.method,
     before: distance(item.before, -1, at),
     after: distance(item.after, 1, at),

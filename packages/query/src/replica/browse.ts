@@ -1,6 +1,6 @@
 import { PathPattern, splitPath } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
-import { columnFromValues, DataType, typeName } from "@ringtide/tsfile";
+import { columnFromValues, DataType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { childPath } from "../plan/select.ts";
 import { comparePaths, pathOf } from "../series.ts";
@@ -23,7 +23,7 @@ export async function* listSeries(context: ReplicaContext, limit: number | undef
   let left = limit ?? Number.POSITIVE_INFINITY;
   for await (const series of matching(context)) {
     if (left-- <= 0) break;
-    rows.push([pathOf(series), typeName(series.type), series.encoding, series.compression, String(series.id)]);
+    rows.push([pathOf(series), typeName(seriesTypeOf(series)), series.encoding, series.compression, String(series.id)]);
     if (rows.length === ROWS_PER_BATCH) yield* flush();
   }
   yield* flush();

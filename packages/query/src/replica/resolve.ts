@@ -1,5 +1,6 @@
 import { PathPattern, splitSeries } from "@ringtide/common";
 import type { EngineReader, Series } from "@ringtide/engine";
+import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
@@ -68,12 +69,9 @@ async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: rea
   return joined;
 }
 
-function resolvedAs(
-  { id, device, measurement, type }: Series,
-  patterns: number[],
-  { numbersSeries }: Fragment,
-): Matched {
-  const resolved = { path: `${device}.${measurement}`, device, measurement, type, patterns };
+function resolvedAs(series: Series, patterns: number[], { numbersSeries }: Fragment): Matched {
+  const { id, device, measurement } = series;
+  const resolved = { path: `${device}.${measurement}`, device, measurement, type: seriesTypeOf(series), patterns };
   return numbersSeries ? { ...resolved, number: id } : resolved;
 }
 
@@ -91,7 +89,8 @@ function matching(text: string, reader: EngineReader): Iterable<Series> {
  * type: then it has no values for this query. Ask in the same step in which you begin to read.
  */
 export function isThere({ schema }: EngineReader, { device, measurement, type }: ResolvedSeries): boolean {
-  return schema.find(device, measurement)?.type === type;
+  const series = schema.find(device, measurement);
+  return series !== undefined && seriesTypeOf(series) === type;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, type GroupNumber, RingtideError } from "@ringtide/common";
 import { AGGREGATES } from "@ringtide/sql";
 import { commonEncoderVersion, type EncoderVersion } from "@ringtide/tsfile";
-import { dataTypeOf } from "../columns.ts";
+import { seriesTypeFrom } from "../columns.ts";
 import type { FillRule, Fragment, Operation, RowsPlan, StepBelow } from "../model.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
@@ -245,7 +245,7 @@ function readOperation(input: ByteReader): Operation {
 
 function readRule(input: ByteReader): FillRule {
   return {
-    type: readOptional(input, () => dataTypeOf(input.u8())),
+    type: readOptional(input, () => seriesTypeFrom(input.u8())),
     method: choiceFrom(input, METHODS),
     before: readOptional(input, () => input.i64()),
     after: readOptional(input, () => input.i64()),

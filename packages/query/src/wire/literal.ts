@@ -2,14 +2,19 @@ import type { ByteReader, ByteWriter } from "@ringtide/common";
 import type { Literal } from "@ringtide/sql";
 import { choiceFrom, writeChoice } from "./lists.ts";
 
-const LITERALS = ["boolean", "integer", "decimal", "text", "null"] as const;
+const LITERALS = ["boolean", "integer", "decimal", "text", "null", "blob", "timeText"] as const;
 
 export function writeLiteral(out: ByteWriter, literal: Literal): void {
+  if (literal.kind === "text" && literal.ticks !== undefined) {
+    writeChoice(out, LITERALS, "timeText");
+    out.text(literal.value).i64(literal.ticks);
+    return;
+  }
   writeChoice(out, LITERALS, literal.kind);
   if (literal.kind === "boolean") out.u8(literal.value ? 1 : 0);
   else if (literal.kind === "integer") out.i64(literal.value);
   else if (literal.kind === "decimal") out.f64(literal.value);
-  else if (literal.kind === "text") out.text(literal.value);
+  else if (literal.kind === "text" || literal.kind === "blob") out.text(literal.value);
 }
 
 export function readLiteral(input: ByteReader): Literal {
@@ -22,7 +27,10 @@ export function readLiteral(input: ByteReader): Literal {
     case "decimal":
       return { kind, value: input.f64() };
     case "text":
+    case "blob":
       return { kind, value: input.text() };
+    case "timeText":
+      return { kind: "text", value: input.text(), ticks: input.i64() };
     case "null":
       return { kind };
   }

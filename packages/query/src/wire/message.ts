@@ -2,16 +2,19 @@ import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
 import type { BlockCounts } from "@ringtide/engine";
 import { AGGREGATES } from "@ringtide/sql";
 import {
+  type BytesType,
   blockBatch,
   blockOf,
   bytesOf,
   type Column,
   type ColumnBatch,
   columnCountOf,
-  DataType,
+  type DataType,
   type EncoderVersion,
   emptyColumn,
+  hasBytes,
   isBlock,
+  isBytesType,
   MAX_BLOCK_COLUMNS,
   reverseBatch,
   sliceBatch,
@@ -20,7 +23,7 @@ import {
   widthOf,
 } from "@ringtide/tsfile";
 import type { ReadBlocks } from "../api.ts";
-import { batchBytes, dataTypeOf, textBytes } from "../columns.ts";
+import { batchBytes, dataTypeOf, seriesTypeFrom, textBytes } from "../columns.ts";
 import { type AggregateColumn, type ResolvedSeries, type RowsMessage, WHOLE } from "../model.ts";
 import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
 
@@ -46,7 +49,7 @@ function writeColumn(out: ByteWriter, column: Column, rows: number): void {
   out.u8(column.type).u8(presence);
   if (presence === NONE) return;
   if (present !== undefined) out.raw(present.subarray(0, bitBytes(rows)));
-  if (column.type !== DataType.TEXT) {
+  if (!hasBytes(column)) {
     out.raw(bytesOf(column.values));
     return;
   }
@@ -113,13 +116,19 @@ function readColumn(input: ByteReader, rows: number, blanks: Map<DataType, Colum
   }
   const present =
     presence === BITS ? new Uint8Array(copies.buffer, copies.take(input, bitBytes(rows)), bitBytes(rows)) : undefined;
-  if (type === DataType.TEXT) return readText(input, rows, present, copies);
+  if (isBytesType(type)) return readText(input, type, rows, present, copies);
   return { ...valuesOver(type, copies.buffer, rows, copies.take(input, rows * widthOf(type))), present };
 }
 
 const MAX_NULL_ROWS = 1 << 20;
 
-function readText(input: ByteReader, rows: number, present: Uint8Array | undefined, copies: Copies): Column {
+function readText(
+  input: ByteReader,
+  type: BytesType,
+  rows: number,
+  present: Uint8Array | undefined,
+  copies: Copies,
+): Column {
   const offsets = new Uint32Array(copies.buffer, copies.take(input, (rows + 1) * 4), rows + 1);
   for (let i = 0; i < rows; i++) {
     if ((offsets[i + 1] as number) < (offsets[i] as number)) input.fail("offsets of texts that go back");
@@ -127,7 +136,7 @@ function readText(input: ByteReader, rows: number, present: Uint8Array | undefin
   if (offsets[0] !== 0) input.fail("texts that do not begin at 0");
   const sizeBytes = offsets[rows] as number;
   const bytes = new Uint8Array(copies.buffer, copies.take(input, sizeBytes), sizeBytes);
-  return { type: DataType.TEXT, values: { offsets, bytes }, present };
+  return { type, values: { offsets, bytes }, present };
 }
 
 export type Message =
@@ -222,7 +231,7 @@ function readNames(input: ByteReader): AggregateColumn[] {
     name: choiceFrom(input, AGGREGATES),
     item: input.u32() + WHOLE,
     series: input.u32(),
-    type: dataTypeOf(input.u8()),
+    type: seriesTypeFrom(input.u8()),
   }));
 }
 
@@ -275,7 +284,7 @@ function readSeries(input: ByteReader): Message {
       path: `${device}.${measurement}`,
       device,
       measurement,
-      type: dataTypeOf(input.u8()),
+      type: seriesTypeFrom(input.u8()),
       patterns: readList(input, 4, () => input.u32()),
       ...(isNumbered && { number: input.u53() }),
     };

@@ -29,6 +29,7 @@ import {
   DataType,
   type EncoderVersion,
   encodeBlock,
+  isBytesType,
   tabletBatches,
   typeOf,
   valuesOver,
@@ -211,7 +212,7 @@ function columnOf(device: string, { name, type: typeText, values, texts, present
     throw shape(device, `column ${name} with a null map of ${present.length} bytes, not ${wantedBits}`);
   const bits = present.length === 0 ? undefined : present;
   const type = typeOf(typeText);
-  if (type === DataType.TEXT) {
+  if (isBytesType(type)) {
     if (texts.length !== rows) throw shape(device, `column ${name} with ${texts.length} texts for ${rows} rows`);
     return { type, values: textsOf(texts), present: bits };
   }

@@ -91,6 +91,7 @@ const NUMBER_BYTES = 8;
 export function bytesOfRows(rows: readonly WrittenRow[]): number {
   let bytes = 0;
   for (const { values } of rows)
-    for (const value of values) bytes += value.kind === "text" ? value.value.length : NUMBER_BYTES;
+    for (const value of values)
+      bytes += value.kind === "text" || value.kind === "blob" ? value.value.length : NUMBER_BYTES;
   return bytes;
 }

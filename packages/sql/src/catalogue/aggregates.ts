@@ -1,4 +1,4 @@
-import { ANYTHING, CONDITIONS, NUMBERS } from "../data-types.ts";
+import { ANYTHING, CONDITIONS, NUMBERS, RANKED } from "../data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 /** Functions that make one value of all points, or of those in a window. */
@@ -16,7 +16,7 @@ export const AGGREGATE_FUNCTIONS = {
   min_value: {
     kind: "aggregate",
     number: 3,
-    takes: [NUMBERS],
+    takes: [RANKED],
     result: "input",
     about: "least value",
     example: "min_value(s)",
@@ -24,7 +24,7 @@ export const AGGREGATE_FUNCTIONS = {
   max_value: {
     kind: "aggregate",
     number: 4,
-    takes: [NUMBERS],
+    takes: [RANKED],
     result: "input",
     about: "greatest value",
     example: "max_value(s)",
@@ -154,7 +154,7 @@ export const AGGREGATE_FUNCTIONS = {
   max_by: {
     kind: "aggregate",
     number: 20,
-    takes: [ANYTHING, NUMBERS],
+    takes: [ANYTHING, RANKED],
     result: "input",
     about: "value of the first series where the second one is greatest",
     example: "max_by(t, s)",
@@ -162,7 +162,7 @@ export const AGGREGATE_FUNCTIONS = {
   min_by: {
     kind: "aggregate",
     number: 21,
-    takes: [ANYTHING, NUMBERS],
+    takes: [ANYTHING, RANKED],
     result: "input",
     about: "value of the first series where the second one is least",
     example: "min_by(t, s)",

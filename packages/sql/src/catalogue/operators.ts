@@ -40,7 +40,11 @@ export const OPERATORS = {
 function valueOfCase(firstPair: 0 | 1): ResultRule {
   return (types) => {
     const isValue = (at: number) => at > firstPair && ((at - firstPair) % 2 === 1 || at === types.length - 1);
-    const sorts = new Set(types.filter((_, at) => isValue(at)).map(sortOf));
+    const values = types.filter((_, at) => isValue(at));
+    const other = values.find((type) => type === "DATE" || type === "TIMESTAMP" || type === "BLOB");
+    if (other !== undefined)
+      throw new RingtideError("SQL_SEMANTIC", `CASE gives numbers, texts or conditions, not ${other}: use CAST`);
+    const sorts = new Set(values.map(sortOf));
     const [sort = "DOUBLE"] = sorts;
     if (sorts.size < 2) return sort;
     throw new RingtideError("SQL_SEMANTIC", `CASE gives ${[...sorts].join(" and ")}: its values need one type`);

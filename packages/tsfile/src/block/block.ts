@@ -11,6 +11,8 @@ import {
   type ColumnStatistics,
   type ColumnValues,
   DataType,
+  hasBytes,
+  isBytesType,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_DECODED_BYTES,
   MAX_BLOCK_ROWS,
@@ -38,7 +40,7 @@ export function decodedBytesOf(batch: ColumnBatch): number {
   for (const column of batch.columns) {
     bytes += batch.rows * widthOf(column.type);
     if (column.present !== undefined) bytes += column.present.length;
-    if (column.type === DataType.TEXT) bytes += textBytesOf(column.values);
+    if (hasBytes(column)) bytes += textBytesOf(column.values);
   }
   return bytes;
 }
@@ -122,7 +124,7 @@ function writeColumn(head: Sink, body: Sink, column: Column, batch: ColumnBatch,
   head.view.setUint8(at + 3, 0);
   head.view.setUint32(at + 4, body.length - start, true);
   head.view.setUint32(at + 8, crc32c(body.bytes.subarray(start, body.length)), true);
-  if (column.type === DataType.TEXT) head.i32(presence === Presence.NONE ? 0 : textBytesOf(column.values));
+  if (hasBytes(column)) head.i32(presence === Presence.NONE ? 0 : textBytesOf(column.values));
   if (presence !== Presence.NONE && batch.rows > 0)
     writeStatistics(head, column.type, presence === Presence.BITS, computeStatistics(column, batch.times));
 }
@@ -229,7 +231,7 @@ const decoded = new ArrayBuffer(MAX_BLOCK_ROWS * 8);
 const decodedBytes = new Uint8Array(decoded);
 
 function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnValues {
-  if (type === DataType.TEXT) return allocateValues(type, rows, textBytes);
+  if (isBytesType(type)) return allocateValues(type, rows, textBytes);
   decodedBytes.fill(0, 0, rows * widthOf(type));
   return valuesOver(type, decoded, rows);
 }

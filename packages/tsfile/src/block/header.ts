@@ -1,12 +1,16 @@
 import { crc32c, utf8Bytes } from "@ringtide/common";
-import { isDataType, typeName, widthOf } from "../columns.ts";
+import { blobBytes, blobText } from "../blobs.ts";
+import { widthOf } from "../columns.ts";
 import { type EncoderVersion, Encoding, Presence } from "../encoding/codes.ts";
 import type { Sink } from "../encoding/streams.ts";
+import { isDataType, typeName } from "../series-types.ts";
 import { EMPTY_STATISTICS } from "../statistics.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
+  type BytesType,
   type ColumnStatistics,
   DataType,
+  isBytesType,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_DECODED_BYTES,
   MAX_BLOCK_ROWS,
@@ -21,12 +25,13 @@ import {
  *   INT32, FLOAT 4 × 4 bytes first, last, min, max; f64 sum
  *   INT64, DOUBLE 4 × 8 bytes first, last, min, max; f64 sum
  *   TEXT u32 length and UTF-8 of first, then the same of last
+ *   BLOB as TEXT, with any bytes
  * A column without values has no statistics. If all values of a FLOAT or DOUBLE column are NaN, so are min and max.
  * Every NaN is written with the same bits.
  */
 
 const PARTIAL_BYTES = 20;
-const VALUE_BYTES: readonly number[] = [2, 24, 40, 24, 40, 0];
+const VALUE_BYTES: readonly number[] = [2, 24, 40, 24, 40];
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Writes the statistics of a column with at least one value. `isPartial` means that some rows have no value. */
@@ -37,9 +42,9 @@ export function writeStatistics(sink: Sink, type: DataType, isPartial: boolean, 
     sink.view.setFloat64(at + 4, statistics.firstTime, true);
     sink.view.setFloat64(at + 12, statistics.lastTime, true);
   }
-  if (type === DataType.TEXT) {
-    writeText(sink, statistics.first as string);
-    writeText(sink, statistics.last as string);
+  if (isBytesType(type)) {
+    writeText(sink, type, statistics.first as string);
+    writeText(sink, type, statistics.last as string);
     return;
   }
   const at = sink.reserve(VALUE_BYTES[type] as number);
@@ -75,16 +80,16 @@ function writeNan(view: DataView, at: number, type: DataType): void {
   }
 }
 
-function writeText(sink: Sink, text: string): void {
-  const bytes = utf8Bytes(text);
+function writeText(sink: Sink, type: BytesType, text: string): void {
+  const bytes = type === DataType.TEXT ? utf8Bytes(text) : (blobBytes(text) as Uint8Array);
   sink.i32(bytes.length);
   sink.raw(bytes);
 }
 
 /** Size in bytes of the statistics at `at`. BLOCK_MALFORMED when they end past `end`. */
 function statisticsBytes(view: DataView, at: number, end: number, type: DataType, isPartial: boolean): number {
-  let length = (isPartial ? PARTIAL_BYTES : 0) + (VALUE_BYTES[type] as number);
-  if (type === DataType.TEXT)
+  let length = (isPartial ? PARTIAL_BYTES : 0) + (VALUE_BYTES[type] ?? 0);
+  if (isBytesType(type))
     for (let i = 0; i < 2; i++) {
       if (at + length + 4 > end) throw malformed("statistics end past the directory");
       length += 4 + view.getUint32(at + length, true);
@@ -117,11 +122,11 @@ function readStatistics(
     const first = view.getUint8(at) === 1;
     return { count, firstTime, lastTime, first, last: view.getUint8(at + 1) === 1, ...none };
   }
-  if (type === DataType.TEXT) {
+  if (isBytesType(type)) {
     const firstBytes = view.getUint32(at, true);
     const lastBytes = view.getUint32(at + 4 + firstBytes, true);
-    const first = readText(view, at + 4, firstBytes);
-    return { count, firstTime, lastTime, first, last: readText(view, at + 8 + firstBytes, lastBytes), ...none };
+    const first = readText(view, type, at + 4, firstBytes);
+    return { count, firstTime, lastTime, first, last: readText(view, type, at + 8 + firstBytes, lastBytes), ...none };
   }
   const width = widthOf(type);
   const first = readNumber(view, at, type);
@@ -144,7 +149,7 @@ function readStatistics(
 function readFirst(view: DataView, start: number, type: DataType, isPartial: boolean): Value {
   const at = isPartial ? start + PARTIAL_BYTES : start;
   if (type === DataType.BOOLEAN) return view.getUint8(at) === 1;
-  if (type === DataType.TEXT) return readText(view, at + 4, view.getUint32(at, true));
+  if (isBytesType(type)) return readText(view, type, at + 4, view.getUint32(at, true));
   return readNumber(view, at, type);
 }
 
@@ -155,9 +160,11 @@ function readNumber(view: DataView, at: number, type: DataType): number | bigint
   return view.getFloat64(at, true);
 }
 
-function readText(view: DataView, at: number, length: number): string {
+function readText(view: DataView, type: BytesType, at: number, length: number): string {
+  const bytes = new Uint8Array(view.buffer, view.byteOffset + at, length);
+  if (type === DataType.BLOB) return blobText(bytes);
   try {
-    return textDecoder.decode(new Uint8Array(view.buffer, view.byteOffset + at, length));
+    return textDecoder.decode(bytes);
   } catch {
     throw malformed("a text in the statistics is not valid UTF-8");
   }
@@ -248,7 +255,7 @@ export const BLOCK_VERSION = 1;
 export const HAS_TIMES = 1;
 /** Size of the header before the directory. */
 export const FIXED_BYTES = 48;
-/** Size of a directory entry without its statistics. Entries of TEXT columns have 4 bytes more. */
+/** Size of a directory entry without its statistics. Entries of TEXT and BLOB columns have 4 bytes more. */
 export const ENTRY_BYTES = 12;
 
 const ERA_TICKS = Number(ERA_SPAN);
@@ -351,7 +358,7 @@ export class BlockHeader implements BlockSpan {
   decodedColumnBytes(i: number): number {
     const type = this.type(i);
     const bits = this.presence(i) === Presence.ALL ? 0 : this.rows / 8;
-    return bits + this.rows * widthOf(type) + (type === DataType.TEXT ? this.textBytes(i) : 0);
+    return bits + this.rows * widthOf(type) + (isBytesType(type) ? this.textBytes(i) : 0);
   }
 
   #checkEntry(i: number, end: number): void {
@@ -366,7 +373,7 @@ export class BlockHeader implements BlockSpan {
   }
 
   #statisticsAt(i: number): number {
-    return (this.#entries[i] as number) + ENTRY_BYTES + (this.type(i) === DataType.TEXT ? 4 : 0);
+    return (this.#entries[i] as number) + ENTRY_BYTES + (isBytesType(this.type(i)) ? 4 : 0);
   }
 
   #isPartial(i: number): boolean {
@@ -401,9 +408,9 @@ export class BlockHeader implements BlockSpan {
   columnStart(i: number): number {
     return this.#columns[i] as number;
   }
-  /** Size of all texts of a TEXT column. 0 for other types. */
+  /** Size of all values of a TEXT or BLOB column. 0 for other types. */
   textBytes(i: number): number {
-    if (this.type(i) !== DataType.TEXT) return 0;
+    if (!isBytesType(this.type(i))) return 0;
     return this.#view.getUint32((this.#entries[i] as number) + ENTRY_BYTES, true);
   }
   /** The number of rows that have a value. */

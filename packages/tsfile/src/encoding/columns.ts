@@ -10,7 +10,15 @@ import {
   wordsOf,
 } from "../columns.ts";
 import { takeColumn } from "../rows.ts";
-import { type Column, type ColumnValues, DataType, MAX_BLOCK_ROWS, malformed, type TextVector } from "../types.ts";
+import {
+  type Column,
+  type ColumnValues,
+  DataType,
+  hasBytes,
+  MAX_BLOCK_ROWS,
+  malformed,
+  type TextVector,
+} from "../types.ts";
 import { type EncoderVersion, Encoding, Presence, TimeEncoding } from "./codes.ts";
 import { decodeInt32s, decodeInt64s, doublesToPairs, encodeInt32s, encodeInt64s, pairsToDoubles } from "./integers.ts";
 import { areDecimals, decodeDecimals, encodeDecimals, encodeReals } from "./reals.ts";
@@ -104,7 +112,7 @@ export interface Effort {
 
 /** Writes all values in the encoding that suits them best, and returns that encoding. */
 function encodeValues(sink: Sink, column: ColumnValues, { version, isReadOnce }: Effort): Encoding {
-  if (column.type === DataType.TEXT) return encodeTexts(sink, column.values);
+  if (hasBytes(column)) return encodeTexts(sink, column.values);
   if (isConstant(column.values)) {
     sink.raw(bytesOf(column.values).subarray(0, column.values.BYTES_PER_ELEMENT));
     return Encoding.CONSTANT;
@@ -150,6 +158,7 @@ function compress(sink: Sink, column: ColumnValues): Encoding | undefined {
       return encodeDecimals(sink, column.values) ? Encoding.DECIMAL : undefined;
     case DataType.BOOLEAN:
     case DataType.TEXT:
+    case DataType.BLOB:
       return undefined;
   }
 }
@@ -165,7 +174,7 @@ function isConstant(values: FixedValues): boolean {
 
 /** Reads `count` values into the first places of `out`. */
 function decodeValues(source: Source, encoding: number, out: ColumnValues, count: number): void {
-  if (out.type === DataType.TEXT) {
+  if (hasBytes(out)) {
     if (encoding === Encoding.PLAIN) decodePlainTexts(source, out.values, count);
     else if (encoding === Encoding.DICTIONARY) decodeDictionaryTexts(source, out.values, count);
     else throw unknown(source, encoding);
@@ -294,7 +303,7 @@ function readBits(source: Source, rows: number, count: number): Uint8Array {
  * overwritten before it has moved.
  */
 function scatter(out: ColumnValues, present: Uint8Array, rows: number, count: number): void {
-  if (out.type === DataType.TEXT) scatterTexts(out.values, present, rows, count);
+  if (hasBytes(out)) scatterTexts(out.values, present, rows, count);
   else if (out.type === DataType.BOOLEAN) scatterWords(out.values, present, rows, count);
   else if (out.values.BYTES_PER_ELEMENT === 4) scatterWords(wordsOf(out.values), present, rows, count);
   else scatterPairs(wordsOf(out.values), present, rows, count);

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { printable, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
-import { type Column, type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, hasBytes, valueAt } from "@ringtide/tsfile";
 import type { RowStyle, Rows } from "../format.ts";
 import { headingOf } from "../heading.ts";
 import type { Print } from "../statement.ts";
@@ -92,7 +92,7 @@ class Plot {
     const begin = Number(times.base - this.#origin);
     const device = this.#names[0] === "Device" ? columns[0] : undefined;
     for (const [i, column] of columns.entries()) {
-      if (column.type === DataType.TEXT) continue;
+      if (hasBytes(column)) continue;
       const name = this.#names[i] ?? "";
       const isBoolean = column.type === DataType.BOOLEAN;
       let series = device === undefined ? this.#numberOf(name, isBoolean) : undefined;

@@ -1,3 +1,4 @@
+import { utf8Bytes } from "@ringtide/common";
 import { takeRows, type Value, valueAt } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../../budget.ts";
 import { keepRows } from "../../columns.ts";
@@ -57,7 +58,7 @@ class Best implements Chooser {
 }
 
 function comparedWith(value: Value, comparison: ">" | "<"): TypedComparison {
-  if (typeof value === "string") return { kind: "text", comparison, value };
+  if (typeof value === "string") return { kind: "text", comparison, value: utf8Bytes(value) };
   if (typeof value === "bigint") return { kind: "int64", comparison, value };
   return { kind: "number", comparison, value: Number(value) };
 }

@@ -57,6 +57,7 @@ function subtracted(column: Column): ColumnValues {
     }
     case DataType.BOOLEAN:
     case DataType.TEXT:
+    case DataType.BLOB:
       throw new TypeError("only numbers have differences");
   }
 }

@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import { DataType, valuesOver } from "@ringtide/tsfile";
+import { hasBytes, valuesOver } from "@ringtide/tsfile";
 import { type Kernel, ofColumns, ofTwoNumbers, type Preparation } from "../kernel.ts";
 import { halvesOf } from "../numbers.ts";
 
@@ -26,7 +26,7 @@ function keepingType(
   changeInt64: (halves: Int32Array) => void,
 ): Preparation {
   const kernel: Kernel = ([column]) => {
-    assert(column !== undefined && column.type !== DataType.TEXT, "a column of numbers");
+    assert(column !== undefined && !hasBytes(column), "a column of numbers");
     const values = column.values.slice();
     if (values instanceof BigInt64Array) changeInt64(halvesOf(values));
     else if (!(values instanceof Uint8Array)) change(values);

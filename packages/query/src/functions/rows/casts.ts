@@ -1,6 +1,22 @@
-import { assert } from "@ringtide/common";
-import { columnFromValues, DataType, typeOf, valuesIn, valuesOver } from "@ringtide/tsfile";
-import { type Kernel, ofColumns, type Preparation } from "../kernel.ts";
+import { assert, RingtideError, utf8Bytes } from "@ringtide/common";
+import {
+  blobBytes,
+  blobText,
+  columnFromValues,
+  DataType,
+  type FixedType,
+  hasBytes,
+  isBytesType,
+  isDate,
+  SeriesType,
+  seriesTypeNamed,
+  storedType,
+  typeName,
+  type Value,
+  valuesIn,
+  valuesOver,
+} from "@ringtide/tsfile";
+import { type Computation, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { doublesIn, halvesOf } from "../numbers.ts";
 import { withoutUnfit } from "../presence.ts";
 import { valueOfText, valueText } from "../value-text.ts";
@@ -8,36 +24,53 @@ import { valueOfText, valueText } from "../value-text.ts";
 /** The value as another type. Decimals are cut off. What does not fit has no value: one bad row ends no query. */
 export const cast: Preparation = ([input], parameters) => {
   assert(input !== undefined, "cast has an input");
-  const type = typeOf(parameters.get("type") ?? "");
-  if (type === DataType.TEXT) return ofColumns([0], toText);
-  if (input.type === DataType.TEXT) return ofColumns([0], fromText(type));
-  return input.type === type ? ofColumns([0], copy) : { ...ofColumns([0], CONVERSIONS[type]), doubles: [0] };
+  const type = seriesTypeNamed(parameters.get("type") ?? "");
+  const [from, to] = [storedType(input.type), storedType(type)];
+  const isOfTimes = [input.type, type].every((one) => one === SeriesType.DATE || one === SeriesType.TIMESTAMP);
+  if (input.type !== type && (isOfTimes || (to === DataType.BLOB && !isBytesType(from))))
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `${input.name} is ${typeName(input.type)}: it cannot become ${typeName(type)}`,
+    );
+  const ticks = input.constant?.kind === "text" ? input.constant.ticks : undefined;
+  if (type === SeriesType.TIMESTAMP && ticks !== undefined) return oneByOne(type, () => ticks);
+  if (input.type === type) return isBytesType(from) ? oneByOne(type, (value) => value) : ofColumns([0], copy);
+  if (isBytesType(from) || isBytesType(to)) {
+    return oneByOne(type, (value) => {
+      const text = textOf(input.type, value);
+      return text === undefined ? undefined : valueOfText(type, text);
+    });
+  }
+  if (type === SeriesType.DATE) return oneByOne(type, (value) => (isDate(Number(value)) ? Number(value) : undefined));
+  return from === to ? ofColumns([0], copy) : { ...ofColumns([0], CONVERSIONS[to]), doubles: [0] };
 };
 
-/** Texts are read and written one by one. */
-const toText: Kernel = ([column]) => {
-  assert(column !== undefined, "a column");
-  const texts = valuesIn(column).map((value) => {
-    if (value === null) return null;
-    return Object.is(value, -0) ? "-0.0" : valueText(column.type, value);
-  });
-  return columnFromValues(DataType.TEXT, texts);
-};
-
-function fromText(type: DataType): Kernel {
-  return ([column]) => {
+/** For texts and dates. What `convert` leaves undefined has no value. */
+function oneByOne(type: SeriesType, convert: (value: Value) => Value | undefined): Computation {
+  return ofColumns([0], ([column]) => {
     assert(column !== undefined, "a column");
-    const values = valuesIn(column).map((text) => (text === null ? null : valueOfText(type, String(text))));
-    return columnFromValues(type, values);
-  };
+    return columnFromValues(
+      type,
+      valuesIn(column).map((value) => (value === null ? null : convert(value))),
+    );
+  });
 }
 
+/** A BLOB is the text that it has in UTF-8, if it has one. */
+function textOf(type: SeriesType, value: Value): string | undefined {
+  if (type !== DataType.BLOB) return Object.is(value, -0) ? "-0.0" : valueText(type, value);
+  const text = UTF8.decode(blobBytes(String(value)));
+  return blobText(utf8Bytes(text)) === value ? text : undefined;
+}
+
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
 const copy: Kernel = ([column]) => {
-  assert(column !== undefined && column.type !== DataType.TEXT, "a column without texts");
+  assert(column !== undefined && !hasBytes(column), "a column without texts");
   return { ...valuesOver(column.type, column.values.slice().buffer), present: column.present };
 };
 
-const CONVERSIONS: Readonly<Record<Exclude<DataType, typeof DataType.TEXT>, Kernel>> = {
+const CONVERSIONS: Readonly<Record<FixedType, Kernel>> = {
   [DataType.BOOLEAN]: ([column]) => {
     const numbers = doublesIn(column);
     const values = new Uint8Array(numbers.length);

@@ -1,5 +1,13 @@
 import { RingtideError, utf8Bytes } from "@ringtide/common";
-import { type Column, DataType, typeName, typeOf, type Value } from "@ringtide/tsfile";
+import {
+  type Column,
+  columnFromValues,
+  DataType,
+  type SeriesType,
+  seriesTypeNamed,
+  typeName,
+  type Value,
+} from "@ringtide/tsfile";
 import { constantColumn } from "../constant-column.ts";
 import { type Computation, type Input, ofColumns, type Preparation } from "../kernel.ts";
 import { hasValue, inAny } from "../presence.ts";
@@ -7,11 +15,16 @@ import { TextWriter } from "../text-writer.ts";
 import { literalOf, valueOfText } from "../value-text.ts";
 
 /** The value stands in each row in which one of the inputs has a value. */
-function constant(inputs: readonly Input[], type: DataType, value: Value): Computation {
+function constant(inputs: readonly Input[], type: SeriesType, value: Value): Computation {
   return ofColumns([...inputs.keys()], (columns, { rows }) => {
     const present = inAny(columns);
+    if (type === DataType.BLOB)
+      return columnFromValues(
+        type,
+        Array.from({ length: rows }, (_, row) => (hasValue(present, row) ? value : null)),
+      );
     if (typeof value === "string") return textIn(present, value, rows);
-    return { ...constantColumn(type, literalOf(value), rows), present };
+    return { ...constantColumn(type, literalOf(value, type), rows), present };
   });
 }
 
@@ -29,7 +42,7 @@ export const e: Preparation = (inputs) => constant(inputs, DataType.DOUBLE, Math
 export const pi: Preparation = (inputs) => constant(inputs, DataType.DOUBLE, Math.PI);
 
 export const constantOf: Preparation = (inputs, parameters) => {
-  const type = typeOf(parameters.get("type") ?? "");
+  const type = seriesTypeNamed(parameters.get("type") ?? "");
   const text = parameters.get("value") ?? "";
   const value = valueOfText(type, text);
   if (value === undefined) throw new RingtideError("SQL_SEMANTIC", `const: '${text}' is no ${typeName(type)}`);

@@ -1,0 +1,31 @@
+import type { DeviceBlock, LooseValue, WrittenRow } from "@ringtide/engine";
+import { DataType, openBlock, type Typed } from "@ringtide/tsfile";
+
+/*
+ * While some nodes do not know STRING, BLOB, DATE and TIMESTAMP, inserts are what they are for those nodes: they create
+ * TEXT, INT32 and INT64.
+ */
+
+export function withoutMeanings({ device, measurements, block }: DeviceBlock): DeviceBlock {
+  return { device, measurements, block };
+}
+
+export function withoutTicks(row: WrittenRow): WrittenRow {
+  const plain = (value: LooseValue): LooseValue =>
+    value.kind === "text" ? { kind: "text", value: value.value } : value;
+  return { ...row, values: row.values.map(plain) };
+}
+
+/** BLOCK_MALFORMED when the header of the block is. */
+export function blockHasBlobs({ block }: DeviceBlock): boolean {
+  const view = openBlock(block);
+  return Array.from({ length: view.columnCount }, (_, i) => view.type(i)).includes(DataType.BLOB);
+}
+
+export function rowHasBlobs({ values }: WrittenRow): boolean {
+  return values.some(({ kind }) => kind === "blob");
+}
+
+export function hasLaterType({ type, meaning }: Typed): boolean {
+  return type === DataType.BLOB || meaning !== undefined;
+}

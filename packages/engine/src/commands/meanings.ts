@@ -1,0 +1,53 @@
+import { RingtideError } from "@ringtide/common";
+import {
+  blobBytes,
+  blobText,
+  DATES,
+  DataType,
+  isDate,
+  parseDate,
+  SeriesType,
+  storedType,
+  type Typed,
+  typeName,
+} from "@ringtide/tsfile";
+import type { LooseValue } from "../api.ts";
+
+/** FRAME_MALFORMED when values of that type cannot have the meaning. */
+export function checkMeaning(path: string, { type, meaning }: Typed): void {
+  if (meaning === undefined || storedType(SeriesType[meaning]) === type) return;
+  throw new RingtideError("FRAME_MALFORMED", `${path}: a ${meaning} is not stored as ${typeName(type)}`);
+}
+
+/** The error for a value that is no day. `have` and `want` tell writers that no other type would help. */
+export function noDate(path: string, shown: string | number): RingtideError {
+  return new RingtideError("VALUE_OUT_OF_RANGE", `${path} is DATE: ${String(shown).slice(0, 40)} is not ${DATES}`, {
+    details: { path, have: "INT32", want: "DATE" },
+  });
+}
+
+/**
+ * What a value stands for in a DATE, a TIMESTAMP or a BLOB, as these are stored. Other values stay as they are. Throws
+ * `noDate`.
+ */
+export function asMeant(value: LooseValue, type: SeriesType, path: string): LooseValue {
+  if (type === SeriesType.DATE) return asDate(value, path);
+  if (value.kind !== "text") return value;
+  if (type === SeriesType.TIMESTAMP && value.ticks !== undefined) return { kind: "integer", value: value.ticks };
+  // Clients of IoTDB that send all values as texts write X'CAFE'.
+  const bytes = type === DataType.BLOB ? blobBytes(value.value.replace(/^[Xx]'(\w*)'$/, "0x$1")) : undefined;
+  return bytes === undefined ? value : { kind: "blob", value: blobText(bytes) };
+}
+
+function asDate(value: LooseValue, path: string): LooseValue {
+  if (value.kind !== "text" && value.kind !== "integer") return value;
+  const text = value.kind === "text" ? value.value : (value.text ?? String(value.value));
+  const date = value.kind === "integer" && !isWrittenAsTime(value) ? Number(value.value) : parseDate(text.trim());
+  if (date === undefined || !isDate(date)) throw noDate(path, text);
+  return { kind: "integer", value: BigInt(date) };
+}
+
+/** True for the ticks of a date without quotes. */
+export function isWrittenAsTime(value: LooseValue): boolean {
+  return value.kind === "integer" && value.text !== undefined && /\d[-/.]\d/.test(value.text);
+}

@@ -1,0 +1,30 @@
+import { type Column, isPresent, valueAt } from "@ringtide/tsfile";
+import { comesBefore, comparerOf } from "./order.ts";
+
+/** The least and the greatest value of a STRING. The statistics of blocks do not have them. */
+export interface TextExtremes {
+  readonly least: string;
+  readonly greatest: string;
+}
+
+export function lesserText(a: string, b: string): string {
+  return comesBefore(b, a) ? b : a;
+}
+
+export function greaterText(a: string, b: string): string {
+  return comesBefore(a, b) ? b : a;
+}
+
+/** Those of what came before and of the rows [from, to), of which at least one has a value. */
+export function withTextsOf(before: TextExtremes | undefined, column: Column, from: number, to: number): TextExtremes {
+  const compare = comparerOf(column);
+  let [leastRow, greatestRow] = [-1, -1];
+  for (let row = from; row < to; row++) {
+    if (!isPresent(column, row)) continue;
+    if (leastRow < 0 || compare(row, leastRow) < 0) leastRow = row;
+    if (greatestRow < 0 || compare(row, greatestRow) > 0) greatestRow = row;
+  }
+  const [least, greatest] = [String(valueAt(column, leastRow)), String(valueAt(column, greatestRow))];
+  if (before === undefined) return { least, greatest };
+  return { least: lesserText(before.least, least), greatest: greaterText(before.greatest, greatest) };
+}
