@@ -31,6 +31,9 @@ const node = () => {
 
 /** A user with one privilege. `none` has nothing. */
 const users = ["none", ...PRIVILEGES];
+/** Has the two privileges that a copy needs. */
+const COPIER = "copier";
+const OF_COPIER = ["READ_TIMESERIES", "INSERT_TIMESERIES"];
 
 beforeAll(async () => {
   state = await startTestCluster({ nodes: 1 });
@@ -42,6 +45,8 @@ beforeAll(async () => {
     await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
     if (user !== "none") await root.execute(`GRANT USER ${user} PRIVILEGES ${user} ON root`);
   }
+  await root.execute(`CREATE USER ${COPIER} '${PASSWORD}'`);
+  await root.execute(`GRANT USER ${COPIER} PRIVILEGES ${OF_COPIER.join(", ")} ON root`);
   await root.close();
 });
 
@@ -80,6 +85,7 @@ async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string
   const allowed: string[] = [];
   for (const user of users) if (await tryAs(user)) allowed.push(user);
   if (allowed.length === users.length) return "every user";
+  if (allowed.length === 0 && (await tryAs(COPIER))) return OF_COPIER.map((name) => `\`${name}\``).join(" and ");
   expect(allowed).not.toContain("none");
   return allowed.map((name) => `\`${name}\``).join(" or ");
 }
@@ -113,7 +119,7 @@ it("each call needs the privilege that the manual names, at every door", { timeo
   expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();
-  for (const user of users) {
+  for (const user of [...users, COPIER]) {
     sessions.set(user, await connect({ addresses: [node().rpc], user, password: PASSWORD }));
     clients.set(user, await IotdbClient.connect(node().iotdb ?? "", "V_0_13", { user, password: PASSWORD }));
   }

@@ -104,6 +104,17 @@ const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => strin
   QUERY_TOO_LARGE: (message) => `Error occurred in query process: ${message}`,
 };
 
+/** A target of INTO that has another type is a mistake in the statement there. */
+function asIotdbHasIt(error: RingtideError): RingtideError {
+  const { path, have, want, column } = error.details;
+  if (error.code !== "TYPE_MISMATCH" || typeof column !== "string") return error;
+  const [target, source] = [`${String(path)}[${String(want)}]`, `${column}[${String(have)}]`];
+  return new RingtideError(
+    "SQL_SEMANTIC",
+    `The data type of target path (${target}) is not compatible with the data type of source column (${source}).`,
+  );
+}
+
 /** Makes the statuses that the clients of a release understand. */
 export class Statuses {
   readonly #codes: Codes;
@@ -113,7 +124,7 @@ export class Statuses {
   }
 
   of(error: unknown): Status {
-    const known = asRingtideError(error);
+    const known = asIotdbHasIt(asRingtideError(error));
     const { code, message, details, spec } = known;
     return {
       code: refusedIn(error) === undefined ? this.#codes.ofError(known) : this.#codes.partlyRefused,

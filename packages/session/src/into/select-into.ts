@@ -68,10 +68,9 @@ export class SelectInto {
   ): Promise<readonly Target[]> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
-    const writer = new TargetWriter(async (blocks) => {
-      requireWritable(cluster.metaState);
+    const writer = new TargetWriter(async (blocks, isAligned) => {
       await this.#requireRights(session, blocks, request.sql);
-      return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks }, id));
+      return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
     });
     const watch = this.#guard.watch(session.principal, statement.select);
     try {
@@ -101,7 +100,7 @@ export class SelectInto {
     const targets = await targetsOf(statement, sources, pacer);
     const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
     await this.#requireRights(session, named, request.sql);
-    const existing = await fitTypes(targets, run);
+    const existing = await fitToSeries(targets, run, this.#guard);
     const blocks = this.#blocksOf(targets, run);
     const isRead = await readsAny(existing, sources, run);
     // The first attempt has perhaps changed what the second would read.
@@ -128,16 +127,25 @@ export class SelectInto {
 }
 
 /**
- * TYPE_MISMATCH when a target exists and cannot take its column. Returns the paths of the series that will be written:
- * a target may be an alias.
+ * Gives targets that exist the names and types of their series. TYPE_MISMATCH when one cannot take its column. Returns the
+ * paths of the series that will be written.
  */
-async function fitTypes(targets: readonly Target[], { session, query }: Run): Promise<ReadonlySet<string>> {
+async function fitToSeries(
+  targets: readonly Target[],
+  { session, query }: Run,
+  { rights }: Guard,
+): Promise<ReadonlySet<string>> {
   const paths = targets.map(({ path }) => path);
   const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
   const written = new Set<string>();
   for (const target of targets) {
     const { path, column } = target;
     const series = existing.get(path) ?? target;
+    const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
+    // Without rights on the whole device, aliases do not count.
+    if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
+      throw new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } });
+    target.measurement = series.measurement;
     if (written.has(series.path))
       throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`);
     written.add(series.path);
@@ -147,7 +155,7 @@ async function fitTypes(targets: readonly Target[], { session, query }: Run): Pr
       throw new RingtideError(
         "TYPE_MISMATCH",
         `INTO: ${path} is ${want}, and its column ${column.name} is ${have}: use CAST, or another target`,
-        { details: { path, have, want } },
+        { details: { path, have, want, column: column.name } },
       );
     target.type = series.type;
   }

@@ -10,9 +10,11 @@ const SHARED_BYTES = 64 * 1024;
 /** An error names no more targets. */
 const NAMED_TARGETS = 10;
 
+type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<unknown>;
+
 /** Writes blocks, and counts for each target what has been written. */
 export class TargetWriter {
-  readonly #write: (blocks: readonly DeviceBlock[]) => Promise<unknown>;
+  readonly #write: Write;
   readonly #underWay = new Set<Promise<void>>();
   readonly #written = new Set<Target>();
   #gathered: TargetBlock[] = [];
@@ -21,14 +23,15 @@ export class TargetWriter {
   /** Points of failed writes that may have taken effect. */
   #doubtfulPoints = 0;
 
-  constructor(write: (blocks: readonly DeviceBlock[]) => Promise<unknown>) {
+  constructor(write: Write) {
     this.#write = write;
   }
 
   /** Resolves when there is room for the next block. Throws once a write has failed. */
   async add(block: TargetBlock): Promise<void> {
     const bytes = bytesOf(block);
-    if (this.#gatheredBytes + bytes > SHARED_BYTES) await this.#send();
+    const isOther = isAligned([block]) !== isAligned(this.#gathered);
+    if (isOther || this.#gatheredBytes + bytes > SHARED_BYTES) await this.#send();
     this.#gathered.push(block);
     this.#gatheredBytes += bytes;
     if (bytes >= SHARED_BYTES) await this.#send();
@@ -54,7 +57,10 @@ export class TargetWriter {
 
   async #writeAndCount(blocks: readonly TargetBlock[]): Promise<void> {
     try {
-      await this.#write(blocks.map(({ block }) => block));
+      await this.#write(
+        blocks.map(({ block }) => block),
+        isAligned(blocks),
+      );
     } catch (error) {
       const failure = asRingtideError(error);
       this.#failure ??= failure;
@@ -95,6 +101,11 @@ export class TargetWriter {
 /** The memory of a block that waits. */
 export function bytesOf({ block: { block, device, measurements } }: TargetBlock): number {
   return block.length + device.length + 64 * (measurements.length + 1);
+}
+
+/** One write has only blocks of one kind. */
+function isAligned(blocks: readonly TargetBlock[]): boolean {
+  return blocks[0]?.targets[0]?.isAligned === true;
 }
 
 function sumOf(numbers: readonly number[]): number {

@@ -16,9 +16,11 @@ export interface Target {
   readonly column: SourcedColumn;
   /** The place of the column in the batches. */
   readonly place: number;
+  /** As INTO has it. */
   readonly path: string;
   readonly device: string;
-  readonly measurement: string;
+  /** That of the path, until it turns out to be an alias. */
+  measurement: string;
   readonly isAligned: boolean;
   /** That of the column, until the series turns out to have a wider one. */
   type: ResultColumn["type"];
