@@ -40,6 +40,8 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   loadConfiguration: "LOAD CONFIGURATION",
   killQuery: "KILL QUERY 999999",
   setTracing: "TRACING OFF",
+  createContinuousQuery: "CREATE CQ made BEGIN SELECT count(s) INTO root.a.d(counted) FROM root.a.d GROUP BY (1d) END",
+  dropContinuousQuery: "DROP CQ made",
   createUser: "CREATE USER made 'secret'",
   setPassword: "ALTER USER other SET PASSWORD 'secret'",
   dropUser: "DROP USER made",

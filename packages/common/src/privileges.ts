@@ -37,6 +37,7 @@ export const CLUSTER_PRIVILEGES = [
   "DROP_TRIGGER",
   "START_TRIGGER",
   "STOP_TRIGGER",
+  // Continuous queries need these.
   "CREATE_CONTINUOUS_QUERY",
   "DROP_CONTINUOUS_QUERY",
   // Ours: to look at the cluster's state and metrics, to look after it, and to copy rows to tables outside.

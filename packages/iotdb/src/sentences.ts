@@ -67,6 +67,23 @@ const SENTENCES: readonly (readonly [ours: RegExp, theirs: (one?: string, two?: 
     () =>
       `select into: the i of \${i} should be greater than 0 and equal to or less than the length of queried path prefix.`,
   ],
+  [
+    /a continuous query needs RESAMPLE EVERY/,
+    () => "CQ: At least one of the parameters `every_interval` and `group_by_interval` needs to be specified.",
+  ],
+  [
+    /EVERY is (\d+) \w+, and has to be at least (\d+)/,
+    (every, least) =>
+      `CQ: Every interval [${every}] should not be lower than the \`continuous_query_minimum_every_interval\` [${least}] configured.`,
+  ],
+  [/the range of a run is empty/, () => "CQ: The start time offset should be greater than 0."],
+  [/RANGE ends before it begins/, () => "CQ: The start time offset should be greater than end time offset."],
+  [/RANGE is shorter than EVERY/, () => "CQ: The start time offset should be greater than or equal to every interval."],
+  [/a continuous query needs INTO/, () => "CQ: The query body misses an INTO clause."],
+  [/GROUP BY has no range in a continuous/, () => "CQ: Specifying time range in GROUP BY TIME clause is prohibited."],
+  [/WHERE cannot be about time in a continuous/, () => "CQ: Specifying time filters in the query body is prohibited."],
+  [/such a continuous query takes one aggregate/, () => "CQ: CQ currently does not support multiple result columns."],
+  [/LEVEL \d+ is below the path of FROM/, () => "CQ: Level should not exceed the <from_prefix> length."],
 ];
 
 /** Puts IoTDB's sentence, if there is one, in front of a message. */

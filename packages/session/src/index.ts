@@ -4,6 +4,7 @@ export type { LogInRequest } from "./access/log-ins.ts";
 export { NEEDS } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export type { ColumnsWritten, DeviceRows, SentRows } from "./column-writes.ts";
+export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";
 export { DIALECTS } from "./dialects/index.ts";
 export type { CallCounts, Door, DoorHost, OpenDoor, ServingNode } from "./door.ts";

@@ -9,6 +9,7 @@ import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { type ColumnsWritten, type SentRows, writeColumns } from "./column-writes.ts";
+import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
 import { OpenSessions } from "./open-sessions.ts";
@@ -56,11 +57,13 @@ export class SessionService {
       },
     });
     const queries = new Queries(options, gate);
+    const into = new SelectInto(options, queries, this.#guard);
     this.#executors = {
       cluster: options.cluster,
       guard: this.#guard,
       queries,
-      into: new SelectInto(options, queries, this.#guard),
+      into,
+      continuous: new ContinuousQueries(options, { guard: this.#guard, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options.cluster, options.clock),
       access: new AccessStatements(options),
@@ -72,6 +75,10 @@ export class SessionService {
   /** How long a query may take whose client does not say it. */
   get queryTimeoutMs(): number {
     return this.#options.queryTimeoutMs;
+  }
+
+  get continuous(): Pick<ContinuousQueries, "states"> {
+    return this.#executors.continuous;
   }
 
   get sessionCount(): number {
@@ -219,6 +226,7 @@ export class SessionService {
   /** Cancels all statements, and closes all sessions. */
   shutdown(): void {
     this.#sweep.cancel();
+    this.#executors.continuous.stop();
     this.#sessions.closeAll();
   }
 }

@@ -6,6 +6,7 @@ import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
 import { notesOn } from "./access/view.ts";
+import type { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { type Extension, showExtensions } from "./extensions.ts";
 import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
@@ -23,6 +24,7 @@ export interface Executors {
   readonly guard: Guard;
   readonly queries: Queries;
   readonly into: SelectInto;
+  readonly continuous: ContinuousQueries;
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
   readonly access: AccessStatements;
@@ -125,7 +127,6 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     shown(showDataNodes(await cluster.clusterStatus(), session.dialect.lists)),
   showFunctions: extensions,
   showTriggers: extensions,
-  showContinuousQueries: extensions,
   showTemplates: extensions,
 
   insert: change((statement, execution) => {
@@ -179,6 +180,14 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     const changed = await guard.recorded(session.principal, "order", request.sql, async () => loadConfiguration());
     return session.dialect.lists.hasReloadedKeys ? shown(showReloaded(changed)) : done(changed.length);
   },
+
+  createContinuousQuery: numbered(async ({ name }, id, { session, request, continuous }) => ({
+    affected: await continuous.create(session, id, name, request.sql),
+  })),
+  dropContinuousQuery: numbered(async ({ name }, id, { continuous }) => ({
+    affected: await continuous.drop(id, name),
+  })),
+  showContinuousQueries: async (_, { session, request, continuous }) => shown(await continuous.show(session, request)),
 
   createUser: access,
   dropUser: access,

@@ -250,7 +250,7 @@ export class AccessRules extends SelectRules {
   });
 
   /** The name of a user or role. A bare word can look like a path (`root`), a number or a date. */
-  private readonly accessName: ParserMethod<[], IToken> = this.RULE("accessName", () =>
+  protected readonly accessName: ParserMethod<[], IToken> = this.RULE("accessName", () =>
     this.OR([
       { ALT: () => this.CONSUME(Word) },
       { ALT: () => this.CONSUME(SingleQuoted) },

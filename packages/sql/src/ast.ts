@@ -227,6 +227,25 @@ export interface DeleteDataStatement {
   readonly to: TimeExpression | undefined;
 }
 
+export interface CreateContinuousQueryStatement {
+  readonly kind: "createContinuousQuery";
+  readonly name: string;
+  readonly every: Duration;
+  /** The range of a run begins and ends so long before its time. */
+  readonly startBefore: Duration;
+  readonly endBefore: Duration;
+  /** The time of a run. None is earlier. */
+  readonly boundary: TimeExpression;
+  /** The boundary is where the range of that run begins, as in release 0.13. */
+  readonly boundaryBeginsRange: boolean;
+  /** TIMEOUT POLICY DISCARD: of the runs that are due, only the newest is done. */
+  readonly discards: boolean;
+  /** It says nothing of time: each run gives it its range. */
+  readonly body: SelectIntoStatement;
+  /** The query as release 0.13 shows it. Undefined when that release could not say it. */
+  readonly earlierText: string | undefined;
+}
+
 /** A user or a role. */
 export type Grantee = "user" | "role";
 
@@ -265,6 +284,9 @@ export type Statement =
   | InsertStatement
   | CreateTimeseriesStatement
   | DeleteDataStatement
+  | CreateContinuousQueryStatement
+  | { readonly kind: "dropContinuousQuery"; readonly name: string }
+  | { readonly kind: "showContinuousQueries" }
   /** Series of one device. They are created together or not at all, and stored like others. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
   | { readonly kind: "createStorageGroup"; readonly path: string }
@@ -298,7 +320,7 @@ export type Statement =
   | { readonly kind: "countDevices" | "countStorageGroups"; readonly path: PathText | undefined }
   | { readonly kind: "showVersion" | "showDataNodes" }
   /** What IoTDB can be extended by. Here there are only functions, and no others can be added. */
-  | { readonly kind: "showFunctions" | "showTriggers" | "showContinuousQueries" | "showTemplates" }
+  | { readonly kind: "showFunctions" | "showTriggers" | "showTemplates" }
   /** `ttlMs` undefined: points no longer expire. */
   | { readonly kind: "setTtl"; readonly path: string; readonly ttlMs: number | undefined }
   /** `paths` undefined: all storage groups. */

@@ -148,6 +148,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.newAlignedTimeseries) },
       { ALT: () => this.SUBRULE(this.newUser) },
       { ALT: () => this.SUBRULE(this.newRole) },
+      { ALT: () => this.SUBRULE(this.newContinuousQuery) },
     ]);
   });
 
@@ -289,6 +290,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.oldTimeseries) },
       { ALT: () => this.SUBRULE(this.oldUser) },
       { ALT: () => this.SUBRULE(this.oldRole) },
+      { ALT: () => this.SUBRULE(this.oldContinuousQuery) },
     ]);
   });
 

@@ -1,4 +1,5 @@
 import type { ParserMethod } from "chevrotain";
+import { RANGE_OF_RUN } from "./continuous.ts";
 import { FillRules } from "./fill-rules.ts";
 import { type Operand, placeBetween, placeOf } from "./operand.ts";
 import { rowWindowsOf } from "./row-windows.ts";
@@ -10,6 +11,9 @@ const MAX_OF_SEVERAL = 30;
 
 /** Rules of GROUP BY. */
 export class GroupingRules extends FillRules {
+  /** In the body of a continuous query, whose windows have no range. */
+  protected isContinuous = false;
+
   protected readonly groupBy: ParserMethod<[], ClauseBody> = this.RULE("groupBy", () => {
     this.CONSUME(K.GROUP);
     this.CONSUME(K.BY);
@@ -71,13 +75,9 @@ export class GroupingRules extends FillRules {
   });
 
   private readonly groupByTime: ParserMethod<[], ClauseBody> = this.RULE("groupByTime", () => {
-    this.CONSUME(OpenRound);
-    const left = this.OR([{ ALT: () => this.CONSUME(OpenSquare) }, { ALT: () => this.CONSUME1(OpenRound) }]);
-    const start = this.SUBRULE(this.time);
-    this.CONSUME(Comma);
-    const end = this.SUBRULE1(this.time);
-    const right = this.OR1([{ ALT: () => this.CONSUME(CloseRound) }, { ALT: () => this.CONSUME(CloseSquare) }]);
-    this.CONSUME1(Comma);
+    this.OPTION3(() => this.CONSUME(K.TIME));
+    const open = this.CONSUME(OpenRound);
+    const range = this.OPTION4(() => this.SUBRULE(this.timeRange));
     const interval = this.SUBRULE(this.duration);
     const step = this.OPTION(() => {
       this.CONSUME2(Comma);
@@ -95,17 +95,33 @@ export class GroupingRules extends FillRules {
       return this.SUBRULE(this.levels);
     });
     return this.ACTION((): ClauseBody => {
-      const bounds = left.image + right.image;
-      if (bounds !== "[)" && bounds !== "(]") {
-        const place = placeBetween(left, right);
-        throw new Fault(
-          "SQL_SEMANTIC",
-          place,
-          "a range of GROUP BY is [start, end) or (start, end]: exactly one end belongs to it",
-        );
-      }
-      const groupBy = { start, end, bounds, interval, step: step ?? interval } as const;
+      if (range === undefined && !this.isContinuous)
+        throw new Fault("SQL_SEMANTIC", placeOf(open), "GROUP BY needs a range of time here: ([start, end), 1h)");
+      const groupBy = { ...(range ?? RANGE_OF_RUN), interval, step: step ?? interval };
       return { kind: "groupByTime", groupBy, levels, fill };
     });
   });
+
+  private readonly timeRange: ParserMethod<[], typeof RANGE_OF_RUN> = this.RULE("timeRange", () => {
+    const left = this.OR([{ ALT: () => this.CONSUME(OpenSquare) }, { ALT: () => this.CONSUME(OpenRound) }]);
+    const start = this.SUBRULE(this.time);
+    this.CONSUME(Comma);
+    const end = this.SUBRULE1(this.time);
+    const right = this.OR1([{ ALT: () => this.CONSUME(CloseRound) }, { ALT: () => this.CONSUME(CloseSquare) }]);
+    this.CONSUME1(Comma);
+    return this.ACTION(() => {
+      const bounds = left.image + right.image;
+      if (bounds === "[)" || bounds === "(]") return { start, end, bounds } as const;
+      throw new Fault(
+        "SQL_SEMANTIC",
+        placeBetween(left, right),
+        "a range of GROUP BY is [start, end) or (start, end]: exactly one end belongs to it",
+      );
+    });
+  });
+
+  protected override restart(): void {
+    super.restart();
+    this.isContinuous = false;
+  }
 }

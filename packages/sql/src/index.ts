@@ -2,6 +2,7 @@ export * from "./ast.ts";
 export { ownPath, spelledName } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, monthAdder } from "./calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
+export { roughTicks } from "./continuous.ts";
 export type { TypeName } from "./data-types.ts";
 export { callOf, isDevice, literalIn, selectedSeries, seriesIn, singleTime, timeIn } from "./expressions.ts";
 export {

@@ -1,11 +1,11 @@
 import type { ParserMethod } from "chevrotain";
-import { AccessRules } from "./access-rules.ts";
 import type { Statement } from "./ast.ts";
+import { ContinuousRules } from "./continuous-rules.ts";
 import { exactPathOf } from "./operand.ts";
 import { Comma, K, RootPath } from "./tokens.ts";
 
 /** Rules of the statements that look after a running cluster. */
-export class MaintenanceRules extends AccessRules {
+export class MaintenanceRules extends ContinuousRules {
   protected readonly flush: ParserMethod<[], Statement> = this.RULE("flush", (): Statement => {
     const storageGroups: string[] = [];
     this.CONSUME(K.FLUSH);

@@ -25,6 +25,8 @@ export interface Syntax {
   readonly tracesRows: boolean;
   /** INTO refuses what IoTDB refuses in its form, such as placeholders beside aggregates. */
   readonly limitsInto: boolean;
+  /** Whose defaults continuous queries have: ours, those of release 0.13, or those from 1.0 on. */
+  readonly schedules: "own" | "earlier" | "later";
 }
 
 export const OWN_SYNTAX: Syntax = {
@@ -41,4 +43,5 @@ export const OWN_SYNTAX: Syntax = {
   hasDisableAlign: false,
   tracesRows: false,
   limitsInto: false,
+  schedules: "own",
 };

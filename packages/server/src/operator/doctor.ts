@@ -2,6 +2,7 @@ import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem } from "@ringtide/proto";
 import type { Serving } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
+import { continuousProblems } from "./continuous-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
 import { exportProblems } from "./export-problems.ts";
 import { collectFacts, type Evidence } from "./facts.ts";
@@ -14,12 +15,14 @@ import { syncProblems } from "./sync-problems.ts";
 const PAUSE_MS = 1000;
 
 /** Looks at the cluster twice, and says what is wrong. */
-export async function examine({ cluster, clock, config }: Serving): Promise<DoctorReport> {
+export async function examine({ cluster, clock, config, sessions }: Serving): Promise<DoctorReport> {
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
   const backups = { lastBackup: cluster.metaState.backups.last, backupMaxAgeHours: config.backupMaxAgeHours };
   const { isReadOnly } = cluster.metaState;
-  return { problems: problemsOf({ ...(await collectFacts(cluster)), ...backups, isReadOnly, earlier }) };
+  const facts = await collectFacts(cluster);
+  const continuousQueries = await sessions.continuous.states(facts.statuses.values());
+  return { problems: problemsOf({ ...facts, continuousQueries, ...backups, isReadOnly, earlier }) };
 }
 
 /** All that is wrong, and what to do about it. */
@@ -32,6 +35,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     syncProblems,
     exportProblems,
     backupProblems,
+    continuousProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
 }

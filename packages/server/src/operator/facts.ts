@@ -9,6 +9,7 @@ import {
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
 import type { CopyFeed, ExportTask, LastBackup } from "@ringtide/proto";
+import type { ContinuousState } from "@ringtide/session";
 
 /** What a node reported. Undefined for a node that did not answer. */
 export type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
@@ -36,6 +37,7 @@ export interface ClusterFacts extends PlannedCluster {
 export interface Evidence extends ClusterFacts {
   /** What the nodes reported a second before, to tell what goes on from what stands still. */
   readonly earlier: Statuses;
+  readonly continuousQueries?: readonly ContinuousState[];
   readonly lastBackup?: LastBackup | undefined;
   /** Of the node that is asked. */
   readonly backupMaxAgeHours?: number;

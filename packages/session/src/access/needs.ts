@@ -1,6 +1,12 @@
 import { PathPattern, type PathPrivilege, type Privilege } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
-import { fixedTargets, type PathText, type SelectStatement, type Statement } from "@ringtide/sql";
+import {
+  fixedTargets,
+  type PathText,
+  type SelectIntoStatement,
+  type SelectStatement,
+  type Statement,
+} from "@ringtide/sql";
 
 /** A privilege that a call needs. `path` may have wildcards: all that it stands for has to be allowed. */
 export type Need = NeedOfAll | NeedOfSome;
@@ -51,10 +57,15 @@ const reads = (statement: SelectStatement) =>
     new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
   );
 
+const copies = ({ select, into }: SelectIntoStatement) => [
+  ...reads(select),
+  ...on("INSERT_TIMESERIES", fixedTargets(into)),
+];
+
 export const NEEDS: Needs = {
   select: reads,
   // Targets with placeholders are judged when the query has found its series.
-  selectInto: ({ select, into }) => [...reads(select), ...on("INSERT_TIMESERIES", fixedTargets(into))],
+  selectInto: copies,
   explain: ({ select }) => reads(select),
   showStorageGroup: listsPath,
   showTimeseries: listsPath,
@@ -72,7 +83,6 @@ export const NEEDS: Needs = {
   // They say nothing about data.
   showFunctions: () => [],
   showTriggers: () => [],
-  showContinuousQueries: () => [],
   showTemplates: () => [],
 
   insert: ({ device, measurements }) =>
@@ -100,6 +110,11 @@ export const NEEDS: Needs = {
   clearCache: needs("MAINTAIN"),
   setMode: needs("MAINTAIN"),
   loadConfiguration: needs("MAINTAIN"),
+
+  createContinuousQuery: ({ body }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...copies(body)],
+  dropContinuousQuery: needs("DROP_CONTINUOUS_QUERY"),
+  // Everybody sees his own.
+  showContinuousQueries: () => [],
 
   createUser: needs("CREATE_USER"),
   dropUser: needs("DELETE_USER"),

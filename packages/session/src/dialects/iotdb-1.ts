@@ -18,6 +18,7 @@ export const IOTDB_1: Dialect = {
     signsEndNames: true,
     tracesRows: true,
     ttlIsBelow: true,
+    schedules: "later",
   },
   writes: { ...IOTDB_WRITES, newNumbers: "double", castsNumbers: true, separatesQueries: false },
   answers: {

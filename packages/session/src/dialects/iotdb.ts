@@ -4,7 +4,13 @@ import type { ListStyle, WriteStyle } from "./dialect.ts";
 
 /** What all releases of IoTDB have in common. */
 
-export const IOTDB_SYNTAX: Syntax = { ...OWN_SYNTAX, followsCalendar: false, allowsDay31: true, limitsInto: true };
+export const IOTDB_SYNTAX: Syntax = {
+  ...OWN_SYNTAX,
+  followsCalendar: false,
+  allowsDay31: true,
+  limitsInto: true,
+  schedules: "earlier",
+};
 
 export const IOTDB_WRITES: WriteStyle = {
   repeatsRequests: false,

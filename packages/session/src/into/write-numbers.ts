@@ -13,6 +13,11 @@ export class WriteNumbers {
     this.#last = after;
   }
 
+  /** The highest number that was given out. */
+  get last(): number {
+    return this.#last;
+  }
+
   async write<T>(send: (request: RequestId) => Promise<T>): Promise<T> {
     const sequence = ++this.#last;
     const [oldest = sequence] = this.#open;

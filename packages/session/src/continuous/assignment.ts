@@ -1,0 +1,106 @@
+import {
+  type ClusterFront,
+  type ContinuousProgress,
+  type ContinuousQuery,
+  MAX_CONTINUOUS_ERROR_LENGTH,
+} from "@ringtide/cluster";
+import { FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
+import { WriteNumbers } from "../into/write-numbers.ts";
+import type { Schedule } from "./schedule.ts";
+
+/** A request number has the attempt above, and the count of its writes below. Both fit into 53 bits for decades. */
+const WRITES_PER_ATTEMPT = 2 ** 26;
+const FIRST_PAUSE_MS = 500;
+const LONGEST_PAUSE_MS = 30_000;
+
+/** A continuous query on the node that runs it, for one attempt. */
+export class Assignment {
+  /** As it was when the attempt began. */
+  readonly query: ContinuousQuery;
+  readonly session: number;
+  /** A group that has taken one of these writes refuses those of all earlier attempts. */
+  readonly numbers: WriteNumbers;
+  /** Aborts when the attempt is over. */
+  readonly over = new AbortController();
+  /** The borders of `progress`. */
+  next: bigint | undefined;
+  last: bigint | undefined;
+  isRunning = false;
+  /** After a failure, by the monotonic clock. */
+  notBeforeMs = 0;
+  readonly #notes: ClusterFront["progressNotes"];
+  #progress: ContinuousProgress;
+  #serial: number;
+  #failure: RingtideError | undefined;
+  #pauseMs = FIRST_PAUSE_MS;
+
+  constructor(query: ContinuousQuery, notes: ClusterFront["progressNotes"]) {
+    const { place, attempt, progress, serial } = query;
+    this.query = query;
+    this.session = FIRST_RESERVED_SESSION + place;
+    this.numbers = new WriteNumbers(this.session, attempt * WRITES_PER_ATTEMPT);
+    this.#notes = notes;
+    this.#progress = progress;
+    this.#serial = serial;
+    this.#readBorders();
+  }
+
+  /** True when its numbers come near those of the next attempt. */
+  get isUsedUp(): boolean {
+    return this.numbers.last % WRITES_PER_ATTEMPT > WRITES_PER_ATTEMPT / 2;
+  }
+
+  /** Call it when all points of the run are written. */
+  done(border: bigint, schedule: Schedule): void {
+    const { trouble: _, ...progress } = this.#progress;
+    this.#failure = undefined;
+    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#note({ ...progress, last: String(border), next: String(schedule.after(border)) });
+  }
+
+  /** Leaves out the runs before a border. */
+  skipTo(border: bigint, schedule: Schedule): void {
+    const runs = schedule.runsBetween(this.next ?? schedule.first, border);
+    if (runs > 0) this.#note({ ...this.#progress, next: String(border), skipped: this.#progress.skipped + runs });
+  }
+
+  /** The runs from this border on count as not done. */
+  goBackTo(border: bigint): void {
+    const { last: _, ...progress } = this.#progress;
+    this.#note({ ...progress, next: String(border) });
+  }
+
+  /** Returns false when the run before has failed in the same way. Then the meta group is told nothing. */
+  failed(error: RingtideError, nowMs: number): boolean {
+    this.notBeforeMs = nowMs + this.#pauseMs;
+    this.#pauseMs = Math.min(this.#pauseMs * 2, LONGEST_PAUSE_MS);
+    const { code, message } = error;
+    const trouble = isLasting(error) ? "lasting" : "passing";
+    if (this.#failure?.code === code && (trouble === "passing" || this.#failure.message === message)) return false;
+    this.#failure = error;
+    const text = `${code}: ${message}`.slice(0, MAX_CONTINUOUS_ERROR_LENGTH).toWellFormed();
+    this.#note({ ...this.#progress, error: text, trouble });
+    return true;
+  }
+
+  #note(progress: ContinuousProgress): void {
+    // It would take the place of a note of the next attempt.
+    if (this.over.signal.aborted) return;
+    const { place, attempt } = this.query;
+    this.#progress = progress;
+    this.#readBorders();
+    this.#notes.add({ place, attempt, serial: ++this.#serial, progress });
+  }
+
+  #readBorders(): void {
+    const { next, last } = this.#progress;
+    this.next = next === undefined ? undefined : BigInt(next);
+    this.last = last === undefined ? undefined : BigInt(last);
+  }
+}
+
+/** True when the run fails again until a person changes rights, series or the query. */
+function isLasting({ code, spec }: RingtideError): boolean {
+  if (code === "QUERY_CANCELLED" || code === "QUERY_TIMEOUT") return false;
+  return spec.judges !== undefined || code === "NO_PERMISSION";
+}

@@ -1,0 +1,194 @@
+import type { ContinuousQuery } from "@ringtide/cluster";
+import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import type { Guard } from "../access/guard.ts";
+import type { SelectInto } from "../into/select-into.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import { Session } from "../session.ts";
+import { Assignment } from "./assignment.ts";
+import { type Definition, type Definitions, statementFor } from "./definition.ts";
+import { longestTtlMs } from "./source-ttl.ts";
+
+export interface RunnerParts {
+  readonly guard: Guard;
+  readonly into: SelectInto;
+  readonly definitions: Definitions;
+}
+
+/** A full hour must not become a peak of load. */
+const MAX_RUNS = 2;
+const LOOK_EVERY_MS = 100;
+/** One look parses no more queries, so that it does not hold up the main loop. */
+const MAX_READ_AT_ONCE = 20;
+const RENEW_PAUSE_MS = 1000;
+/** When all clocks are set back by more, the runs of that time are done again. */
+const SET_BACK_MS = 60_000n;
+
+/** Runs the continuous queries that the meta group has given to this node. */
+export class Runner {
+  readonly #options: SessionServiceOptions;
+  readonly #parts: RunnerParts;
+  /** By place. Who has waited longest for his turn comes first. */
+  readonly #own = new Map<number, Assignment>();
+  readonly #defined = new WeakMap<Assignment, Definition>();
+  #followed: readonly ContinuousQuery[] | undefined;
+  /** An earlier process of this node may have used the numbers of attempts before this one. Undefined: of all. */
+  #firstAttempt: number | undefined;
+  #renewAtMs = 0;
+  #lookAtMs = 0;
+  #runs = 0;
+  #isStopped = false;
+
+  constructor(options: SessionServiceOptions, parts: RunnerParts) {
+    this.#options = options;
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    if (this.#isStopped) return;
+    this.#follow();
+    if (this.#own.size > 0 && this.#options.clock.monotonicMs() >= this.#lookAtMs) this.#startDue();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const { over } of this.#own.values()) over.abort();
+    this.#own.clear();
+  }
+
+  /** Takes up the queries that this node has got, and ends those that it has lost. */
+  #follow(): void {
+    const { metaState, self, progressNotes } = this.#options.cluster;
+    if (metaState.continuousQueries === this.#followed || this.#isStopped) return;
+    this.#followed = metaState.continuousQueries;
+    const own = this.#followed.filter(({ node, isOrphan }) => node === self && isOrphan !== true);
+    const attempts = new Map(own.map(({ place, attempt }) => [place, attempt]));
+    for (const [place, { query, over }] of this.#own) {
+      if (attempts.get(place) === query.attempt) continue;
+      over.abort();
+      this.#own.delete(place);
+    }
+    for (const query of own)
+      if (!this.#own.has(query.place)) this.#own.set(query.place, new Assignment(query, progressNotes));
+  }
+
+  #startDue(): void {
+    const { cluster, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    this.#lookAtMs = nowMs + LOOK_EVERY_MS;
+    // Until a majority is heard, the node knows only its own clock.
+    if (cluster.time.agreedMs === undefined || cluster.metaState.isReadOnly) return;
+    const now = cluster.time.nowTicks();
+    const setBack = cluster.time.isSure ? now + SET_BACK_MS * TICKS_PER_MS[this.#options.precision] : undefined;
+    let read = 0;
+    for (const assignment of this.#own.values()) {
+      if (this.#runs >= MAX_RUNS) return;
+      if (assignment.isRunning || nowMs < assignment.notBeforeMs) continue;
+      if (!this.#defined.has(assignment) && ++read > MAX_READ_AT_ONCE) continue;
+      const definition = this.#definitionOf(assignment);
+      if (definition === undefined) continue;
+      const { schedule } = definition;
+      if (setBack !== undefined && assignment.last !== undefined && assignment.last > setBack)
+        assignment.goBackTo(now < schedule.first ? schedule.first : schedule.after(now));
+      if ((assignment.next ?? schedule.first) <= now && this.#hasFreshNumbers(assignment, nowMs))
+        void this.#take(assignment, definition, now);
+    }
+  }
+
+  #definitionOf(assignment: Assignment): Definition | undefined {
+    const known = this.#defined.get(assignment);
+    if (known !== undefined) return known;
+    const definition = this.#parts.definitions.of(assignment.query.order);
+    if (definition instanceof RingtideError) return void this.#failed(assignment, definition);
+    this.#defined.set(assignment, definition);
+    return definition;
+  }
+
+  /** Asks for a new attempt when this one will not do. */
+  #hasFreshNumbers({ query, isUsedUp }: Assignment, nowMs: number): boolean {
+    const first = this.#firstAttempt;
+    if (first !== undefined && query.attempt < first) return false;
+    if (first !== undefined && !isUsedUp) return true;
+    if (nowMs >= this.#renewAtMs) void this.#renew();
+    return false;
+  }
+
+  async #renew(): Promise<void> {
+    const { cluster, clock, logger } = this.#options;
+    this.#renewAtMs = Number.POSITIVE_INFINITY;
+    try {
+      const command = { kind: "renewContinuousQueries", node: cluster.self } as const;
+      this.#firstAttempt = (await cluster.coordinator.writeMeta(undefined, command)).affected;
+    } catch (error) {
+      logger.warn("continuous queries wait for the meta group", { reason: asRingtideError(error).message });
+    } finally {
+      this.#renewAtMs = clock.monotonicMs() + RENEW_PAUSE_MS;
+    }
+  }
+
+  /** One turn of a query. Never rejects. */
+  async #take(assignment: Assignment, definition: Definition, now: bigint): Promise<void> {
+    const { place } = assignment.query;
+    assignment.isRunning = true;
+    this.#runs++;
+    try {
+      await this.#run(assignment, definition, now);
+    } catch (error) {
+      this.#failed(assignment, asRingtideError(error));
+    }
+    assignment.isRunning = false;
+    this.#runs--;
+    if (assignment.over.signal.aborted) return;
+    this.#own.delete(place);
+    this.#own.set(place, assignment);
+    // Not at once: a run may have been left out without a wait.
+    this.#options.clock.nextTurn(() => this.#startDue());
+  }
+
+  async #run(assignment: Assignment, definition: Definition, now: bigint): Promise<void> {
+    const { cluster, clock, queryTimeoutMs } = this.#options;
+    const { schedule, statement, dialect } = definition;
+    const { signal } = assignment.over;
+    // The query may have gone to another node, and its creator may have lost a privilege.
+    await cluster.coordinator.catchUpMeta("strong", new Deadline(clock, queryTimeoutMs), signal);
+    this.#follow();
+    if (signal.aborted || cluster.metaState.isReadOnly) return;
+    this.#skip(assignment, definition, now);
+    const border = assignment.next ?? schedule.first;
+    if (border > now) return;
+    const { user: name, zone, sql } = assignment.query.order;
+    const credential = cluster.metaState.access.credentialOf(name);
+    const principal = { name, credential, from: "", door: "client" } as const;
+    const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
+    const into = statementFor(statement.body, schedule.rangeOf(border));
+    const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong", signal } as const;
+    await this.#parts.guard.requireFor(session, into, sql);
+    await this.#parts.into.run(session, into, request, border, assignment.numbers);
+    assignment.done(border, schedule);
+  }
+
+  /** Leaves out the runs that DISCARD does not want, and those whose rows have all expired. */
+  #skip(assignment: Assignment, { schedule, statement }: Definition, now: bigint): void {
+    const { cluster, precision } = this.#options;
+    if (statement.discards) assignment.skipTo(schedule.upTo(now), schedule);
+    const { agreedMs } = cluster.time;
+    const ttlMs = longestTtlMs(statement.body.select, cluster.metaState);
+    if (ttlMs === undefined || agreedMs === undefined || ttlMs > agreedMs) return;
+    const living = schedule.firstReading(ticksOf(agreedMs - ttlMs, precision));
+    assignment.skipTo(living <= now ? living : schedule.after(now), schedule);
+  }
+
+  #failed(assignment: Assignment, error: RingtideError): void {
+    const { clock, logger } = this.#options;
+    if (assignment.over.signal.aborted) return;
+    // A write has met the read-only mode before this node knew of it.
+    if (error.code === "READ_ONLY") assignment.notBeforeMs = clock.monotonicMs() + RENEW_PAUSE_MS;
+    else if (assignment.failed(error, clock.monotonicMs())) {
+      const { name } = assignment.query.order;
+      logger.warn("a continuous query has failed, and is tried again", {
+        name,
+        code: error.code,
+        reason: error.message,
+      });
+    }
+  }
+}

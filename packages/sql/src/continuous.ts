@@ -1,0 +1,151 @@
+import { type Precision, TICKS_PER_MS } from "@ringtide/common";
+import type { IToken } from "chevrotain";
+import { nameOf } from "./access.ts";
+import type {
+  CreateContinuousQueryStatement,
+  Duration,
+  Expression,
+  GroupByTime,
+  ParseOptions,
+  Place,
+  SelectIntoStatement,
+  SelectStatement,
+  TimeExpression,
+} from "./ast.ts";
+import { placeOf } from "./operand.ts";
+import { OWN_SYNTAX } from "./syntax.ts";
+import { nodesOfTarget } from "./targets.ts";
+import { parseTimestamp } from "./times.ts";
+import { DurationText, Fault, K } from "./tokens.ts";
+
+export interface WrittenSpan {
+  readonly duration: Duration;
+  readonly text: string;
+  readonly place: Place;
+}
+
+export interface Resample {
+  readonly every?: WrittenSpan | undefined;
+  /** FOR */
+  readonly length?: WrittenSpan | undefined;
+  readonly boundary?: TimeExpression | undefined;
+  readonly range?: { readonly start: WrittenSpan; readonly end: WrittenSpan | undefined } | undefined;
+}
+
+interface WrittenQuery {
+  readonly name: IToken;
+  readonly resample: Resample;
+  readonly discards: boolean;
+  readonly body: SelectStatement | SelectIntoStatement;
+  /** From SELECT on. */
+  readonly tokens: readonly IToken[];
+  /** That of BEGIN. */
+  readonly place: Place;
+}
+
+/** Stands in the windows of a continuous query, until a run has its range. */
+export const RANGE_OF_RUN: Pick<GroupByTime, "start" | "end" | "bounds"> = {
+  start: { kind: "now", offset: -1n },
+  end: { kind: "now", offset: 0n },
+  bounds: "[)",
+};
+
+const MAX_NAME_LENGTH = 128;
+const LEAST_EVERY_MS = 1000n;
+const MONTH_MS = 30n * 86_400_000n;
+const NONE: Duration = { months: 0, ticks: 0n };
+/** A Monday at the beginning of a year: counted from its midnight, hours, days, weeks and months are those of the calendar. */
+const OWN_BOUNDARY = "2018-01-01";
+
+/** The length of a span in ticks, with 30 days for a month. */
+export function roughTicks({ months, ticks }: Duration, precision: Precision): bigint {
+  return ticks + BigInt(months) * MONTH_MS * TICKS_PER_MS[precision];
+}
+
+function refuse(place: Place, message: string): never {
+  throw new Fault("SQL_SEMANTIC", place, message);
+}
+
+/** Builds the statement, with the defaults of the client's release. */
+export function buildContinuousQuery(written: WrittenQuery, options: ParseOptions): CreateContinuousQueryStatement {
+  const { resample, discards, body, place } = written;
+  const { schedules } = options.syntax ?? OWN_SYNTAX;
+  const select = body.kind === "select" ? body : body.select;
+  const spans = spansOf(written, select.groupBy?.interval, options);
+  if (body.kind === "select") refuse(place, "a continuous query needs INTO");
+  if (select.groupBy !== undefined && select.groupBy.start !== RANGE_OF_RUN.start)
+    refuse(place, "GROUP BY has no range in a continuous query, because each run has its own: GROUP BY (1h)");
+  if (hasTime(select.where))
+    refuse(place, "WHERE cannot be about time in a continuous query: RANGE says what each run reads");
+  const isEarlier = schedules === "earlier" && resample.range === undefined;
+  if (isEarlier && body.into.form === "series") checkEarlier(select, place);
+  const origin = schedules === "own" ? parseTimestamp(OWN_BOUNDARY, options) : 0n;
+  return {
+    kind: "createContinuousQuery",
+    name: newName(written.name),
+    ...spans,
+    boundary: resample.boundary ?? (isEarlier ? { kind: "now", offset: 0n } : { kind: "ticks", value: origin }),
+    boundaryBeginsRange: isEarlier,
+    discards,
+    body,
+    earlierText: earlierText(written, select),
+  };
+}
+
+function spansOf(
+  { resample, place }: WrittenQuery,
+  interval: Duration | undefined,
+  { precision, syntax = OWN_SYNTAX }: ParseOptions,
+): Pick<CreateContinuousQueryStatement, "every" | "startBefore" | "endBefore"> {
+  const { length, range } = resample;
+  const ticks = (span: Duration) => roughTicks(span, precision);
+  const every = resample.every?.duration ?? interval;
+  if (every === undefined) refuse(place, "a continuous query needs RESAMPLE EVERY, or GROUP BY with an interval");
+  const least = LEAST_EVERY_MS * TICKS_PER_MS[precision];
+  if (ticks(every) < least)
+    refuse(resample.every?.place ?? place, `EVERY is ${every.ticks} ${precision}, and has to be at least ${least}`);
+  if (length !== undefined && range !== undefined) refuse(range.start.place, "FOR and RANGE say the same: use one");
+  const start = length ?? range?.start;
+  if (start === undefined) {
+    const windows = interval ?? every;
+    const longer = ticks(windows) > ticks(every) ? windows : every;
+    return { every, startBefore: { own: longer, earlier: windows, later: every }[syntax.schedules], endBefore: NONE };
+  }
+  const [startBefore, endBefore] = [start.duration, range?.end?.duration ?? NONE];
+  if (ticks(startBefore) === 0n) refuse(start.place, "the range of a run is empty");
+  if (ticks(startBefore) <= ticks(endBefore))
+    refuse(start.place, "RANGE ends before it begins: both count back from the time of the run, the longer one first");
+  if (range !== undefined && ticks(startBefore) < ticks(every))
+    refuse(start.place, "RANGE is shorter than EVERY, so rows between two runs would be left out");
+  return { every, startBefore, endBefore };
+}
+
+function hasTime(expression: Expression | undefined): boolean {
+  return expression?.kind === "time" || (expression?.kind === "call" && expression.inputs.some(hasTime));
+}
+
+/** What release 0.13 refuses. */
+function checkEarlier({ items, from: [from], groupByLevels }: SelectStatement, place: Place): void {
+  if (items.length > 1) refuse(place, "such a continuous query takes one aggregate");
+  const level = groupByLevels?.at(-1) ?? 0;
+  if (from !== undefined && level >= nodesOfTarget(from.text).length)
+    refuse(from.place, `LEVEL ${level} is below the path of FROM`);
+}
+
+function newName(token: IToken): string {
+  const name = nameOf(token);
+  if (name.length >= 1 && name.length <= MAX_NAME_LENGTH && !/[\p{C}\p{Zl}\p{Zp}]/u.test(name)) return name;
+  return refuse(placeOf(token), `a name needs 1 to ${MAX_NAME_LENGTH} characters, without control characters`);
+}
+
+/** The query as release 0.13 shows it. Undefined when that release could not say it. */
+function earlierText({ resample, tokens }: WrittenQuery, select: SelectStatement): string | undefined {
+  if (select.groupBy === undefined || select.where !== undefined || resample.range !== undefined) return undefined;
+  const at = (type: IToken["tokenType"]) => tokens.findLastIndex(({ tokenType }) => tokenType === type);
+  const items = tokens.slice(1, at(K.INTO)).map(({ image }) => image);
+  const interval = tokens.slice(at(K.GROUP)).find(({ tokenType }) => tokenType === DurationText)?.image;
+  const from = select.from.map(({ text }) => text).join(", ");
+  const levels = select.groupByLevels === undefined ? "" : `, level = ${select.groupByLevels.join(", ")}`;
+  const windows = `([now() - ${resample.length?.text ?? interval}, now()), ${interval})`;
+  return `select ${items.join("")} from ${from} group by ${windows}${levels}`;
+}
