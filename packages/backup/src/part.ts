@@ -1,4 +1,4 @@
-import { isPrefixPath } from "@ringtide/common";
+import { isPrefixPath, type Ttl, ttlsFor } from "@ringtide/common";
 import { RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
 import type { LinkedFile } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -19,7 +19,9 @@ export interface PartOptions extends FetchingOptions {
 
 /** All storage groups come first. The series of a device come before its rows. A loss that was accepted comes last. */
 export type PartPiece =
-  | { readonly kind: "storageGroup"; readonly path: string; readonly ttlMs: number | undefined }
+  | { readonly kind: "storageGroup"; readonly path: string }
+  /** A time to live that held for some of the part. */
+  | ({ readonly kind: "ttl" } & Ttl)
   | { readonly kind: "loss" }
   | { readonly kind: "series"; readonly series: readonly Series[] }
   | {
@@ -49,8 +51,8 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
   const sizes = groups.map((group) => bytesOf(group.files) + stateBytesOf([group]));
   requireRoom(`the largest group, in ${workDirectory},`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
   fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
-  for (const one of storageGroups)
-    yield { kind: "storageGroup", path: one, ttlMs: meta.ttls.find((ttl) => ttl.path === one)?.ttlMs };
+  for (const one of storageGroups) yield { kind: "storageGroup", path: one };
+  for (const ttl of ttlsFor(meta.ttls, path)) yield { kind: "ttl", ...ttl };
   const takes = (series: string) => isPrefixPath(path, series) && meta.isInStorageGroup(series);
   for (const group of groups) yield* readGroup(options, fetching, group, takes);
   if (filesOf(needed).some((file) => fetching.isLost(file))) yield { kind: "loss" };

@@ -8,7 +8,7 @@ import {
   type RestoreOptions,
   type RestorePlan,
 } from "@ringtide/cluster";
-import { agreementKeys, type Config, durationText, RingtideError, ticksOf } from "@ringtide/common";
+import { agreementKeys, type Config, durationText, RingtideError, ticksOf, ttlsFor } from "@ringtide/common";
 import { STATE_FILE } from "@ringtide/engine";
 import { Fetching, type FetchingOptions, freeBytesAt, missingIn, stateBytesOf } from "./fetching.ts";
 import { type BackedUpGroup, type Backup, bytesOf, filesOf, identityOf, metaOf, snapshotOf } from "./manifest.ts";
@@ -149,7 +149,7 @@ function membersOf({ restored }: RestorePlan, group: number): readonly number[] 
 
 function warnOfTtls({ backup, repository, ports }: NodeRestoreOptions): void {
   const files = backup.groups.flatMap((group) => group.files);
-  for (const { path, ttlMs } of metaOf(backup).ttls) {
+  for (const { path, ttlMs } of ttlsFor(metaOf(backup).ttls, "root")) {
     const beforeMs = ports.clock.wallMs() - ttlMs;
     const before = ticksOf(beforeMs, backup.cluster.precision);
     if (!files.some(({ from }) => BigInt(from) < before)) continue;

@@ -3,10 +3,12 @@ import type { FormationRecord } from "./base/members.ts";
 import type { NodeStatus } from "./base/status.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { DevicePlace, DeviceWrite, PatternDeletion, Written } from "./coordinator/data-router.ts";
+import type { NodeQueries } from "./coordinator/node-queries.ts";
 import type { ReadOptions, ReadView } from "./coordinator/read-view.ts";
 import type { ClusterTime } from "./health/cluster-time.ts";
 import type { SourceContacts } from "./health/source-contacts.ts";
 import type { MetaState } from "./meta/state.ts";
+import type { StorageGroupChange } from "./meta/storage-groups.ts";
 import type { LeaderTask } from "./tasks/leader-tasks.ts";
 import type { ProgressNotes } from "./tasks/progress-notes.ts";
 
@@ -19,7 +21,7 @@ export interface ClusterData {
   read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>): Promise<T>;
   placeOf(device: string): DevicePlace;
   /** Returns 1. STORAGE_GROUP_EXISTS when there is one at, above or below the path. */
-  createStorageGroup(path: string, request: RequestId | undefined): Promise<number>;
+  createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
   /** Closes all memtables. */
   flush(): Promise<void>;
   /** Starts merging data files: those that are due, or all. */
@@ -37,6 +39,7 @@ export interface ClusterFront {
     "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive"
   >;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
+  readonly queries: NodeQueries;
   readonly self: NodeId;
   readonly record: FormationRecord;
   /** Doors tell it of the clusters that send rows to this node. */

@@ -67,6 +67,8 @@ const FEATURES = {
   mode: 3,
   /** Times to live of any path, and settings of storage groups. */
   ttlOfPaths: 3,
+  /** Nodes tell each other their queries, and end them on request. */
+  nodeQueries: 3,
   /** Aliases, tags and other properties of series, their meanings and templates, and aligned devices. */
   seriesProperties: 3,
   /** The meta group keeps continuous queries, and nodes run them. */

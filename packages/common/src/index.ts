@@ -13,5 +13,6 @@ export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
 export * from "./time.ts";
+export * from "./ttls.ts";
 export { VERSION } from "./version.ts";
 export { readInSteps, syncOften, wrapDisk, wrapFile, writeAndSync } from "./wrap-disk.ts";

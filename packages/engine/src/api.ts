@@ -48,9 +48,9 @@ export type ApplyOutcome =
   | { readonly ok: true; readonly affected: number }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
-/** Points of this storage group with times before `from` have expired. */
+/** Points with times before `from` have expired, in the devices for which the time to live of `path` counts. */
 export interface Expired {
-  readonly storageGroup: string;
+  readonly path: string;
   readonly from: bigint;
 }
 

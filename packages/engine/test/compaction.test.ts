@@ -107,9 +107,9 @@ describe("a compaction", () => {
 
   it("is prepared by deletions in a file of which half has expired, and in no other", async () => {
     const host = await withFiles(3);
-    const expiredBy = (from: bigint) => host.engine.findExpired([{ storageGroup: "root.sg", from }]);
+    const expiredBy = (from: bigint) => host.engine.findExpired([{ path: "root.sg", from }]);
     expect(await host.engine.findExpired([])).toEqual([]);
-    expect(await host.engine.findExpired([{ storageGroup: "root.other", from: 1000n }])).toEqual([]);
+    expect(await host.engine.findExpired([{ path: "root.other", from: 1000n }])).toEqual([]);
     expect(await expiredBy(99n)).toEqual([]);
     const found = await expiredBy(100n);
     expect(found).toEqual([{ devices: expect.arrayContaining([DEVICE, OTHER]), to: 99n }]);

@@ -8,10 +8,13 @@ import {
   isPrefixPath,
   type Precision,
   splitSeries,
+  ttlsFor,
+  ttlTopOf,
 } from "@ringtide/common";
 import { blockBatch, type Column, type ColumnBatch, sliceBatch, typeName } from "@ringtide/tsfile";
 import { batchOf, inPrecision, type Rows, withColumns } from "../load/rows.ts";
 import { Writer } from "../load/writer.ts";
+import { ttlsOf } from "../ttls.ts";
 
 interface PartWriterOptions {
   readonly session: Session;
@@ -58,6 +61,7 @@ export class PartWriter {
 
   async take(piece: Exclude<PartPiece, { kind: "loss" }>): Promise<void> {
     if (piece.kind === "storageGroup") return this.#createStorageGroup(piece);
+    if (piece.kind === "ttl") return this.#tellOfTtl(piece);
     if (piece.kind === "series") for (const one of piece.series) this.#waiting.push(one);
     if (piece.kind === "rows" || this.#waiting.length >= MAX_WAITING_SERIES) await this.#createWaiting();
     if (piece.kind === "rows") await this.#write(piece);
@@ -69,8 +73,19 @@ export class PartWriter {
     return { points: this.#writer.points, series: this.#series, leftOut: this.#leftOut.size };
   }
 
-  /** Its time to live is not set: the rows that somebody has asked for might vanish at once. */
-  async #createStorageGroup({ path, ttlMs }: Of<"storageGroup">): Promise<void> {
+  /** It is not set: the rows that somebody has asked for might vanish at once. */
+  #tellOfTtl({ path, ttlMs }: Of<"ttl">): void {
+    const { say, as, path: top } = this.#options;
+    const target = isPrefixPath(top, ttlTopOf(path))
+      ? this.#renamed(path)
+      : isPrefixPath(ttlTopOf(path), as)
+        ? path
+        : as;
+    const set = `SET TTL TO ${target.replace(/!$/, "")} ${ttlMs}`;
+    say(`${path} had a time to live of ${durationText(ttlMs)}, which is not set: ${set}`);
+  }
+
+  async #createStorageGroup({ path }: Of<"storageGroup">): Promise<void> {
     const { session, say, as } = this.#options;
     // A part of a storage group that gets another name goes wherever the cluster puts it.
     const target = isPrefixPath(this.#options.path, path)
@@ -83,21 +98,14 @@ export class PartWriter {
         if (hasCode(error, "NO_PERMISSION")) say(`the storage group ${target} is not created: ${error.message}`);
         else if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
       });
-    if (ttlMs !== undefined)
-      say(
-        `${path} had a time to live of ${durationText(ttlMs)}, which is not set: SET TTL TO ${target ?? as} ${ttlMs}`,
-      );
     await this.#warnOfTtl(target ?? as);
   }
 
   async #warnOfTtl(target: string): Promise<void> {
     const { session, say } = this.#options;
     try {
-      for (const { values } of await (await session.execute("SHOW ALL TTL")).toArray()) {
-        const [path, ttlMs] = [String(values[0]), values[1]];
-        if (ttlMs !== null && isPrefixPath(path, target))
-          say(`${path} has a time to live of ${durationText(Number(ttlMs))} in the cluster: older rows will not show`);
-      }
+      for (const { path, ttlMs } of ttlsFor(await ttlsOf(session), target))
+        say(`${path} has a time to live of ${durationText(ttlMs)} in the cluster: older rows will not show`);
     } catch (error) {
       if (!hasCode(error, "NO_PERMISSION")) throw error;
       say(`whether ${target} has a time to live is not known: ${error.message}`);

@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
-import { isPrefixPath, RingtideError } from "@ringtide/common";
+import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
 import type { OwnerDoor } from "@ringtide/proto";
 import type { Difference, Sender } from "@ringtide/sender";
 import { ownerOf } from "../owner-key.ts";
+import { ttlsOf } from "../ttls.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_LINES = 1000;
@@ -23,8 +24,8 @@ interface VerifyOptions {
 /** Returns true when both clusters have the same, and prints what differs. */
 export async function verifyRows(options: VerifyOptions): Promise<boolean> {
   const { sender, dataDirectory, path, sends, signal, say, print } = options;
-  const limited = await storageGroupsWithTtl(dataDirectory);
-  const expires = (device: string) => limited.some((group) => isPrefixPath(group, device));
+  const ttlMsOf = ttlFinder(await ttlsOfOwner(dataDirectory));
+  const expires = (device: string) => ttlMsOf(device) !== undefined;
   if (sends) await sender.round(signal);
   else say("another sync client sends these rows: what differs is looked at again after its next rounds");
   const { devices, differences, hasMore } = await sender.verify(path, { sends, expires, signal });
@@ -37,13 +38,12 @@ export async function verifyRows(options: VerifyOptions): Promise<boolean> {
   return differences.length === 0;
 }
 
-async function storageGroupsWithTtl(dataDirectory: string): Promise<readonly string[]> {
+async function ttlsOfOwner(dataDirectory: string): Promise<readonly Ttl[]> {
   const { address, authorities } = JSON.parse(readFileSync(`${dataDirectory}/owner-door.json`, "utf8")) as OwnerDoor;
   const tls = authorities === undefined ? false : { authorities: readFileSync(authorities, "utf8") };
   const session = await connect({ addresses: [address], tls, ...ownerOf(dataDirectory) });
   try {
-    const groups = await (await session.execute("SHOW ALL TTL")).toArray();
-    return groups.flatMap(({ values: [group, ttl] }) => (ttl === null ? [] : [String(group)]));
+    return await ttlsOf(session);
   } finally {
     await session.close();
   }

@@ -50,6 +50,10 @@ export interface ReplicaStatus {
   readonly epoch?: number;
   /** Data files that still have data of groups that have split off. Missing when there are none. */
   readonly filesToClean?: number;
+  /** Its memtable is being written into a file. Missing otherwise. */
+  readonly isClosing?: boolean;
+  /** Compactions that have begun and are not done. Missing when there are none. */
+  readonly compactions?: number;
   /** How far the copies of the group's rows outside of the cluster are. Only the leader tells, and only if there are any. */
   readonly feeds?: readonly FeedStatus[];
   /** The replica has caught up since its start and answers reads. */

@@ -37,9 +37,11 @@ import {
 import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { requireWritable } from "../base/writable.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
 import type { GroupReader } from "./group-reader.ts";
@@ -147,6 +149,7 @@ export class DataRouter {
   }
 
   async write(given: DeviceWrite, request: RequestId | undefined): Promise<Written> {
+    requireWritable(this.#parts.metaState);
     const what = knows(this.#parts.metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
@@ -301,8 +304,8 @@ export class DataRouter {
     await Promise.all(metaState.table.groups.map(({ group }) => coordinator.compactFiles(group, all)));
   }
 
-  createStorageGroup(path: string, request: RequestId | undefined): Promise<number> {
-    return this.#storageGroups.create(path, request);
+  createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number> {
+    return this.#storageGroups.create(path, request, change);
   }
 
   /** Sends one write to each group that owns devices of `items`. */

@@ -2,6 +2,7 @@ import { hasCode, isPrefixPath, type RequestId, RingtideError, splitPath } from 
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import type { Coordinator } from "./coordinator.ts";
 
 /** Depth of the storage group that an insert creates: `root.a` for `root.a.b.c`. */
@@ -23,12 +24,12 @@ export class NewStorageGroups {
     this.#parts = parts;
   }
 
-  /** Its points expire after the default time to live, if there is one. */
-  async create(path: string, request: RequestId | undefined): Promise<number> {
+  /** Its points expire after the default time to live, if there is one and `change` has no other. */
+  async create(path: string, request: RequestId | undefined, change: StorageGroupChange = {}): Promise<number> {
     const { coordinator, options, metaState } = this.#parts;
     requireWritable(metaState);
     const ttl = options.defaultTtlMs === undefined ? {} : { ttlMs: options.defaultTtlMs };
-    return (await coordinator.writeMeta(request, { kind: "createStorageGroup", path, ...ttl })).affected;
+    return (await coordinator.writeMeta(request, { kind: "createStorageGroup", path, ...ttl, ...change })).affected;
   }
 
   /**

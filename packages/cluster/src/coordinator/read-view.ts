@@ -1,4 +1,4 @@
-import { type Deadline, type GroupNumber, isPrefixPath, type PathPattern, slotOf } from "@ringtide/common";
+import { type Deadline, type GroupNumber, type PathPattern, slotOf, ttlFinder } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -39,6 +39,7 @@ export class ReadView {
   readonly #parts: ReadViewParts;
   readonly #how: ReadOptions;
   readonly #table: PartitionTable;
+  #ttlMsOf: ((device: string) => number | undefined) | undefined;
 
   constructor(parts: ReadViewParts, how: ReadOptions) {
     this.clusterVersion = parts.metaState.clusterVersion;
@@ -92,6 +93,7 @@ export class ReadView {
   }
 
   ttlMsOf(device: string): number | undefined {
-    return this.#parts.metaState.ttls.find(({ path }) => isPrefixPath(path, device))?.ttlMs;
+    this.#ttlMsOf ??= ttlFinder(this.#parts.metaState.ttls);
+    return this.#ttlMsOf(device);
   }
 }

@@ -25,6 +25,7 @@ import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { Flaw } from "../base/flaw.ts";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
+import { requireWritable } from "../base/writable.ts";
 import { makeOnlyVoter } from "../group/force.ts";
 import type { GroupShares, SnapshotNeeds } from "../group/group-host.ts";
 import {
@@ -53,6 +54,7 @@ interface Agreed {
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: number;
   readonly writeRules: WriteRules;
+  readonly isReadOnly: boolean;
   readonly exports: AgreedExports;
   /** The log index of a group's last split; 0 when it has never split. */
   epochOf(group: GroupNumber): number;
@@ -214,6 +216,8 @@ export class DataGroup implements GroupReplica {
     // Only the check names the columns of a repeat that do not fit, and it cannot do that yet.
     if (!leaderReady && isImport(request.payload))
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
+    // The node that sends the write may have been away when the cluster became read-only.
+    requireWritable(agreed);
     this.#requireRoom(request.payload);
     const { encoderVersion } = agreed;
     const { schema } = this.storage;

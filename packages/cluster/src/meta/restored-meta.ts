@@ -1,8 +1,15 @@
-import { asRingtideError, findPrefix, type GroupNumber, hexText, RingtideError, utf8Bytes } from "@ringtide/common";
+import {
+  asRingtideError,
+  findPrefix,
+  type GroupNumber,
+  hexText,
+  RingtideError,
+  type Ttl,
+  utf8Bytes,
+} from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { FormationRecord } from "../base/members.ts";
 import { MetaState } from "./state.ts";
-import type { Ttl } from "./storage-groups.ts";
 
 /** Stands for the cluster that is still to form, while the state is checked. */
 const ANY_CLUSTER: FormationRecord = {

@@ -7,6 +7,7 @@ import {
   META_GROUP,
   type NodeId,
   RingtideError,
+  type Ttl,
   utf8Bytes,
   utf8Text,
 } from "@ringtide/common";
@@ -34,7 +35,7 @@ import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
 import { Requests } from "./requests.ts";
 import { type SourcePlan, Sources } from "./sources.ts";
-import { type Drop, StorageGroups, type Ttl } from "./storage-groups.ts";
+import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
 import { Versions } from "./versions.ts";
 
 type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], object> };
@@ -216,6 +217,10 @@ export class MetaState {
 
   get ttls(): readonly Ttl[] {
     return this.#parts.storageGroups.ttls;
+  }
+
+  settingsOf(storageGroup: string): StorageGroupSettings {
+    return this.#parts.storageGroups.settingsOf(storageGroup);
   }
 
   get drops(): readonly Drop[] {

@@ -1,10 +1,23 @@
-import { findPrefix, isPrefixPath, RingtideError, splitPath } from "@ringtide/common";
+import { findPrefix, isPrefixPath, RingtideError, splitPath, type Ttl } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
+import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
+
+/** What `CREATE DATABASE … WITH` says besides the time to live, by its names in upper case. It is kept, and has no effect. */
+export type StorageGroupSettings = Readonly<Record<string, number>>;
+
+/** What a command sets for a storage group. `settings` only for members that know `ttlOfPaths`. */
+export interface StorageGroupChange {
+  readonly ttlMs?: number;
+  readonly settings?: StorageGroupSettings;
+}
 
 /** The commands that change storage groups. */
 export type StorageGroupCommand =
-  | { readonly kind: "createStorageGroup"; readonly path: string; readonly ttlMs?: number }
+  | ({ readonly kind: "createStorageGroup"; readonly path: string } & StorageGroupChange)
+  /** These two only for members that know `ttlOfPaths`. */
+  | ({ readonly kind: "alterStorageGroup"; readonly path: string } & StorageGroupChange)
+  | { readonly kind: "setTtlOfPath"; readonly path: string; readonly reach: TtlReach; readonly ttlMs?: number }
   /**
    * Without `ttlMs` the points of the storage group do not expire. `reachesBelow`: the command holds for all storage
    * groups at and below the path. Only for members that know `ttlBelow`.
@@ -16,14 +29,26 @@ export type StorageGroupCommand =
 
 /** PATH_INVALID for a path that cannot be a storage group. */
 export function readStorageGroupCommand(fields: CommandFields): StorageGroupCommand | undefined {
-  const { kind, path, paths, number, ttlMs, reachesBelow } = fields;
+  const { kind, path, paths, number, ttlMs, reachesBelow, settings } = fields;
+  if (!(ttlMs === undefined || isTtl(ttlMs))) return undefined;
+  const ttl = ttlMs === undefined ? {} : { ttlMs };
   switch (kind) {
     case "createStorageGroup":
+    case "alterStorageGroup":
+      if (typeof path !== "string" || !(settings === undefined || areSettings(settings))) return undefined;
+      checkPath(path);
+      return { kind, path, ...ttl, ...(settings !== undefined && { settings }) };
     case "setTtl":
-      if (typeof path !== "string" || !(ttlMs === undefined || isTtl(ttlMs))) return undefined;
-      if (kind === "setTtl" && reachesBelow === true) splitPath(path);
+      if (typeof path !== "string") return undefined;
+      if (reachesBelow === true) splitPath(path);
       else checkPath(path);
-      return { kind, path, ...(ttlMs !== undefined && { ttlMs }), ...(reachesBelow === true && { reachesBelow }) };
+      return { kind, path, ...ttl, ...(reachesBelow === true && { reachesBelow }) };
+    case "setTtlOfPath": {
+      const reach = TTL_REACHES.find((one) => one === fields["reach"]);
+      if (typeof path !== "string" || reach === undefined) return undefined;
+      splitPath(path);
+      return { kind, path, reach, ...ttl };
+    }
     case "dropDone":
       if (typeof path !== "string" || typeof number !== "number") return undefined;
       checkPath(path);
@@ -41,6 +66,11 @@ function isTtl(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
 }
 
+function areSettings(value: unknown): value is StorageGroupSettings {
+  if (typeof value !== "object" || value === null) return false;
+  return Object.entries(value).every(([key, number]) => /^[A-Z_]{1,64}$/.test(key) && Number.isSafeInteger(number));
+}
+
 function checkPath(path: string): void {
   if (splitPath(path).length < 2)
     throw new RingtideError("PATH_INVALID", `'${path}' is no storage group: it needs a name below root`);
@@ -55,24 +85,24 @@ export interface Drop {
   readonly number: number;
 }
 
-/** The time to live of the points of a storage group. */
-export interface Ttl {
-  readonly path: string;
-  readonly ttlMs: number;
-}
-
 interface StoredStorageGroups {
   readonly storageGroups: readonly string[];
   readonly ttls: readonly Ttl[];
   readonly drops: readonly Drop[];
   readonly lastDrop: number;
+  /** Missing while no storage group has any. */
+  readonly storageGroupSettings?: readonly (readonly [path: string, settings: StorageGroupSettings])[];
+}
+
+function noStorageGroup(path: string): ApplyOutcome {
+  return { ok: false, code: "STORAGE_GROUP_NOT_FOUND", message: `${path} is no storage group` };
 }
 
 /** Storage groups, their times to live, and those that are being deleted. */
 export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorageGroups> {
   readonly #names = new Set<string>();
-  /** Time to live in ms, by storage group. Points of other storage groups do not expire. */
-  readonly #ttls = new Map<string, number>();
+  readonly #ttls = new Ttls(this.#names);
+  readonly #settings = new Map<string, StorageGroupSettings>();
   /** Number of each deletion that the data groups still have to carry out, by path. */
   readonly #drops = new Map<string, number>();
   #lastDrop = 0;
@@ -82,9 +112,13 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return [...this.#names].sort();
   }
 
-  /** Those of the storage groups that have one, sorted by path. */
+  /** Sorted by path. */
   get ttls(): readonly Ttl[] {
-    return Array.from(this.#ttls, ([path, ttlMs]) => ({ path, ttlMs })).sort((a, b) => (a.path < b.path ? -1 : 1));
+    return this.#ttls.list;
+  }
+
+  settingsOf(storageGroup: string): StorageGroupSettings {
+    return this.#settings.get(storageGroup) ?? {};
   }
 
   /** Drops that are under way, in the order of the deletions. */
@@ -117,7 +151,13 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   execute(command: StorageGroupCommand): ApplyOutcome {
     switch (command.kind) {
       case "createStorageGroup":
-        return this.#create(command.path, command.ttlMs);
+        return this.#create(command);
+      case "alterStorageGroup":
+        if (!this.#names.has(command.path)) return noStorageGroup(command.path);
+        if (command.ttlMs !== undefined) this.#ttls.replace(command.path, undefined);
+        return this.#change(command);
+      case "setTtlOfPath":
+        return this.#setTtlOfPath(command);
       case "setTtl":
         return this.#setTtl(command);
       case "deleteStorageGroups":
@@ -127,7 +167,8 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     }
   }
 
-  #create(path: string, ttlMs: number | undefined): ApplyOutcome {
+  #create(command: { readonly path: string } & StorageGroupChange): ApplyOutcome {
+    const { path } = command;
     for (const existing of this.#names) {
       if (isPrefixPath(existing, path) || isPrefixPath(path, existing)) {
         return {
@@ -138,30 +179,42 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       }
     }
     this.#names.add(path);
-    if (ttlMs !== undefined) this.#ttls.set(path, ttlMs);
+    return this.#change(command);
+  }
+
+  /** What was set for `path.**` before the storage group was there stays: `default_ttl` must not take its place. */
+  #change({ path, ttlMs, settings }: { readonly path: string } & StorageGroupChange): ApplyOutcome {
+    if (ttlMs !== undefined) this.#ttls.add(path, ttlMs);
+    if (settings !== undefined) this.#settings.set(path, { ...this.settingsOf(path), ...settings });
     return { ok: true, affected: 1 };
+  }
+
+  /** A path without `.**` that has storage groups at or below it means each of them. */
+  #setTtlOfPath({ path, reach, ...ttl }: Extract<StorageGroupCommand, { kind: "setTtlOfPath" }>): ApplyOutcome {
+    if (reach === "below") return this.#ttls.set(path, reach, ttl.ttlMs);
+    const outcome = this.#setTtl({ ...ttl, kind: "setTtl", path, reachesBelow: true });
+    if (outcome.ok || (reach === "all" && this.groupOf(path) === undefined)) return outcome;
+    return this.#ttls.set(path, reach, ttl.ttlMs);
   }
 
   #setTtl({ path, ttlMs, reachesBelow = false }: Extract<StorageGroupCommand, { kind: "setTtl" }>): ApplyOutcome {
     const groups = Array.from(this.#names).filter((group) =>
       reachesBelow ? isPrefixPath(path, group) : group === path,
     );
-    if (groups.length === 0)
-      return { ok: false, code: "STORAGE_GROUP_NOT_FOUND", message: `${path} is no storage group` };
-    for (const group of groups) {
-      if (ttlMs === undefined) this.#ttls.delete(group);
-      else this.#ttls.set(group, ttlMs);
-    }
+    // What was set for the path as a whole goes too.
+    const removed = ttlMs === undefined ? this.#ttls.replace(path, undefined) : 0;
+    if (groups.length === 0) return removed === 0 ? noStorageGroup(path) : { ok: true, affected: 1 };
+    for (const group of groups) this.#ttls.replace(group, ttlMs);
     return { ok: true, affected: groups.length };
   }
 
   #delete(paths: readonly string[]): ApplyOutcome {
     const missing = paths.find((path) => !this.#names.has(path));
-    if (missing !== undefined)
-      return { ok: false, code: "STORAGE_GROUP_NOT_FOUND", message: `${missing} is no storage group` };
+    if (missing !== undefined) return noStorageGroup(missing);
     for (const path of paths) {
       this.#names.delete(path);
-      this.#ttls.delete(path);
+      this.#ttls.forget(path);
+      this.#settings.delete(path);
       this.#drops.set(path, ++this.#lastDrop);
     }
     return { ok: true, affected: paths.length };
@@ -173,15 +226,18 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   }
 
   store(): StoredStorageGroups {
-    return { storageGroups: this.names, ttls: this.ttls, drops: this.drops, lastDrop: this.#lastDrop };
+    const settings = this.#settings.size > 0 && { storageGroupSettings: Array.from(this.#settings) };
+    return { storageGroups: this.names, ttls: this.ttls, drops: this.drops, lastDrop: this.#lastDrop, ...settings };
   }
 
-  restore({ storageGroups = [], ttls = [], drops = [], lastDrop = 0 }: Partial<StoredStorageGroups>): void {
+  restore(stored: Partial<StoredStorageGroups>): void {
+    const { storageGroups = [], ttls = [], drops = [], lastDrop = 0, storageGroupSettings = [] } = stored;
     this.#names.clear();
-    this.#ttls.clear();
+    this.#settings.clear();
     this.#drops.clear();
     for (const name of storageGroups) this.#names.add(name);
-    for (const { path, ttlMs } of ttls) this.#ttls.set(path, ttlMs);
+    this.#ttls.restore(ttls);
+    for (const [path, settings] of storageGroupSettings) this.#settings.set(path, settings);
     for (const { path, number } of drops) this.#drops.set(path, number);
     this.#lastDrop = lastDrop;
   }

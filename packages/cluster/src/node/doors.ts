@@ -30,6 +30,7 @@ import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { Ages } from "../formation/ages.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { JobQuestion } from "../jobs/jobs.ts";
@@ -245,6 +246,10 @@ export class InternalDoors {
         Losses: async (bytes, caller) => {
           const { losses } = this.#member(caller).cluster;
           return answerJson(bytes, "Losses", (question: LossQuestion) => losses.answer(question));
+        },
+        Queries: async (bytes, caller) => {
+          const { queries } = this.#member(caller).cluster;
+          return answerJson(bytes, "Queries", async (question: QueriesQuestion) => queries.answer(question));
         },
         Members: async (bytes, caller) => {
           const { cluster } = this.#member(caller);

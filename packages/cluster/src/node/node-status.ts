@@ -61,9 +61,11 @@ export class NodeStatuses {
       replicas: replicas.all().map((replica) => {
         const { group } = replica.raft;
         const incoming = snapshots.incoming(group);
-        const { stateDigests = [] } = replica.storage ?? {};
+        const { stateDigests = [], isClosing = false, pendingCompactions = 0 } = replica.storage ?? {};
         return {
           ...replica.status(),
+          ...(isClosing && { isClosing }),
+          ...(pendingCompactions > 0 && { compactions: pendingCompactions }),
           ...(stateDigests.length > 0 && { stateDigests }),
           ...(this.#doubts.gaveUncompared(group) && { gaveUncompared: true }),
           ...(incoming !== undefined && { incoming }),

@@ -6,6 +6,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter, type DataRouterParts } from "../coordinator/data-router.ts";
+import { NodeQueries } from "../coordinator/node-queries.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
 import type { ClusterData, ClusterFront } from "../front.ts";
 import { currentShares } from "../group/group-host.ts";
@@ -60,6 +61,7 @@ export class RunningCluster implements ClusterFront {
   readonly coordinator: Coordinator;
   readonly data: ClusterData;
   readonly expiry: Expiry;
+  readonly queries: NodeQueries;
   readonly whereabouts: Whereabouts;
   readonly sourceContacts: SourceContacts;
   readonly senderTroubles: SenderTroubles;
@@ -109,6 +111,7 @@ export class RunningCluster implements ClusterFront {
     const { metaState, coordinator } = this;
     const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, doubts };
     this.expiry = new Expiry(parts);
+    this.queries = new NodeQueries(parts);
     this.data = this.#dataRouter(parts);
     this.whereabouts = new Whereabouts({ ...parts, nodeUuid: start.identity.now.nodeUuid });
     const host: DataGroupHost = {
@@ -132,11 +135,8 @@ export class RunningCluster implements ClusterFront {
     this.#own = new OwnReplicas({ ...parts, host });
     this.#follower = new PlanFollower({ ...parts, own: this.#own });
     this.#members = new MembersTask(parts);
-    this.#replaced = new ReplacedDirectory({
-      ...options,
-      ...options.ports,
-      isMember: (uuid) => memberOf(links.membership.list, uuid) !== undefined,
-    });
+    const isMember = (uuid: string) => memberOf(links.membership.list, uuid) !== undefined;
+    this.#replaced = new ReplacedDirectory({ ...options, ...options.ports, isMember });
     this.#scrub = new Scrub({ ...options, ...parts });
     this.progressNotes = new ProgressNotes(parts);
     this.#statuses = new NodeStatuses(start, links, this.#scrub, doubts, this.progressNotes);

@@ -1,21 +1,21 @@
-import { knows, type Precision, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import { FOREVER_MS, knows, type Precision, TICKS_PER_MS, type Ttl, ticksOf } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { Ttl } from "../meta/storage-groups.ts";
 
 /** The smallest bound. One tick is left before it, so that "before the bound" is a valid range. */
 const MIN_FLOOR = MIN_TIME + 1n;
 const DAY_MS = 86_400_000;
 
-/** What has expired at `now`, given the times to live of the storage groups. */
+/** What has expired at `now`, given the times to live. */
 function expiredAt(now: bigint, ttls: readonly Ttl[], precision: Precision): Expired[] {
   return ttls.map(({ path, ttlMs }) => {
+    if (ttlMs === FOREVER_MS) return { path, from: MIN_TIME };
     const from = now - BigInt(ttlMs) * TICKS_PER_MS[precision];
-    return { storageGroup: path, from: from < MIN_FLOOR ? MIN_FLOOR : from };
+    return { path, from: from < MIN_FLOOR ? MIN_FLOOR : from };
   });
 }
 

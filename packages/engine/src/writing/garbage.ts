@@ -1,4 +1,4 @@
-import { findPrefix, hasCode, type Pacer } from "@ringtide/common";
+import { hasCode, nearestTtlPath, type Pacer } from "@ringtide/common";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { Expired, ExpiredDevices } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
@@ -54,7 +54,7 @@ export async function findExpired(
   pacer: Pacer,
 ): Promise<readonly ExpiredDevices[]> {
   if (expired.length === 0) return [];
-  const floors = new Map(expired.map(({ storageGroup, from }) => [storageGroup, from]));
+  const floors = new Map(expired.map(({ path, from }) => [path, from]));
   const paths = new Map(Array.from(schema.devices(), ({ id, path }) => [id, path]));
   for (const file of files) {
     const found = new Map<string, string[]>();
@@ -65,15 +65,15 @@ export async function findExpired(
       const sourcesOf = file.sourcesInOrder();
       for (const { id } of file.devices()) {
         const path = paths.get(id);
-        const storageGroup = path === undefined ? undefined : findPrefix(path, (prefix) => floors.has(prefix));
-        if (path === undefined || storageGroup === undefined) continue;
-        const floor = floors.get(storageGroup) as bigint;
+        const ttlPath = path === undefined ? undefined : nearestTtlPath(floors, path);
+        if (path === undefined || ttlPath === undefined) continue;
+        const floor = floors.get(ttlPath) as bigint;
         const gone = (await sourcesOf(id)).filter((source) => source.base + BigInt(source.last) < floor);
         for (const source of gone) points += pointsOf(source);
         isNew ||= gone.some((source) => deletionsOf(source, deletions.of(id)).length === 0);
         if (gone.length > 0) {
-          const devices = found.get(storageGroup);
-          if (devices === undefined) found.set(storageGroup, [path]);
+          const devices = found.get(ttlPath);
+          if (devices === undefined) found.set(ttlPath, [path]);
           else devices.push(path);
         }
         await pacer.pace();

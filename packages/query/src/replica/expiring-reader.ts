@@ -1,4 +1,4 @@
-import { findPrefix } from "@ringtide/common";
+import { nearestTtlPath } from "@ringtide/common";
 import type {
   EngineReader,
   Expired,
@@ -18,12 +18,12 @@ export class ExpiringReader extends PassingReader {
 
   constructor(reader: EngineReader, expired: readonly Expired[]) {
     super(reader);
-    this.#floors = new Map(expired.map(({ storageGroup, from }) => [storageGroup, from]));
+    this.#floors = new Map(expired.map(({ path, from }) => [path, from]));
   }
 
   #floorOf(device: string): bigint | undefined {
-    const storageGroup = findPrefix(device, (prefix) => this.#floors.has(prefix));
-    return storageGroup === undefined ? undefined : this.#floors.get(storageGroup);
+    const path = nearestTtlPath(this.#floors, device);
+    return path === undefined ? undefined : this.#floors.get(path);
   }
 
   #alive(device: string, range: TimeRange): TimeRange {

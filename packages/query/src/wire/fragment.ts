@@ -111,7 +111,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
     .u8(fragment.descending ? 1 : 0)
     .u8(fragment.compact ?? 0);
   out.u53(fragment.maxMemoryBytes);
-  writeList(out, fragment.expired, ({ storageGroup, from }) => out.text(storageGroup).i64(from));
+  writeList(out, fragment.expired, ({ path, from }) => out.text(path).i64(from));
   writeOperation(out, fragment.operation);
   if (visible !== undefined) writeList(out, visible, (path) => out.text(path));
   return out.view();
@@ -145,7 +145,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     numbersSeries: ((version - PLAIN) & NUMBERS_SERIES) !== 0,
     countsBlocks: ((version - PLAIN) & COUNTS_BLOCKS) !== 0,
     maxMemoryBytes: input.u53(),
-    expired: readList(input, 12, () => ({ storageGroup: input.text(), from: input.i64() })),
+    expired: readList(input, 12, () => ({ path: input.text(), from: input.i64() })),
     operation: readOperation(input),
     visible: ((version - PLAIN) & HIDES_SERIES) === 0 ? undefined : readList(input, 4, () => input.text()),
   };

@@ -28,7 +28,7 @@ type ClusterOf = (asked: Omit<AskedHow, "question">) => TestCluster;
 
 function naiveCluster({ data, batchRows, computesHere }: Omit<AskedHow, "question">): TestCluster {
   const cluster = TestCluster.naive(data.series, STORAGE_GROUPS, batchRows);
-  cluster.expiredNow = data.expired;
+  cluster.expiredNow = data.expired.map(({ storageGroup, from }) => ({ path: storageGroup, from }));
   cluster.computesHere = computesHere;
   return cluster;
 }
@@ -75,7 +75,7 @@ export async function askStored(seeds: Iterable<number>, perSeed: number): Promi
       await engines.write(data.series, dice);
       const clusterOf: ClusterOf = ({ computesHere }) => {
         const cluster = new TestCluster(engines.engines, STORAGE_GROUPS);
-        cluster.expiredNow = data.expired;
+        cluster.expiredNow = data.expired.map(({ storageGroup, from }) => ({ path: storageGroup, from }));
         cluster.computesHere = computesHere;
         return cluster;
       };

@@ -1,4 +1,4 @@
-import { durationText, isPrefixPath } from "@ringtide/common";
+import { durationText, ttlsFor } from "@ringtide/common";
 import type { Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
 import { exportsReport } from "./exports.ts";
@@ -44,8 +44,7 @@ function standstill(task: TaskReport): readonly Problem[] {
 /** Rows do not wait for an export: a forgotten task would fill the disk. */
 function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem[] {
   const path = readPathOf(task.path);
-  const concerned = ttls.filter((ttl) => isPrefixPath(ttl.path, path) || isPrefixPath(path, ttl.path));
-  const ttlMs = Math.min(...concerned.map((ttl) => ttl.ttlMs));
+  const ttlMs = Math.min(...ttlsFor(ttls, path).map((ttl) => ttl.ttlMs));
   const lagMs = task.lagSeconds === undefined ? nowMs - task.createdMs : task.lagSeconds * 1000;
   if (lagMs < ttlMs / 2) return [];
   return [

@@ -1,0 +1,55 @@
+import { asRingtideError, knows, type NodeId } from "@ringtide/common";
+import { askJson } from "../links/json-call.ts";
+import type { Transport } from "../links/transport.ts";
+import type { MetaState } from "../meta/state.ts";
+
+/** A query that works or waits at the node that its client asked. */
+export interface ListedQuery {
+  /** No other query of the cluster has it. */
+  readonly id: string;
+  /** The time of the request, in ticks. */
+  readonly since: string;
+  readonly sql: string;
+}
+
+export interface QueriesQuestion {
+  /** Left out: all queries. */
+  readonly id?: string;
+  readonly kills: boolean;
+}
+
+interface NodeQueriesParts {
+  readonly self: NodeId;
+  readonly metaState: MetaState;
+  readonly transport: Transport;
+}
+
+const TIMEOUT_MS = 2000;
+
+/** Lists and ends the queries of all nodes. */
+export class NodeQueries {
+  /** Answers for this node. Whoever runs the queries sets it. */
+  answer: (question: QueriesQuestion) => readonly ListedQuery[] = () => [];
+  readonly #parts: NodeQueriesParts;
+
+  constructor(parts: NodeQueriesParts) {
+    this.#parts = parts;
+  }
+
+  /** For each member the queries that the question means, or why it has not told them. */
+  async ask(question: QueriesQuestion): Promise<ReadonlyMap<NodeId, readonly ListedQuery[] | string>> {
+    const { members } = this.#parts.metaState;
+    return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#askAt(id, question)] as const)));
+  }
+
+  async #askAt(node: NodeId, question: QueriesQuestion): Promise<readonly ListedQuery[] | string> {
+    const { self, metaState, transport } = this.#parts;
+    if (node === self) return this.answer(question);
+    if (!knows(metaState, "nodeQueries")) return "not all nodes have this version";
+    try {
+      return await askJson<ListedQuery[]>(transport.readConnection(node), "Queries", question, TIMEOUT_MS);
+    } catch (error) {
+      return asRingtideError(error).message;
+    }
+  }
+}
