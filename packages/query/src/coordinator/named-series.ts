@@ -4,6 +4,9 @@ import type { QueryCluster, QueryOptions } from "../api.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
+/** A series by its own name, also if an alias was asked for. */
+type NamedSeries = Typed & { readonly path: string; readonly measurement: string };
+
 /** One question has no more paths. */
 const PATHS_AT_ONCE = 2000;
 
@@ -12,8 +15,8 @@ export async function findNamedSeries(
   paths: readonly string[],
   cluster: QueryCluster,
   options: QueryOptions,
-): Promise<ReadonlyMap<string, Typed & { readonly path: string }>> {
-  const found = new Map<string, Typed & { readonly path: string }>();
+): Promise<ReadonlyMap<string, NamedSeries>> {
+  const found = new Map<string, NamedSeries>();
   for (let from = 0; from < paths.length; from += PATHS_AT_ONCE) {
     const patterns = paths.slice(from, from + PATHS_AT_ONCE);
     const run = new QueryRun(cluster, options, false);
@@ -28,7 +31,8 @@ export async function findNamedSeries(
       for (const { series } of await run.openSelect(asked))
         for (const one of series)
           for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
-            if (splitSeries(path).device === one.device) found.set(path, { path: one.path, ...typedAs(one.type) });
+            if (splitSeries(path).device === one.device)
+              found.set(path, { path: one.path, measurement: one.measurement, ...typedAs(one.type) });
     } finally {
       await run.close();
     }

@@ -89,7 +89,8 @@ export class TargetBlocks {
     const { device } = ofColumns[0] as Target;
     const measurements = targets.map(({ measurement }) => measurement);
     const block = encodeBlock({ rows, times, columns }, this.#encoderVersion);
-    return { block: { device, measurements, block }, targets, points };
+    const meanings = targets.map(({ column }) => column.meaning);
+    return { block: { device, measurements, block, meanings }, targets, points };
   }
 }
 

@@ -3,7 +3,7 @@ import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath } from "
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
-import { canWiden, typeName } from "@ringtide/tsfile";
+import { canWiden, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
@@ -140,7 +140,7 @@ async function fitToSeries(
   const written = new Set<string>();
   for (const target of targets) {
     const { path, column } = target;
-    const series = existing.get(path) ?? target;
+    const series = existing.get(path) ?? { ...target, meaning: column.meaning };
     const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
     // Without rights on the whole device, aliases do not count.
     if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
@@ -149,9 +149,9 @@ async function fitToSeries(
     if (written.has(series.path))
       throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`);
     written.add(series.path);
-    if (series.type === column.type || column.isMissing) continue;
-    const [have, want] = [typeName(column.type), typeName(series.type)];
-    if (!(session.dialect.writes.castsNumbers && canWiden(have, want)))
+    if (column.isMissing) continue;
+    const [have, want] = [typeName(seriesTypeOf(column)), typeName(seriesTypeOf(series))];
+    if (!takes(series, column, session.dialect.writes.castsNumbers))
       throw new RingtideError(
         "TYPE_MISMATCH",
         `INTO: ${path} is ${want}, and its column ${column.name} is ${have}: use CAST, or another target`,
@@ -160,6 +160,13 @@ async function fitToSeries(
     target.type = series.type;
   }
   return written;
+}
+
+/** Types that are stored alike take each other's values, but not every number is a day. */
+function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
+  if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
+  const areNumbers = series.meaning === undefined && column.meaning === undefined;
+  return castsNumbers && areNumbers && canWiden(typeName(column.type), typeName(series.type));
 }
 
 /** True when the query reads one of the series, or would if it existed. */
