@@ -17,5 +17,6 @@ export { FragmentMemory } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { executeQuery } from "./coordinator/execute.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";
+export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";

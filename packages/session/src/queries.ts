@@ -7,9 +7,8 @@ import {
   type QueryOptions,
   type QueryResult,
   type QueryStatement,
-  type ResultSet,
 } from "@ringtide/query";
-import { type ColumnBatch, DataType, eraOf } from "@ringtide/tsfile";
+import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
 import type { SessionServiceOptions } from "./options.ts";
@@ -17,55 +16,7 @@ import type { QueryGate, QueryPlace } from "./query-gate.ts";
 import { queryLog } from "./query-log.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { Session } from "./session.ts";
-import { showRows } from "./show-rows.ts";
-
-/** A query that works or waits on this node. */
-interface RunningQuery {
-  readonly id: number;
-  /** The time of the request, in ticks. */
-  readonly since: bigint;
-  readonly sql: string;
-  readonly abort: AbortController;
-}
-
-/** The queries of all sessions of a node, so that an operator can list them and end them. */
-export class RunningQueries {
-  readonly #queries = new Map<number, RunningQuery>();
-  #ids = 0;
-
-  /** Adds a query. Returns the function that removes it. */
-  begin(since: bigint, sql: string, abort: AbortController): () => void {
-    const id = ++this.#ids;
-    this.#queries.set(id, { id, since, sql, abort });
-    return () => {
-      this.#queries.delete(id);
-    };
-  }
-
-  /**
-   * Ends one query, or all: they fail with QUERY_CANCELLED. Returns how many there were. STATEMENT_UNKNOWN when the
-   * query does not run.
-   */
-  kill(id: number | undefined): number {
-    const killed = id === undefined ? Array.from(this.#queries.values()) : [this.#queries.get(id)];
-    for (const query of killed) {
-      if (query === undefined) throw new RingtideError("STATEMENT_UNKNOWN", `no query ${id} runs on this node`);
-      query.abort.abort(new RingtideError("QUERY_CANCELLED", `query ${query.id} was ended by KILL QUERY`));
-    }
-    return killed.length;
-  }
-
-  /** SHOW QUERY PROCESSLIST: the oldest first. */
-  show(): ResultSet {
-    const queries = Array.from(this.#queries.values());
-    const base = eraOf(queries[0]?.since ?? 0n);
-    return showRows(
-      { base, offsets: Float64Array.from(queries, ({ since }) => Number(since - base)) },
-      ["queryId", DataType.INT64, queries.map(({ id }) => BigInt(id))],
-      ["statement", DataType.TEXT, queries.map(({ sql }) => sql)],
-    );
-  }
-}
+import { RunningQueries } from "./upkeep/running-queries.ts";
 
 export interface QueryTimeLimits {
   readonly clock: Clock;
@@ -252,13 +203,15 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
 export class Queries {
   readonly #options: SessionServiceOptions;
   readonly #gate: QueryGate;
-  readonly running = new RunningQueries();
+  readonly running: RunningQueries;
   /** All queries are logged with their figures. */
   traces = false;
 
   constructor(options: SessionServiceOptions, gate: QueryGate) {
     this.#options = options;
     this.#gate = gate;
+    this.running = new RunningQueries(options.cluster.self, options.precision);
+    options.cluster.queries.answer = (question) => this.running.answer(question);
   }
 
   run(
@@ -310,7 +263,7 @@ export class Queries {
     const { deadline } = time;
     const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the caller went away"));
     request.signal.addEventListener("abort", onGone, { once: true });
-    const end = this.running.begin(now, request.sql, abort);
+    const end = this.running.begin(now, request.sql, abort, () => rows?.heldBytes() ?? 0);
     let place: QueryPlace | undefined;
     let rows: QueryResult | undefined;
     const isTraced = this.traces;

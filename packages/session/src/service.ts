@@ -67,6 +67,7 @@ export class SessionService {
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options.cluster, options.clock),
       access: new AccessStatements(options),
+      defaultConsistency: () => options.defaultConsistency,
       loadConfiguration: () => options.loadConfiguration(),
     };
     this.#sweep = options.clock.setTimer(SWEEP_MS, () => this.#closeIdle());

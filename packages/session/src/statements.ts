@@ -1,5 +1,5 @@
-import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
-import type { RequestId } from "@ringtide/common";
+import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
+import { type RequestId, RingtideError } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
 import type { AccessStatement, Statement } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
@@ -15,6 +15,8 @@ import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
+import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
+import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cluster-shows.ts";
 import { setMode } from "./upkeep/mode.ts";
 import { type Writes, writtenRows } from "./writes.ts";
 
@@ -28,6 +30,7 @@ export interface Executors {
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
   readonly access: AccessStatements;
+  readonly defaultConsistency: () => Consistency;
   readonly loadConfiguration: () => readonly ReloadedKey[];
 }
 
@@ -108,7 +111,12 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   select: query,
   selectInto: (statement, { into, session, request, now }) => into.answer(session, statement, request, now),
   explain: query,
-  showStorageGroup: query,
+  showStorageGroup: async (statement, execution) => {
+    const result = await query(statement, execution);
+    const hasDetails = statement.hasDetails === true;
+    if (result.kind !== "rows" || !(hasDetails || execution.session.dialect.lists.isLater)) return result;
+    return { ...result, rows: await withSettings(result.rows, execution.cluster, hasDetails) };
+  },
   showTimeseries: query,
   showDevices: query,
   showChildPaths: query,
@@ -143,17 +151,33 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   deleteData: numbered((statement, request, { session, writes, now }) =>
     writes.deleteData(request, statement, now, session.dialect),
   ),
-  createStorageGroup: numbered(async ({ path }, request, { cluster }) => ({
-    affected: await cluster.data.createStorageGroup(path, request),
+  createStorageGroup: numbered(async (statement, request, { storageGroups }) => ({
+    affected: await storageGroups.create(request, statement),
   })),
-  setTtl: numbered(async ({ path, ttlMs }, request, { storageGroups }) => ({
-    affected: await storageGroups.setTtl(request, path, ttlMs),
+  alterStorageGroup: numbered(async (statement, request, { storageGroups }) => ({
+    affected: await storageGroups.alter(request, statement),
+  })),
+  setTtl: numbered(async (statement, request, { storageGroups }) => ({
+    affected: await storageGroups.setTtl(request, statement),
   })),
   deleteStorageGroup: numbered(async ({ paths }, request, { session, storageGroups }) => ({
     affected: await storageGroups.delete(request, paths, session.dialect),
   })),
 
-  showQueries: (_, { queries }) => shown(queries.running.show()),
+  showCluster: async (statement, execution) => shown(await showCluster(statement, execution)),
+  showRegions: async (statement, { cluster }) => shown(await showRegions(statement, cluster)),
+  showSession: async (statement, execution) => shown(await showSession(statement, execution)),
+  useTreeModel: () => done(),
+  snapshotSchema: () => done(),
+  showQueries: async (_, { session, cluster, queries, now }) =>
+    shown(session.dialect.lists.isLater ? await showAllQueries(cluster, {}, now) : queries.running.show()),
+  showAllQueries: async (statement, { cluster, now }) => shown(await showAllQueries(cluster, statement, now)),
+  showQueryMemory: (_, { queries }) => shown(queries.running.show({ hasMemory: true })),
+  killQueries: async ({ id }, { cluster }) => ({
+    kind: "done",
+    redirect: undefined,
+    ...(await killQueries(cluster, id)),
+  }),
   killQuery: ({ id }, { queries }) => done(queries.running.kill(id)),
   setTracing: ({ on }, { queries }) => {
     queries.traces = on;
@@ -176,7 +200,9 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     async (statement, request, { cluster }) => ({ affected: await setMode(cluster, request, statement) }),
     IN_ANY_MODE,
   ),
-  loadConfiguration: async (_, { session, request, guard, loadConfiguration }) => {
+  loadConfiguration: async ({ isForAll }, { session, request, guard, cluster, loadConfiguration }) => {
+    if (isForAll && cluster.metaState.members.length > 1)
+      throw new RingtideError("UNSUPPORTED", "ON CLUSTER is not supported: send LOAD CONFIGURATION to each node");
     const changed = await guard.recorded(session.principal, "order", request.sql, async () => loadConfiguration());
     return session.dialect.lists.hasReloadedKeys ? shown(showReloaded(changed)) : done(changed.length);
   },

@@ -1,8 +1,20 @@
-import type { ClusterFront } from "@ringtide/cluster";
-import { type Clock, knows, PathPattern, type RequestId, RingtideError, sleep, splitPath } from "@ringtide/common";
+import { type ClusterFront, requireFeature } from "@ringtide/cluster";
+import {
+  type Clock,
+  FOREVER_MS,
+  knows,
+  PathPattern,
+  type RequestId,
+  RingtideError,
+  sleep,
+  splitPath,
+  ttlFinder,
+  ttlTopOf,
+} from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import type { PathText } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
+import type { StatementOf } from "./access/needs.ts";
 import type { View } from "./access/view.ts";
 import type { Dialect } from "./dialects/dialect.ts";
 import { showRows } from "./show-rows.ts";
@@ -22,40 +34,76 @@ export class StorageGroupStatements {
     this.#clock = clock;
   }
 
-  /** Holds for the storage groups at and below the path. `ttlMs` undefined: points no longer expire. */
-  async setTtl(request: RequestId | undefined, path: string, ttlMs: number | undefined): Promise<number> {
+  async create(
+    request: RequestId | undefined,
+    { kind: _, path, ...change }: StatementOf<"createStorageGroup">,
+  ): Promise<number> {
+    if (change.settings !== undefined) await requireFeature(this.#cluster, "ttlOfPaths", "databases can have settings");
+    return this.#cluster.data.createStorageGroup(path, request, change);
+  }
+
+  async alter(request: RequestId | undefined, statement: StatementOf<"alterStorageGroup">): Promise<number> {
+    await requireFeature(this.#cluster, "ttlOfPaths", "databases can be altered");
+    return (await this.#cluster.coordinator.writeMeta(request, { ...statement, kind: "alterStorageGroup" })).affected;
+  }
+
+  /** SET TTL and UNSET TTL. */
+  async setTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
-    const reachesBelow = knows(metaState, "ttlBelow");
-    const ttl = { ...(ttlMs !== undefined && { ttlMs }), ...(reachesBelow && { reachesBelow }) };
-    return (await coordinator.writeMeta(request, { kind: "setTtl", path, ...ttl })).affected;
+    const ttl = ttlMs === undefined ? {} : { ttlMs };
+    if (reach !== "storage groups" && (await this.#takesAnyPath(path, reach === "all")))
+      return (await coordinator.writeMeta(request, { kind: "setTtlOfPath", path, reach, ...ttl })).affected;
+    const below = knows(metaState, "ttlBelow") && { reachesBelow: true };
+    return (await coordinator.writeMeta(request, { kind: "setTtl", path, ...ttl, ...below })).affected;
+  }
+
+  /** False when there are older nodes, and these can judge the path. UNSUPPORTED when they cannot. */
+  async #takesAnyPath(path: string, needsStorageGroup: boolean): Promise<boolean> {
+    const { metaState, coordinator } = this.#cluster;
+    if (!knows(metaState, "ttlOfPaths")) await coordinator.catchUpMetaForWrite();
+    if (knows(metaState, "ttlOfPaths")) return true;
+    const group = metaState.storageGroupOf(path);
+    if (group === path || (group === undefined && needsStorageGroup)) return false;
+    await requireFeature(this.#cluster, "ttlOfPaths", "other paths than storage groups can have a time to live");
+    return true;
   }
 
   /**
-   * SHOW TTL: storage groups of the view with their times to live. Shows all of them, or those at and below the paths
-   * (wildcards allowed).
+   * SHOW TTL: storage groups of the view with what holds for them, and the other paths that have a time to live. Shows all
+   * of them, or those at and below the paths (wildcards allowed).
    */
   async showTtl(
     paths: readonly PathText[] | undefined,
-    { syntax: { ttlIsBelow }, lists }: Dialect,
+    { syntax: { ttlReach }, lists }: Dialect,
     view: View | undefined,
   ): Promise<ResultSet> {
     const { metaState, coordinator } = this.#cluster;
     await coordinator.catchUpMetaForWrite();
-    const patterns = paths?.map(({ text }) => new PathPattern(ttlIsBelow ? text.replace(/\.\*\*$/, "") : text));
-    const groups = metaState.storageGroups.filter(
-      (name) =>
-        (view?.hasStorageGroup(name) ?? true) &&
-        (patterns?.some((pattern) => pattern.matchesPrefixOf(splitPath(name))) ?? true),
-    );
-    const ttls = new Map(metaState.ttls.map(({ path, ttlMs }) => [path, BigInt(ttlMs)]));
-    if (ttlIsBelow)
+    const { storageGroups, ttls } = metaState;
+    const ttlMsOf = ttlFinder(ttls);
+    // From release 1.0 on, a path without `.**` is one device.
+    const spelled = (path: string) =>
+      !lists.isLater ? path : path.endsWith("!") ? ttlTopOf(path) : `${ttlTopOf(path)}.**`;
+    const all = [
+      ...(ttlReach === "storage groups"
+        ? []
+        : ttls.map(({ path, ttlMs }) => [path, ttlMs === FOREVER_MS ? undefined : ttlMs] as const)),
+      ...storageGroups.map((name) => [name, ttlMsOf(`${name}.*`)] as const),
+    ];
+    const patterns = paths?.map(({ text }) => new PathPattern(text.replace(/\.\*\*$/, "")));
+    const isShown = (top: string) =>
+      (view?.hasStorageGroup(top) ?? true) && (patterns?.some((one) => one.matchesPrefixOf(splitPath(top))) ?? true);
+    const shown = new Map(all.filter(([path]) => isShown(ttlTopOf(path))).map(([path, ms]) => [spelled(path), ms]));
+    const names = Array.from(shown.keys()).sort();
+    const values = names.map((name) => shown.get(name));
+    if (lists.isLater)
       return showRows(
-        ["Device", DataType.TEXT, groups.map((name) => `${name}.**`)],
-        [lists.ttl, DataType.TEXT, groups.map((name) => String(ttls.get(name) ?? "INF"))],
+        ["Device", DataType.TEXT, names],
+        [lists.ttl, DataType.TEXT, values.map((ms) => String(ms ?? "INF"))],
       );
     return showRows(
-      ["storage group", DataType.TEXT, groups],
-      [lists.ttl, DataType.INT64, groups.map((name) => ttls.get(name))],
+      ["storage group", DataType.TEXT, names],
+      [lists.ttl, DataType.INT64, values.map((ms) => (ms === undefined ? undefined : BigInt(ms)))],
     );
   }
 

@@ -1,6 +1,6 @@
 import { timeAt, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { RunningQueries } from "../src/queries.ts";
+import { RunningQueries } from "../src/upkeep/running-queries.ts";
 
 async function rowsOf(queries: RunningQueries) {
   const rows: unknown[] = [];
@@ -11,7 +11,7 @@ async function rowsOf(queries: RunningQueries) {
 }
 
 it("shows the queries that run, oldest first, and ends one or all", async () => {
-  const queries = new RunningQueries();
+  const queries = new RunningQueries(1, "ms");
   expect(await rowsOf(queries)).toEqual([]);
   const aborts = [new AbortController(), new AbortController(), new AbortController()] as const;
   const [end] = aborts.map((abort, i) => queries.begin(BigInt(1000 + i), `SELECT ${i}`, abort));

@@ -1,6 +1,7 @@
 import { EOF, type IToken, type ParserMethod, type TokenType } from "chevrotain";
 import { nameOf, newNameOf, newPasswordOf, privilegePathOf, privilegesIn } from "./access.ts";
 import type { AccessStatement, Grantee } from "./ast.ts";
+import { placeOf } from "./operand.ts";
 import { SelectRules } from "./select-rules.ts";
 import {
   Comma,
@@ -8,6 +9,7 @@ import {
   Decimal,
   DoubleQuoted,
   DurationText,
+  Fault,
   Integer,
   K,
   RootPath,
@@ -146,7 +148,12 @@ export class AccessRules extends SelectRules {
     this.OPTION({ GATE: () => ![K.TO, K.FROM].includes(this.LA(2).tokenType), DEF: () => this.CONSUME(K.ROLE) });
     const role = this.SUBRULE(this.accessName);
     this.ACTION(() => {
-      if (role.image.toUpperCase() === "WATERMARK_EMBEDDING") this.refuse(role);
+      if (role.image.toUpperCase() === "WATERMARK_EMBEDDING")
+        throw new Fault(
+          "UNSUPPORTED",
+          placeOf(role),
+          "WATERMARK_EMBEDDING is not supported: values are returned as they were written. The audit log tells who has logged in",
+        );
     });
     return role;
   });
@@ -177,9 +184,13 @@ export class AccessRules extends SelectRules {
   );
 
   /** Who may pass on a privilege has GRANT_USER_PRIVILEGE here. */
-  private readonly grantOption: ParserMethod<[], never> = this.RULE("grantOption", () =>
-    this.refuse(this.CONSUME(K.WITH), "WITH GRANT OPTION"),
-  );
+  private readonly grantOption: ParserMethod<[], never> = this.RULE("grantOption", () => {
+    const word = this.CONSUME(K.WITH);
+    return this.ACTION(() => {
+      const message = "WITH GRANT OPTION is not supported: GRANT_USER_PRIVILEGE lets a user grant all privileges";
+      throw new Fault("UNSUPPORTED", placeOf(word), message);
+    });
+  });
 
   protected readonly list: ParserMethod<[], AccessStatement> = this.RULE("list", () => {
     this.CONSUME(K.LIST);

@@ -289,7 +289,13 @@ export type Statement =
   | { readonly kind: "showContinuousQueries" }
   /** Series of one device. They are created together or not at all, and stored like others. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
-  | { readonly kind: "createStorageGroup"; readonly path: string }
+  | {
+      readonly kind: "createStorageGroup" | "alterStorageGroup";
+      readonly path: string;
+      readonly ttlMs?: number;
+      /** What else stands behind WITH, by its names in upper case. */
+      readonly settings?: Readonly<Record<string, number>>;
+    }
   | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] }
   | { readonly kind: "deleteTimeseries"; readonly paths: readonly PathText[] }
   | {
@@ -297,6 +303,7 @@ export type Statement =
       readonly path: PathText | undefined;
       /** Name of the result's column. SHOW DATABASES uses the name that IoTDB gives it. */
       readonly column: "storage group" | "Database";
+      readonly hasDetails?: true;
     }
   | {
       readonly kind: "showTimeseries";
@@ -321,8 +328,13 @@ export type Statement =
   | { readonly kind: "showVersion" | "showDataNodes" }
   /** What IoTDB can be extended by. Here there are only functions, and no others can be added. */
   | { readonly kind: "showFunctions" | "showTriggers" | "showTemplates" }
-  /** `ttlMs` undefined: points no longer expire. */
-  | { readonly kind: "setTtl"; readonly path: string; readonly ttlMs: number | undefined }
+  /** `ttlMs` undefined: UNSET. `path` is without its `.**`, which `below` stands for. */
+  | {
+      readonly kind: "setTtl";
+      readonly path: string;
+      readonly reach: Syntax["ttlReach"] | "below";
+      readonly ttlMs: number | undefined;
+    }
   /** `paths` undefined: all storage groups. */
   | { readonly kind: "showTtl"; readonly paths: readonly PathText[] | undefined }
   | { readonly kind: "flush"; readonly storageGroups: readonly string[] }
@@ -332,10 +344,35 @@ export type Statement =
   /** `isLocal`: ON LOCAL, for the asked node only. */
   | { readonly kind: "setMode"; readonly isReadOnly: boolean; readonly isLocal: boolean }
   /** The asked node reads its configuration again. */
-  | { readonly kind: "loadConfiguration" }
+  | { readonly kind: "loadConfiguration"; readonly isForAll?: true }
+  /** They ask for what is always so: a schema that is on the disk, and the tree model. */
+  | { readonly kind: "snapshotSchema" | "useTreeModel" }
+  | {
+      readonly kind: "showCluster";
+      readonly what: "nodes" | "details" | "id" | "meta group" | "variables" | "closes" | "compactions" | "locks";
+    }
+  /** `paths` or `nodes` empty: all. */
+  | {
+      readonly kind: "showRegions";
+      readonly isSchema: boolean;
+      readonly paths: readonly PathText[];
+      readonly nodes: readonly number[];
+    }
+  | { readonly kind: "showSession"; readonly what: "time" | "model" | "user" | "addresses" }
   /** The asked node logs its queries with their figures. */
   | { readonly kind: "setTracing"; readonly on: boolean }
-  | { readonly kind: "showQueries" }
+  /** The queries of the asked node. */
+  | { readonly kind: "showQueries" | "showQueryMemory" }
+  /** Those of all nodes. Series in the expressions are columns of the list. */
+  | {
+      readonly kind: "showAllQueries";
+      readonly where: Expression | undefined;
+      readonly orderBy: readonly OrderItem[];
+      readonly limit: number | undefined;
+      readonly offset: number;
+    }
+  /** At any node. `id` is as SHOW QUERIES has it. Undefined: all queries. */
+  | { readonly kind: "killQueries"; readonly id: string | undefined }
   /** `id` undefined: all queries. */
   | { readonly kind: "killQuery"; readonly id: number | undefined };
 

@@ -11,7 +11,7 @@ import {
   timeRangeOf,
 } from "./create.ts";
 import { withoutInto } from "./into.ts";
-import { exactPathOf, placeBetween, seriesPathOf } from "./operand.ts";
+import { placeBetween, seriesPathOf } from "./operand.ts";
 import { ShowRules } from "./show-rules.ts";
 import {
   CloseRound,
@@ -21,7 +21,6 @@ import {
   DoubleQuoted,
   DurationText,
   Equal,
-  Fault,
   Identifier,
   Integer,
   K,
@@ -44,6 +43,8 @@ export class Grammar extends ShowRules {
   }
 
   readonly statement: ParserMethod<[], Statement> = this.RULE("statement", () => {
+    // IoTDB then logs how it reads.
+    this.OPTION1(() => this.CONSUME(K.DEBUG));
     const statement = this.OR([
       { ALT: (): Statement => this.SUBRULE(this.select) },
       { ALT: () => this.SUBRULE(this.insert) },
@@ -60,11 +61,13 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.loadConfiguration) },
       { ALT: () => this.SUBRULE(this.killQuery) },
       { ALT: () => this.SUBRULE(this.alterUser) },
+      { ALT: () => this.SUBRULE(this.alterStorageGroup) },
       { ALT: () => this.SUBRULE(this.grant) },
       { ALT: () => this.SUBRULE(this.revoke) },
       { ALT: () => this.SUBRULE(this.list) },
       { ALT: () => this.SUBRULE(this.explain) },
       { ALT: () => this.SUBRULE(this.tracing) },
+      { ALT: () => this.SUBRULE(this.settle) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;
@@ -73,6 +76,7 @@ export class Grammar extends ShowRules {
   private readonly explain: ParserMethod<[], Statement> = this.RULE("explain", (): Statement => {
     const word = this.CONSUME(K.EXPLAIN);
     const analyze = this.OPTION(() => this.CONSUME(K.ANALYZE));
+    this.OPTION1(() => this.CONSUME(K.VERBOSE));
     const select = this.SUBRULE(this.select);
     return this.ACTION(() => ({ kind: "explain", analyze: analyze !== undefined, select: withoutInto(select, word) }));
   });
@@ -148,6 +152,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.newAlignedTimeseries) },
       { ALT: () => this.SUBRULE(this.newUser) },
       { ALT: () => this.SUBRULE(this.newRole) },
+      { ALT: () => this.SUBRULE(this.schemaSnapshot) },
       { ALT: () => this.SUBRULE(this.newContinuousQuery) },
     ]);
   });
@@ -156,54 +161,10 @@ export class Grammar extends ShowRules {
     this.CONSUME(K.SET);
     return this.OR([
       { ALT: () => this.SUBRULE(this.newStorageGroup) },
-      {
-        ALT: (): Statement => {
-          this.CONSUME(K.TTL);
-          this.CONSUME(K.TO);
-          const path = this.SUBRULE(this.ttlPath);
-          return { kind: "setTtl", path, ttlMs: this.SUBRULE(this.milliseconds) };
-        },
-      },
+      { ALT: () => this.SUBRULE(this.setTtl) },
+      { ALT: () => this.SUBRULE(this.treeModel) },
       { ALT: () => this.SUBRULE(this.systemState) },
     ]);
-  });
-
-  private readonly milliseconds: ParserMethod<[], number> = this.RULE("milliseconds", () => {
-    const operand = this.SUBRULE(this.number);
-    return this.ACTION(() => {
-      const ms = operand.kind === "integer" ? Number(operand.text) : Number.NaN;
-      if (ms >= 1 && Number.isSafeInteger(ms)) return ms;
-      throw new Fault("SQL_SEMANTIC", operand.place, "a time to live is a whole number of milliseconds from 1 on");
-    });
-  });
-
-  private readonly unsetTtl: ParserMethod<[], Statement> = this.RULE("unsetTtl", (): Statement => {
-    this.CONSUME(K.UNSET);
-    this.CONSUME(K.TTL);
-    this.OR([{ ALT: () => this.CONSUME(K.TO) }, { ALT: () => this.CONSUME(K.FROM) }]);
-    return { kind: "setTtl", path: this.SUBRULE(this.ttlPath), ttlMs: undefined };
-  });
-
-  private readonly ttlPath: ParserMethod<[], string> = this.RULE("ttlPath", () => {
-    const path = this.CONSUME(RootPath);
-    return this.ACTION(() => {
-      const image = this.syntax.ttlIsBelow ? path.image.replace(/\.\*\*$/, "") : path.image;
-      // Alone, `root` stands for all storage groups.
-      return image.toLowerCase() === "root" ? "root" : exactPathOf({ ...path, image }, "storage group");
-    });
-  });
-
-  private readonly newStorageGroup: ParserMethod<[], Statement> = this.RULE("newStorageGroup", () => {
-    this.SUBRULE(this.storageGroup);
-    this.OPTION(() => this.CONSUME(K.TO));
-    const path = this.CONSUME(RootPath);
-    return this.ACTION((): Statement => ({ kind: "createStorageGroup", path: exactPathOf(path, "storage group") }));
-  });
-
-  private readonly newDatabase: ParserMethod<[], Statement> = this.RULE("newDatabase", () => {
-    this.CONSUME(K.DATABASE);
-    const path = this.CONSUME(RootPath);
-    return this.ACTION((): Statement => ({ kind: "createStorageGroup", path: exactPathOf(path, "database") }));
   });
 
   private readonly newTimeseries: ParserMethod<[], Statement> = this.RULE("newTimeseries", () => {

@@ -1,11 +1,11 @@
-import type { ParserMethod } from "chevrotain";
+import type { ParserMethod, TokenType } from "chevrotain";
 import type { Statement } from "./ast.ts";
-import { ContinuousRules } from "./continuous-rules.ts";
-import { exactPathOf } from "./operand.ts";
-import { Comma, K, RootPath } from "./tokens.ts";
+import { ClusterRules } from "./cluster-rules.ts";
+import { exactPathOf, unquote } from "./operand.ts";
+import { Comma, DoubleQuoted, Equal, K, RootPath, SingleQuoted } from "./tokens.ts";
 
 /** Rules of the statements that look after a running cluster. */
-export class MaintenanceRules extends ContinuousRules {
+export class MaintenanceRules extends ClusterRules {
   protected readonly flush: ParserMethod<[], Statement> = this.RULE("flush", (): Statement => {
     const storageGroups: string[] = [];
     this.CONSUME(K.FLUSH);
@@ -33,6 +33,14 @@ export class MaintenanceRules extends ContinuousRules {
 
   protected readonly clearCache: ParserMethod<[], Statement> = this.RULE("clearCache", (): Statement => {
     this.CONSUME(K.CLEAR);
+    // There is one kind of cache here.
+    this.OPTION(() =>
+      this.OR([
+        { ALT: () => this.CONSUME(K.SCHEMA) },
+        { ALT: () => this.CONSUME(K.QUERY) },
+        { ALT: () => this.CONSUME(K.ALL) },
+      ]),
+    );
     this.CONSUME(K.CACHE);
     this.SUBRULE(this.onNodes);
     return { kind: "clearCache" };
@@ -41,13 +49,57 @@ export class MaintenanceRules extends ContinuousRules {
   protected readonly loadConfiguration: ParserMethod<[], Statement> = this.RULE("loadConfiguration", (): Statement => {
     this.CONSUME(K.LOAD);
     this.CONSUME(K.CONFIGURATION);
-    return { kind: "loadConfiguration" };
+    const nodes = this.SUBRULE(this.onNodes);
+    return { kind: "loadConfiguration", ...(nodes === K.CLUSTER && { isForAll: true }) };
   });
 
   protected readonly killQuery: ParserMethod<[], Statement> = this.RULE("killQuery", (): Statement => {
     this.CONSUME(K.KILL);
-    this.CONSUME(K.QUERY);
-    return { kind: "killQuery", id: this.OPTION(() => this.SUBRULE(this.count, { ARGS: ["KILL QUERY", 1] })) };
+    return this.OR([
+      {
+        ALT: (): Statement => {
+          this.CONSUME(K.ALL);
+          this.CONSUME(K.QUERIES);
+          return { kind: "killQueries", id: undefined };
+        },
+      },
+      {
+        ALT: (): Statement => {
+          this.CONSUME(K.QUERY);
+          const id = this.OR1([{ ALT: () => this.CONSUME(SingleQuoted) }, { ALT: () => this.CONSUME(DoubleQuoted) }]);
+          return this.ACTION((): Statement => ({ kind: "killQueries", id: unquote(id) }));
+        },
+      },
+      {
+        ALT: (): Statement => {
+          this.CONSUME1(K.QUERY);
+          return { kind: "killQuery", id: this.OPTION(() => this.SUBRULE(this.count, { ARGS: ["KILL QUERY", 1] })) };
+        },
+      },
+    ]);
+  });
+
+  /** IoTDB then rewrites files without their deleted rows. Merges do that here, for all storage groups. */
+  protected readonly settle: ParserMethod<[], Statement> = this.RULE("settle", (): Statement => {
+    this.CONSUME(K.SETTLE);
+    this.SUBRULE(this.pathFromRoot);
+    return { kind: "merge", all: false };
+  });
+
+  /** What follows CREATE. */
+  protected readonly schemaSnapshot: ParserMethod<[], Statement> = this.RULE("schemaSnapshot", (): Statement => {
+    this.CONSUME(K.SNAPSHOT);
+    this.CONSUME(K.FOR);
+    this.CONSUME(K.SCHEMA);
+    return { kind: "snapshotSchema" };
+  });
+
+  /** What follows SET. */
+  protected readonly treeModel: ParserMethod<[], Statement> = this.RULE("treeModel", (): Statement => {
+    this.CONSUME(K.SQL_DIALECT);
+    this.CONSUME(Equal);
+    this.CONSUME(K.TREE);
+    return { kind: "useTreeModel" };
   });
 
   protected readonly systemState: ParserMethod<[], Statement> = this.RULE("systemState", (): Statement => {
@@ -58,17 +110,17 @@ export class MaintenanceRules extends ContinuousRules {
       { ALT: () => this.CONSUME(K.RUNNING) },
       { ALT: () => this.CONSUME(K.READONLY) },
     ]);
-    const isLocal = this.SUBRULE(this.onNodes);
+    const isLocal = this.SUBRULE(this.onNodes) === K.LOCAL;
     return { kind: "setMode", isReadOnly: mode.tokenType === K.READONLY, isLocal };
   });
 
-  /** Releases from 1.0 on may name the nodes that do it. True for ON LOCAL. */
-  private readonly onNodes: ParserMethod<[], boolean> = this.RULE("onNodes", () => {
+  /** Releases from 1.0 on may name the nodes that do it. Gives LOCAL or CLUSTER. */
+  private readonly onNodes: ParserMethod<[], TokenType | undefined> = this.RULE("onNodes", () => {
     const nodes = this.OPTION(() => {
       this.CONSUME(K.ON);
       return this.OR([{ ALT: () => this.CONSUME(K.LOCAL) }, { ALT: () => this.CONSUME(K.CLUSTER) }]);
     });
-    return nodes?.tokenType === K.LOCAL;
+    return nodes?.tokenType;
   });
 
   /** What IoTDB can be extended by. */

@@ -4,6 +4,7 @@ import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
 import { grammar } from "./grammar.ts";
 import { placeOf } from "./operand.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
+import { refusalOf } from "./refused.ts";
 import { scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { explain, Fault, lengthOf, quote, Semicolon, Word } from "./tokens.ts";
@@ -26,7 +27,8 @@ export function parse(sql: string, options: ParseOptions): Statement {
     if (!(error instanceof Fault)) throw error;
     const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(sql, options, syntax) : undefined;
     if (statement !== undefined) return statement;
-    throw explain(...withoutPasswordsIn(sql, error, syntax));
+    const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
+    throw explain(...withoutPasswordsIn(sql, refusal ?? error, syntax));
   }
 }
 

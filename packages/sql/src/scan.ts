@@ -84,7 +84,7 @@ class Scanner {
     if (this.#isSelect) this.#followTargets(type);
     if (!this.#isSelect) {
       this.#isSelect = this.#isComputed =
-        type === SELECT && (this.#tokens.length <= 3 || this.#tokens.at(-2)?.tokenType === K.BEGIN);
+        type === SELECT && (this.#tokens.length <= 4 || this.#tokens.at(-2)?.tokenType === K.BEGIN);
     } else if (type === FROM || type === INTO) this.#isComputed = false;
     else if (type !== RootPath && type !== Comma && type !== Identifier && type !== SuffixPath) this.#isComputed = true;
   }

@@ -5,26 +5,10 @@ import { K } from "./tokens.ts";
 
 /** Rules of SHOW and COUNT. */
 export class ShowRules extends MaintenanceRules {
-  protected readonly storageGroup: ParserMethod<[], void> = this.RULE("storageGroup", () => {
-    this.CONSUME(K.STORAGE);
-    this.CONSUME(K.GROUP);
-  });
-
   protected readonly show: ParserMethod<[], Statement> = this.RULE("show", () => {
     this.CONSUME(K.SHOW);
     return this.OR([
-      {
-        ALT: (): Statement => {
-          this.SUBRULE(this.storageGroup);
-          return { kind: "showStorageGroup", path: this.SUBRULE(this.optionalPath), column: "storage group" };
-        },
-      },
-      {
-        ALT: (): Statement => {
-          this.CONSUME(K.DATABASES);
-          return { kind: "showStorageGroup", path: this.SUBRULE2(this.optionalPath), column: "Database" };
-        },
-      },
+      { ALT: () => this.SUBRULE(this.showStorageGroups) },
       { ALT: () => this.SUBRULE(this.showTimeseries) },
       { ALT: () => this.SUBRULE(this.showDevices) },
       { ALT: () => this.SUBRULE(this.showExtensions) },
@@ -36,13 +20,7 @@ export class ShowRules extends MaintenanceRules {
           return { kind, path: this.SUBRULE1(this.optionalPath) };
         },
       },
-      {
-        ALT: (): Statement => {
-          this.CONSUME(K.QUERY);
-          this.CONSUME(K.PROCESSLIST);
-          return { kind: "showQueries" };
-        },
-      },
+      { ALT: () => this.SUBRULE(this.showOfCluster) },
       {
         ALT: (): Statement => {
           this.CONSUME(K.ALL);
@@ -70,6 +48,19 @@ export class ShowRules extends MaintenanceRules {
         },
       },
     ]);
+  });
+
+  private readonly showStorageGroups: ParserMethod<[], Statement> = this.RULE("showStorageGroups", (): Statement => {
+    const word = this.LA(1);
+    this.OR([{ ALT: () => this.SUBRULE(this.storageGroup) }, { ALT: () => this.CONSUME(K.DATABASES) }]);
+    const details = this.OPTION(() => this.CONSUME(K.DETAILS));
+    const column = word.tokenType === K.DATABASES ? "Database" : "storage group";
+    return {
+      kind: "showStorageGroup",
+      path: this.SUBRULE(this.optionalPath),
+      column,
+      ...(details && { hasDetails: true }),
+    };
   });
 
   private readonly showTimeseries: ParserMethod<[], Statement> = this.RULE("showTimeseries", (): Statement => {

@@ -18,8 +18,11 @@ export interface Syntax {
   readonly followsCalendar: boolean;
   /** Every month may have 31 days: those that it lacks are its last day. */
   readonly allowsDay31: boolean;
-  /** The time to live of a storage group belongs to what is below it: `root.a.**`. */
-  readonly ttlIsBelow: boolean;
+  /**
+   * What a path without `.**` means in SET TTL where no storage group is at or below it: the devices at and below it, that
+   * one device, or nothing.
+   */
+  readonly ttlReach: "all" | "device" | "storage groups";
   readonly hasDisableAlign: boolean;
   /** TRACING SELECT gives the rows, and figures beside them. Elsewhere it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
@@ -39,7 +42,7 @@ export const OWN_SYNTAX: Syntax = {
   yearsHaveDays: false,
   followsCalendar: true,
   allowsDay31: false,
-  ttlIsBelow: false,
+  ttlReach: "all",
   hasDisableAlign: false,
   tracesRows: false,
   limitsInto: false,

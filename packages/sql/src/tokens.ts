@@ -204,6 +204,28 @@ const MAINTENANCE = [
   "CLUSTER",
   "LOAD",
   "CONFIGURATION",
+  "INF",
+  "SETTLE",
+  "SNAPSHOT",
+  "SQL_DIALECT",
+  "TREE",
+  "CLUSTERID",
+  "CONFIGNODES",
+  "REGIONS",
+  "DATA",
+  "NODEID",
+  "VARIABLES",
+  "CURRENT_TIMESTAMP",
+  "CURRENT_SQL_DIALECT",
+  "CURRENT_USER",
+  "AVAILABLE",
+  "URLS",
+  "INFO",
+  "TASK",
+  "LOCK",
+  "RESOURCE",
+  "VERBOSE",
+  "DEBUG",
   "FUNCTIONS",
   "TRIGGERS",
   "CONTINUOUS",
@@ -269,8 +291,8 @@ function keywordTokens(): Record<KeywordName, TokenType> {
 /** Token types of the keywords, by name. */
 export const K: Readonly<Record<KeywordName, TokenType>> = keywordTokens();
 
-/** Words of IoTDB's language that are recognised only to refuse them by name. They are never suggested. */
-const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE"]);
+/** Words of IoTDB's language that are refused by name, or have no effect. They are never suggested. */
+const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE", "DEBUG", "VERBOSE"]);
 
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(Object.entries(K));
 /** For each first letter, a bit for each length of a keyword. Few other words have both in common with one. */

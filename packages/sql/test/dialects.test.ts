@@ -149,9 +149,14 @@ describe("a statement of IoTDB", () => {
 
   it("sets the time to live of all below a storage group from release 1.0 on", () => {
     const sql = "SET TTL TO root.x.** 1000";
-    expect(statement(sql, "iotdb-1")).toEqual({ kind: "setTtl", path: "root.x", ttlMs: 1000 });
-    expect(statement("SET TTL TO root.** 1000", "iotdb-1")).toEqual({ kind: "setTtl", path: "root", ttlMs: 1000 });
-    expect(() => statement(sql, "iotdb-0.13")).toThrow(/is no path/);
+    expect(statement(sql, "iotdb-1")).toEqual({ kind: "setTtl", path: "root.x", reach: "below", ttlMs: 1000 });
+    expect(statement("SET TTL TO root.** 1000", "iotdb-1")).toEqual({
+      kind: "setTtl",
+      path: "root",
+      reach: "below",
+      ttlMs: 1000,
+    });
+    expect(statement(sql, "iotdb-0.13")).toMatchObject({ path: "root.x", reach: "storage groups" });
   });
 
   it("ends names at signs from release 0.13 on, but not in the paths of FROM", () => {

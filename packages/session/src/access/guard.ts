@@ -15,6 +15,7 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   deleteTimeseries: "deletes",
   deleteStorageGroup: "deletes",
   setTtl: "deletes",
+  alterStorageGroup: "deletes",
   setMode: "order",
   createUser: "users changed",
   setPassword: "users changed",

@@ -17,7 +17,7 @@ export const IOTDB_1: Dialect = {
     quotesSigns: true,
     signsEndNames: true,
     tracesRows: true,
-    ttlIsBelow: true,
+    ttlReach: "device",
     schedules: "later",
   },
   writes: { ...IOTDB_WRITES, newNumbers: "double", castsNumbers: true, separatesQueries: false },

@@ -8,6 +8,7 @@ export const IOTDB_SYNTAX: Syntax = {
   ...OWN_SYNTAX,
   followsCalendar: false,
   allowsDay31: true,
+  ttlReach: "storage groups",
   limitsInto: true,
   schedules: "earlier",
 };

@@ -1,0 +1,87 @@
+import type { ListedQuery, QueriesQuestion } from "@ringtide/cluster";
+import { type NodeId, type Precision, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { ResultSet } from "@ringtide/query";
+import { DataType, eraOf } from "@ringtide/tsfile";
+import { showRows } from "../show-rows.ts";
+
+/** A query that works or waits on this node. */
+interface RunningQuery {
+  readonly id: number;
+  /** The time of the request, in ticks. */
+  readonly since: bigint;
+  readonly sql: string;
+  readonly abort: AbortController;
+  readonly heldBytes: () => number;
+}
+
+/** Other nodes are told so much of a statement, which may have 1 MiB. */
+const MAX_TOLD_LENGTH = 4096;
+
+/** The queries of all sessions of a node, so that an operator can list them and end them. */
+export class RunningQueries {
+  readonly #queries = new Map<number, RunningQuery>();
+  readonly #node: NodeId;
+  readonly #precision: Precision;
+  #ids = 0;
+
+  constructor(node: NodeId, precision: Precision) {
+    this.#node = node;
+    this.#precision = precision;
+  }
+
+  /** Adds a query. Returns the function that removes it. */
+  begin(since: bigint, sql: string, abort: AbortController, heldBytes = () => 0): () => void {
+    const id = ++this.#ids;
+    this.#queries.set(id, { id, since, sql, abort, heldBytes });
+    return () => {
+      this.#queries.delete(id);
+    };
+  }
+
+  /**
+   * Ends one query, or all: they fail with QUERY_CANCELLED. Returns how many there were. STATEMENT_UNKNOWN when the
+   * query does not run.
+   */
+  kill(id: number | undefined): number {
+    const killed = id === undefined ? Array.from(this.#queries.values()) : [this.#queries.get(id)];
+    for (const query of killed) {
+      if (query === undefined) throw new RingtideError("STATEMENT_UNKNOWN", `no query ${id} runs on this node`);
+      end(query);
+    }
+    return killed.length;
+  }
+
+  /** For SHOW QUERIES and KILL at any node. */
+  answer({ id, kills }: QueriesQuestion): readonly ListedQuery[] {
+    const meant = Array.from(this.#queries.values()).filter((query) => id === undefined || id === this.#nameOf(query));
+    if (kills) for (const query of meant) end(query);
+    return meant.map((query) => ({
+      id: this.#nameOf(query),
+      since: String(query.since),
+      sql: query.sql.slice(0, MAX_TOLD_LENGTH),
+    }));
+  }
+
+  /** `20260131_100000_00012_3`: day and time in UTC, number, node. Numbers alone begin anew with each start. */
+  #nameOf({ id, since }: RunningQuery): string {
+    const date = new Date(Number(since / TICKS_PER_MS[this.#precision])).toISOString().slice(0, 19);
+    return `${date.replaceAll(/[-:]/g, "").replace("T", "_")}_${String(id).padStart(5, "0")}_${this.#node}`;
+  }
+
+  /** SHOW QUERY PROCESSLIST: the oldest first. SHOW QUERY RESOURCE has their memory too. */
+  show({ hasMemory = false } = {}): ResultSet {
+    const queries = Array.from(this.#queries.values());
+    const base = eraOf(queries[0]?.since ?? 0n);
+    const bytes = queries.map(({ heldBytes }) => BigInt(Math.ceil(heldBytes())));
+    return showRows(
+      { base, offsets: Float64Array.from(queries, ({ since }) => Number(since - base)) },
+      ["queryId", DataType.INT64, queries.map(({ id }) => BigInt(id))],
+      ["statement", DataType.TEXT, queries.map(({ sql }) => sql)],
+      ...(hasMemory ? [["bytes", DataType.INT64, bytes] as const] : []),
+    );
+  }
+}
+
+function end({ id, abort }: RunningQuery): void {
+  abort.abort(new RingtideError("QUERY_CANCELLED", `query ${id} was ended by KILL QUERY`));
+}

@@ -1,0 +1,105 @@
+import { isQuoted, piecesOf } from "./pieces.ts";
+import { Fault } from "./tokens.ts";
+
+/** The words with which statements begin, and why they are refused. In the pattern, `'` stands for a text in quotes. */
+type Refusal = readonly [words: string, instead: string];
+
+/** What the grammars of IoTDB can say, and Ringtide will not do. The first row that fits counts. */
+const REFUSALS: readonly Refusal[] = [
+  [
+    "(?:CREATE|DROP) FUNCTION|(?:CREATE|DROP) TEMPORARY FUNCTION|SHOW TEMPORARY FUNCTIONS",
+    "functions in Java are not loaded. SHOW FUNCTIONS lists the built-in ones, and expressions combine them",
+  ],
+  [
+    "(?:CREATE(?: STATELESS| STATEFUL)?|DROP|START|STOP) TRIGGER",
+    "triggers in Java are not loaded. A continuous query derives series from others",
+  ],
+  ["(?:CREATE|DROP|START|STOP) SERVICE|SHOW SERVICES", "services in Java are not loaded. Run them as clients"],
+  [
+    "(?:CREATE|DROP|LOAD|UNLOAD) MODEL|SHOW (?:LOADED MODELS|MODELS|TRAILS|TRIALS|AINODES|AI_DEVICES)|REMOVE AINODE|CALL INFERENCE",
+    "there are no models. Read the rows with a client, or export them to a table",
+  ],
+  ["LOAD CONFIGURATION - ?GLOBAL|SET CONFIGURATION", "change the file of each node, and send it LOAD CONFIGURATION"],
+  ["SHOW (?:ALL )?CONFIGURATION", "SHOW VARIABLES has what the nodes agree on, and the file of each node has the rest"],
+  ["LOAD TIMESERIES", "import-csv.sh reads CSV files"],
+  ["LOAD(?= ')", "nodes read no files for clients. load-tsfile.sh writes the rows of TsFiles into the cluster"],
+  [
+    "(?:REMOVE|MOVE|UNLOAD|SETTLE)(?= ')",
+    "data files belong to the cluster. DELETE FROM removes rows, FULL MERGE frees their room, and backup.sh copies them",
+  ],
+  ["EXPORT SCHEMA", "SHOW TIMESERIES lists the series, and backup.sh copies them with their rows"],
+  [
+    "(?:CREATE|ALTER|DROP|START|STOP|SHOW) PIPE(?:S|SINKS?|SINKTYPE|PLUGINS?|SERVER)?",
+    "there are no pipes. start-sync-client.sh sends rows to another cluster, and synctool-helper.sh exports them to tables",
+  ],
+  [
+    "(?:CREATE|ALTER|DROP|SHOW) (?:TOPICS?|SUBSCRIPTIONS?)",
+    "there are no subscriptions. Ask for new rows with SELECT, or have synctool-helper.sh export them to a table",
+  ],
+  [
+    "(?:SET|CANCEL|PAUSE|RESUME|SHOW(?: ALL)?) ARCHIVING",
+    "export the rows to a table with synctool-helper.sh, and let them expire with SET TTL",
+  ],
+  [
+    "(?:DELETE|DROP) PARTITION|(?:SHOW|COUNT) (?:TIMESLOTID|TIMEPARTITION)",
+    "rows are not kept in partitions of time. DELETE FROM … WHERE time … deletes a range",
+  ],
+  [
+    "SHOW (?:DATA |SCHEMA )?(?:REGIONID|SERIESSLOTID)",
+    "nodetool partition tells the slot and the group of a device, and SHOW REGIONS where the groups are",
+  ],
+  [
+    "(?:MIGRATE|RECONSTRUCT|EXTEND|REMOVE) REGION|REMOVE (?:DATANODE|CONFIGNODE)",
+    "the cluster places its replicas by itself. add-node.sh and remove-node.sh change its nodes",
+  ],
+  ["(?:START|STOP) REPAIR DATA", "nodetool verify and nodetool repair look after the replicas"],
+  ["VERIFY CONNECTION|SHOW DISK_USAGE", "nodetool status and nodetool doctor tell how the nodes are"],
+  ["SET SYSTEM TO ERROR", "the cluster is READONLY or WRITABLE"],
+  ["UPDATE", "INSERT at the time of a point replaces its value"],
+  [
+    "ALTER TIMESERIES(?= \\S+ SET (?:DATA TYPE|STORAGE_PROPERTIES))",
+    "a series keeps its type and encoding. SELECT … INTO copies its points to a new one",
+  ],
+  [
+    "(?:CREATE|DROP) INDEX|SELECT TOP(?= \\d)",
+    "there are no indexes of similar sequences. top_k finds the largest values",
+  ],
+  ["DESCRIBE|DESC|SHOW METADATA", "SHOW TIMESERIES tells what there is"],
+  [
+    "(?:SET|SHOW) (?:SPACE|THROTTLE) QUOTA",
+    "the configuration limits what each user may have under way, and SET TTL how long rows stay",
+  ],
+  [
+    "(?:CREATE|ALTER|DROP|DELETE|SHOW) VIEW",
+    "there are no views. An alias is a second name of a series, and a continuous query keeps what is computed",
+  ],
+  [
+    "ALTER USER(?= \\S+ (?:RENAME|ACCOUNT))",
+    "users are neither renamed nor locked. Create another one, and drop this one",
+  ],
+  [
+    "SET SQL_DIALECT ?= ?TABLE|USE|(?:CREATE|ALTER|DROP) TABLE|SHOW (?:TABLES|CURRENT_DATABASE)",
+    "there is no table model. For SQL with joins, export rows to a table with synctool-helper.sh",
+  ],
+];
+
+const PATTERNS = REFUSALS.map(([words, instead]) => [new RegExp(`^(?:${words})(?= |$)`), instead] as const);
+
+/** No row needs more. */
+const MAX_WORDS = 6;
+const MAX_WORD_LENGTH = 1100;
+
+/** The refusal of a text that is no statement of ours. Undefined when it is none of IoTDB's either. */
+export function refusalOf(sql: string, escapesQuotes: boolean): Fault | undefined {
+  const pieces = piecesOf(sql, escapesQuotes, MAX_WORDS);
+  const words = pieces.map((piece) => (isQuoted(piece) ? "'" : piece.text.slice(0, MAX_WORD_LENGTH).toUpperCase()));
+  for (const [pattern, instead] of PATTERNS) {
+    const [name] = pattern.exec(words.join(" ")) ?? [];
+    const [first, last] = [pieces[0], pieces[(name?.split(" ").length ?? 0) - 1]];
+    if (first === undefined || last === undefined) continue;
+    const place = { offset: first.offset, length: last.offset + last.text.length - first.offset };
+    const more = /^(?:ALTER (?:USER|TIMESERIES))$/.test(name ?? "") ? ` … ${words.slice(3, 5).join(" ")}` : "";
+    return new Fault("UNSUPPORTED", place, `${name}${more.replace(/ '$/, "")} is not supported: ${instead}`);
+  }
+  return undefined;
+}

@@ -1,0 +1,139 @@
+import { FOREVER_MS } from "@ringtide/common";
+import type { IToken, ParserMethod } from "chevrotain";
+import type { Statement } from "./ast.ts";
+import { ContinuousRules } from "./continuous-rules.ts";
+import { exactPathOf, type Operand, placeOf } from "./operand.ts";
+import { Comma, Equal, Fault, K, quote, RootPath, Word } from "./tokens.ts";
+
+type Change = { readonly ttlMs?: number; readonly settings?: Readonly<Record<string, number>> };
+type TtlTarget = Pick<Extract<Statement, { kind: "setTtl" }>, "path" | "reach">;
+
+const SETTINGS = [
+  "TTL",
+  "SCHEMA_REPLICATION_FACTOR",
+  "DATA_REPLICATION_FACTOR",
+  "TIME_PARTITION_INTERVAL",
+  "SCHEMA_REGION_GROUP_NUM",
+  "DATA_REGION_GROUP_NUM",
+];
+const MAX_INT32 = 2 ** 31 - 1;
+
+/** Rules of the statements that create and change storage groups, and set times to live. */
+export class StorageGroupRules extends ContinuousRules {
+  protected readonly storageGroup: ParserMethod<[], void> = this.RULE("storageGroup", () => {
+    this.CONSUME(K.STORAGE);
+    this.CONSUME(K.GROUP);
+  });
+
+  protected readonly newStorageGroup: ParserMethod<[], Statement> = this.RULE("newStorageGroup", () => {
+    this.SUBRULE(this.storageGroup);
+    this.OPTION(() => this.CONSUME(K.TO));
+    return this.SUBRULE(this.createdGroup, { ARGS: ["storage group"] });
+  });
+
+  protected readonly newDatabase: ParserMethod<[], Statement> = this.RULE("newDatabase", () => {
+    this.CONSUME(K.DATABASE);
+    return this.SUBRULE(this.createdGroup, { ARGS: ["database"] });
+  });
+
+  private readonly createdGroup: ParserMethod<[string], Statement> = this.RULE("createdGroup", (what: string) => {
+    const path = this.CONSUME(RootPath);
+    const change = this.OPTION(() => this.SUBRULE(this.groupSettings));
+    return this.ACTION((): Statement => ({ kind: "createStorageGroup", path: exactPathOf(path, what), ...change }));
+  });
+
+  protected readonly alterStorageGroup: ParserMethod<[], Statement> = this.RULE("alterStorageGroup", () => {
+    this.CONSUME(K.ALTER);
+    this.OR([{ ALT: () => this.SUBRULE(this.storageGroup) }, { ALT: () => this.CONSUME(K.DATABASE) }]);
+    const path = this.CONSUME(RootPath);
+    const change = this.SUBRULE(this.groupSettings);
+    return this.ACTION(
+      (): Statement => ({ kind: "alterStorageGroup", path: exactPathOf(path, "database"), ...change }),
+    );
+  });
+
+  private readonly groupSettings: ParserMethod<[], Change> = this.RULE("groupSettings", () => {
+    const values = new Map<string, number>();
+    this.CONSUME(K.WITH);
+    this.SUBRULE(this.groupSetting, { ARGS: [values] });
+    this.MANY(() => {
+      this.OPTION(() => this.CONSUME(Comma));
+      this.SUBRULE1(this.groupSetting, { ARGS: [values] });
+    });
+    const { TTL: ttlMs, ...settings } = Object.fromEntries(values);
+    return { ...(ttlMs !== undefined && { ttlMs }), ...(Object.keys(settings).length > 0 && { settings }) };
+  });
+
+  private readonly groupSetting: ParserMethod<[Map<string, number>], void> = this.RULE(
+    "groupSetting",
+    (values: Map<string, number>) => {
+      const key = this.CONSUME(Word);
+      this.CONSUME(Equal);
+      const value = this.SUBRULE(this.number);
+      this.ACTION(() => values.set(key.image.toUpperCase(), settingOf(key, value)));
+    },
+  );
+
+  /** What follows SET. */
+  protected readonly setTtl: ParserMethod<[], Statement> = this.RULE("setTtl", (): Statement => {
+    this.CONSUME(K.TTL);
+    this.CONSUME(K.TO);
+    const target = this.SUBRULE(this.ttlPath);
+    return { kind: "setTtl", ...target, ttlMs: this.SUBRULE(this.milliseconds) };
+  });
+
+  private readonly milliseconds: ParserMethod<[], number> = this.RULE("milliseconds", () =>
+    this.OR([
+      {
+        ALT: () => {
+          const operand = this.SUBRULE(this.number);
+          return this.ACTION(() => ttlMsOf(operand));
+        },
+      },
+      {
+        ALT: () => {
+          this.CONSUME(K.INF);
+          return FOREVER_MS;
+        },
+      },
+    ]),
+  );
+
+  protected readonly unsetTtl: ParserMethod<[], Statement> = this.RULE("unsetTtl", (): Statement => {
+    this.CONSUME(K.UNSET);
+    this.CONSUME(K.TTL);
+    this.OR([{ ALT: () => this.CONSUME(K.TO) }, { ALT: () => this.CONSUME(K.FROM) }]);
+    return { kind: "setTtl", ...this.SUBRULE(this.ttlPath), ttlMs: undefined };
+  });
+
+  private readonly ttlPath: ParserMethod<[], TtlTarget> = this.RULE("ttlPath", () => {
+    const token = this.CONSUME(RootPath);
+    return this.ACTION((): TtlTarget => {
+      const image = token.image.replace(/\.\*\*$/, "");
+      // Alone, `root` stands for all storage groups.
+      const path = image.toLowerCase() === "root" ? "root" : exactPathOf({ ...token, image }, "storage group");
+      const { ttlReach } = this.syntax;
+      return { path, reach: image === token.image || ttlReach === "storage groups" ? ttlReach : "below" };
+    });
+  });
+}
+
+/** IoTDB's programs say "for ever" with the largest number of 64 bits. */
+function ttlMsOf(operand: Operand): number {
+  const ms = operand.kind === "integer" ? Number(operand.text) : Number.NaN;
+  if (ms >= 1 && ms <= 2 ** 63) return Math.min(ms, FOREVER_MS);
+  throw new Fault("SQL_SEMANTIC", operand.place, "a time to live is a whole number of milliseconds from 1 on");
+}
+
+function settingOf(key: IToken, value: Operand): number {
+  const name = key.image.toUpperCase();
+  if (name === "TTL") return ttlMsOf(value);
+  if (!SETTINGS.includes(name)) {
+    const message = `a database has no setting ${quote(key.image)}: known are ${SETTINGS.join(", ")}`;
+    throw new Fault("SQL_SEMANTIC", placeOf(key), message, SETTINGS);
+  }
+  const most = name === "TIME_PARTITION_INTERVAL" ? Number.MAX_SAFE_INTEGER : MAX_INT32;
+  const number = value.kind === "integer" ? Number(value.text) : Number.NaN;
+  if (number >= 1 && number <= most) return number;
+  throw new Fault("SQL_SEMANTIC", value.place, `${name} takes a whole number from 1 to ${most}`);
+}
