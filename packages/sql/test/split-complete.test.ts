@@ -68,6 +68,7 @@ describe("complete", () => {
           "REVOKE",
           "SELECT",
           "SET",
+          "SETTLE",
           "SHOW",
           "TRACING",
           "UNSET",
@@ -125,5 +126,5 @@ describe("complete", () => {
 it("lists the keywords in upper case, each once", () => {
   expect(new Set(KEYWORDS).size).toBe(KEYWORDS.length);
   expect(KEYWORDS).toContain("SELECT");
-  for (const word of KEYWORDS) expect(word).toMatch(/^[A-Z0-9]+$/);
+  for (const word of KEYWORDS) expect(word).toMatch(/^[A-Z0-9_]+$/);
 });
