@@ -22,6 +22,8 @@ export interface ClusterData {
   placeOf(device: string): DevicePlace;
   /** Returns 1. STORAGE_GROUP_EXISTS when there is one at, above or below the path. */
   createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
+  /** For a device that lies in none, as an insert does. */
+  createStorageGroupFor(device: string): Promise<void>;
   /** Closes all memtables. */
   flush(): Promise<void>;
   /** Starts merging data files: those that are due, or all. */

@@ -129,6 +129,11 @@ export const ERRORS = {
   CONTINUOUS_QUERY_EXISTS: wrongData(2030, 300, "A continuous query of that name exists."),
   CONTINUOUS_QUERY_NOT_FOUND: wrongData(2031, 300, "There is no continuous query of that name."),
   CONTINUOUS_QUERY_LIMIT: wrongData(2032, 411, "The cluster has 1,000 continuous queries. Drop some."),
+  TEMPLATE_NOT_FOUND: wrongData(2030, 321, "There is no template of that name."),
+  TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),
+  TEMPLATE_IN_USE: wrongData(2032, 326, "The template is set or used; the message says where. See docs/templates.md."),
+  TEMPLATE_CONFLICT: wrongData(2033, 327, "A template or a series of that name is in the way; the message names it."),
+  TEMPLATE_LIMIT: wrongData(2034, 303, "There are too many templates or paths with one, or they are too large."),
 
   NOT_LEADER: spec(3001, 702, "This replica does not lead the group; the error names the leader if known.", {
     retryable: true,

@@ -75,6 +75,8 @@ const FEATURES = {
   continuousQueries: 3,
   /** Series of the types STRING, BLOB, DATE and TIMESTAMP, and writes that name them. */
   laterTypes: 3,
+  /** Templates in the meta state, and the privileges UPDATE_TEMPLATE and APPLY_TEMPLATE. */
+  templates: 3,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

@@ -24,6 +24,7 @@ export { isDataFileName, positionOf, replacedBySpare, spareName } from "./files/
 export { IndexCache } from "./files/index-cache.ts";
 export { RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
+export { shownFormat } from "./schema/creations.ts";
 export { checkSnapshot, type FileCheck, type InstallOptions, presentFiles } from "./snapshot/install.ts";
 export { checkManifest, dataFilesOf, STATE_FILE, stateFileOf } from "./snapshot/manifest.ts";
 export { type Extent, RangeReader } from "./snapshot/range-reader.ts";

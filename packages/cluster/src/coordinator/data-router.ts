@@ -1,5 +1,4 @@
 import {
-  asRingtideError,
   type Clock,
   type Deadline,
   type GroupNumber,
@@ -47,6 +46,7 @@ import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
+import { sumOf } from "./sum-of-writes.ts";
 
 interface ByAlias {
   /** True when the writer has rights on the whole of each device. Only then an alias stands for its series. */
@@ -308,6 +308,10 @@ export class DataRouter {
     return this.#storageGroups.create(path, request, change);
   }
 
+  createStorageGroupFor(device: string): Promise<void> {
+    return this.#storageGroups.createFor(device);
+  }
+
   /** Sends one write to each group that owns devices of `items`. */
   async #perGroup<T extends OfDevice>(
     request: RequestId | undefined,
@@ -433,26 +437,4 @@ function longestTextOf(payload: Uint8Array): LargeText | undefined {
       if (sizeBytes > (longest?.sizeBytes ?? 0)) longest = { series: `${device}.${measurements[i]}`, sizeBytes };
     }
   return longest;
-}
-
-async function sumOf(writes: readonly Promise<number>[]): Promise<number> {
-  return (await all(writes)).reduce((sum, count) => sum + count, 0);
-}
-
-/**
- * Waits for all writes before it throws, so that none is left running unseen. When the outcome of one write is unknown,
- * that of the whole is unknown too. The same holds when a group could not take its write (no leader, a full disk) but
- * another write took effect: "nothing was written" would not be true.
- */
-async function all(writes: readonly Promise<number>[]): Promise<number[]> {
-  const settled = await Promise.allSettled(writes);
-  const failures = settled.flatMap((result) => (result.status === "rejected" ? [asRingtideError(result.reason)] : []));
-  const failure = failures.find(({ spec }) => !spec.outcomeKnown) ?? failures[0];
-  const isPartial = failures.length < settled.length && failure?.spec.judges === undefined;
-  if (failure !== undefined && isPartial && failure.spec.outcomeKnown)
-    throw new RingtideError("OUTCOME_UNKNOWN", `a part of the write took effect, another did not: ${failure.message}`, {
-      cause: failure,
-    });
-  if (failure !== undefined) throw failure;
-  return settled.map((result) => (result.status === "fulfilled" ? result.value : 0));
 }

@@ -45,6 +45,7 @@ import type { DataMachine } from "./data-machine.ts";
 import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
+import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites } from "./leader-writes.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
@@ -56,6 +57,7 @@ interface Agreed {
   readonly writeRules: WriteRules;
   readonly isReadOnly: boolean;
   readonly exports: AgreedExports;
+  readonly templates: KnownTemplates;
   /** The log index of a group's last split; 0 when it has never split. */
   epochOf(group: GroupNumber): number;
   /** True while any group is to split. */
@@ -92,6 +94,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly fitness: Fitness;
   readonly agreed: Agreed;
   readonly createsSeries: boolean;
+  readonly catchUpMeta: () => Promise<unknown>;
   readonly knownFeeds: () => Promise<readonly number[]>;
   /** Gives times to rows that come without one. */
   readonly time: Pick<ClusterTime, "nowTicks">;

@@ -3,17 +3,21 @@ import {
   Deadline,
   groupName,
   hasCode,
+  inTurns,
+  isPrefixPath,
   knows,
   type PathPattern,
   RingtideError,
   splitPath,
+  splitSeries,
   yieldTurn,
 } from "@ringtide/common";
 import {
+  addsRows,
   type CheckedWrite,
-  type DeviceSpan,
   encodeCommand,
   fitRows,
+  isImport,
   type LooseRow,
   type LooseValue,
   markPathsNest,
@@ -21,6 +25,7 @@ import {
   newType,
   type ReplicaStorage,
   type SeriesDefinition,
+  type WriteRules,
   type WrittenRow,
 } from "@ringtide/engine";
 import { EntryKind, type RaftStatus } from "@ringtide/raft";
@@ -28,18 +33,28 @@ import { type ColumnBatch, DataType, MAX_TIME, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import { type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
+import { FreeTimes } from "./free-times.ts";
 
 interface LeaderWritesParts {
   readonly raft: RaftGroup;
   readonly storage: () => ReplicaStorage;
   readonly clock: Clock;
   readonly time: Pick<ClusterTime, "nowTicks">;
-  readonly agreed: { readonly clusterVersion: number };
+  readonly agreed: {
+    readonly clusterVersion: number;
+    readonly writeRules: WriteRules;
+    readonly templates: KnownTemplates;
+  };
+  /** Brings `agreed` up to date, if that can be done in a moment. */
+  readonly catchUpMeta: () => Promise<unknown>;
   /** False when only CREATE makes series. */
   readonly createsSeries: boolean;
   /** Throws when this replica does not lead. */
   readonly requireLeader: () => RaftStatus;
 }
+
+type Wait = (deadline: Deadline) => Promise<unknown>;
 
 type Sent = Pick<GroupRequest, "session" | "sequence" | "payload">;
 
@@ -69,21 +84,61 @@ export class LeaderWrites {
     this.#parts = parts;
   }
 
-  async propose(request: GroupRequest, write: CheckedWrite, timeoutMs: number): Promise<Applied> {
+  async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
+    const { clock, agreed, storage } = this.#parts;
     this.#requireLeader();
-    if (write.rows === undefined) return this.#append(request, write, timeoutMs);
-    const deadline = new Deadline(this.#parts.clock, timeoutMs);
+    // What another cluster sends brings its own series.
+    const heedsTemplates = !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
+    if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
+    const deadline = new Deadline(clock, timeoutMs);
+    let write = checked;
     // An earlier attempt may still be in the log and not applied.
     const earlier = write.request?.retry === true ? { term: this.#term, place: this.#last } : undefined;
     // The time of arrival. After each wait the present would be later, and the free times that were found for it might
     // be past or taken.
     const now = this.#parts.time.nowTicks();
+    // A template may have been set a moment ago, or while this node was away.
+    if (heedsTemplates && write.creates.size > 0) await this.#parts.catchUpMeta();
     for (;;) {
-      const wait = this.#nextWait(write, earlier, now);
+      const forTemplate = heedsTemplates ? this.#templateWait(write) : undefined;
+      const wait = forTemplate ?? (write.rows && this.#nextWait(write, earlier, now));
+      if (wait === undefined && write.rows === undefined) return this.#append(request, write, deadline.leftMs);
       if (wait === undefined) return this.#appendRows(request, write, now, deadline.leftMs);
       if (deadline.isOver) throw this.#tooLate();
       await wait(deadline);
+      if (forTemplate !== undefined)
+        write = await inTurns(clock, storage().check(request.payload, true, agreed.writeRules));
     }
+  }
+
+  /** The next wait that is necessary before the devices of an insert have the series of their templates. */
+  #templateWait(write: CheckedWrite): Wait | undefined {
+    const { leaderReady, lastIndex } = this.#requireLeader();
+    const { agreed, createsSeries } = this.#parts;
+    const devices = templatesOf(write, agreed.templates);
+    if (devices.size === 0) return undefined;
+    if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
+    // A late repeat must not bring back what was deactivated since.
+    if (this.#isRepeat(write)) return undefined;
+    const { schema, appliedIndex } = this.#parts.storage();
+    const deletion = this.#changes.deletionNear([...devices.keys()], appliedIndex);
+    if (deletion !== undefined) return (deadline) => this.waitUntilApplied(deletion, deadline);
+    const series = missingSeries(devices, write, schema, createsSeries);
+    for (const { path } of series) {
+      const { device, measurement } = splitSeries(path);
+      const creation = this.#changes.creation(device, measurement, appliedIndex);
+      if (creation !== undefined) return (deadline) => this.waitUntilApplied(creation, deadline);
+    }
+    return series.length === 0 ? undefined : (deadline) => this.#ensure(series, write.epoch, deadline);
+  }
+
+  /** Appends without a pause: once this node knows that a template is unset, no use of it enters the log. */
+  #ensure(series: readonly SeriesDefinition[], epoch: number, deadline: Deadline): Promise<Applied> {
+    const payload = encodeCommand(undefined, { kind: "ensureSeries", series, existing: "keep" }, epoch);
+    const check = this.#parts.storage().check(payload, true, this.#parts.agreed.writeRules)[Symbol.iterator]();
+    let step = check.next();
+    while (step.done !== true) step = check.next();
+    return this.#append({ session: 0, sequence: 0, payload }, step.value, deadline.leftMs);
   }
 
   #requireLeader(): RaftStatus {
@@ -103,7 +158,7 @@ export class LeaderWrites {
     write: CheckedWrite,
     earlier: { readonly term: number; readonly place: LogPlace } | undefined,
     now: bigint,
-  ): ((deadline: Deadline) => Promise<void>) | undefined {
+  ): Wait | undefined {
     const { leaderReady, lastIndex, term } = this.#requireLeader();
     // What earlier leaders acknowledged has to be applied here first.
     if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
@@ -325,6 +380,15 @@ class SchemaChanges {
     this.#creations.set(path, place);
   }
 
+  /** The last pending deletion that may concern any series of these devices. */
+  deletionNear(devices: readonly string[], applied: number): LogPlace | undefined {
+    const isNear = ({ exactPrefix }: PathPattern) => {
+      const prefix = exactPrefix.join(".") || "root";
+      return devices.some((device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix));
+    };
+    return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isNear))?.place;
+  }
+
   /** The last pending deletion that concerns a series of these rows. Undefined: the series that exist now will stay. */
   deletion(rows: readonly Pick<WrittenRow, "device" | "measurements">[], applied: number): LogPlace | undefined {
     if (!this.#deletions.some(({ place }) => place.index > applied)) return undefined;
@@ -350,95 +414,4 @@ class SchemaChanges {
     this.#creations.clear();
     this.#deletions = [];
   }
-}
-
-/**
- * A range of free times: the device has no row from `next` up to, but without, `end`. Rows on their way to the log
- * count.
- */
-interface FreeRange {
-  next: bigint;
-  end: bigint;
-  /** The number of rows that the range was searched for. A part with less room is useless. */
-  count: bigint;
-  /** False while the search among the existing rows is under way. */
-  isKnown: boolean;
-}
-
-const MAX_DEVICES = 10_000;
-
-/** Ranges of times at which devices have no rows. The leader takes times for new rows from them. */
-class FreeTimes {
-  /** The range of each device. The one used last comes last. */
-  readonly #ranges = new Map<string, FreeRange>();
-
-  /** True when there is room for `count` rows at or after `now`. */
-  has(device: string, count: number, now: bigint): boolean {
-    const range = this.#ranges.get(device);
-    return range?.isKnown === true && range.end - later(range.next, now) >= BigInt(count);
-  }
-
-  /** Takes `count` free times, one tick apart, and returns the first. Call it only after `has` returned true. */
-  take(device: string, count: number, now: bigint): bigint {
-    const range = this.#ranges.get(device);
-    if (range === undefined) return now;
-    const first = later(range.next, now);
-    range.next = first + BigInt(count);
-    this.#ranges.delete(device);
-    this.#ranges.set(device, range);
-    return first;
-  }
-
-  /**
-   * Rows that have times are about to be written: shrinks the device's range around them. Normally the range ends
-   * before them. When too little room is left there and the rows are of the present (before `soon`), the range begins
-   * after them instead. Otherwise a device that is written all the time would never have free times.
-   */
-  wrote({ device, from, to }: DeviceSpan, now: bigint, soon: bigint): void {
-    const range = this.#ranges.get(device);
-    if (range === undefined || to < range.next || from >= range.end) return;
-    if (from - later(range.next, now) < range.count && to < soon) range.next = to + 1n;
-    else range.end = later(from, range.next);
-  }
-
-  /**
-   * Searches free times for `count` rows at or after `now`. `rowTimes` gives the times of the device's rows from a time
-   * on, ascending, with everything that was written before the call.
-   */
-  async search(
-    device: string,
-    count: number,
-    now: bigint,
-    rowTimes: (from: bigint) => AsyncIterable<bigint>,
-  ): Promise<void> {
-    const from = later(this.#ranges.get(device)?.next ?? now, now);
-    // Rows that are written during the search shrink this range.
-    const range: FreeRange = { next: from, end: MAX_TIME, count: BigInt(count), isKnown: false };
-    this.#ranges.set(device, range);
-    this.#forgetOldest();
-    for await (const time of rowTimes(from)) {
-      if (time < range.next) continue;
-      if (time - range.next >= range.count) {
-        if (time < range.end) range.end = time;
-        break;
-      }
-      range.next = time + 1n;
-    }
-    range.isKnown = true;
-  }
-
-  #forgetOldest(): void {
-    for (const device of this.#ranges.keys()) {
-      if (this.#ranges.size <= MAX_DEVICES) break;
-      this.#ranges.delete(device);
-    }
-  }
-
-  clear(): void {
-    this.#ranges.clear();
-  }
-}
-
-function later(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
 }

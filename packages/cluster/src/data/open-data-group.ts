@@ -22,7 +22,9 @@ import { DataMachine } from "./data-machine.ts";
 import type { OpenedStorage, SplitHost } from "./splitting.ts";
 
 /** What a node provides to its replicas of data groups. */
-export interface DataGroupHost extends GroupHost, Pick<DataGroupParts, "agreed" | "time" | "expired" | "knownFeeds"> {
+export interface DataGroupHost
+  extends GroupHost,
+    Pick<DataGroupParts, "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta"> {
   readonly indexCache: IndexCache;
   readonly cleaningTurns: CleaningTurns;
   /** True when this node has a replica of the group. */

@@ -9,6 +9,7 @@ import type { CommandFields, ReadCommand } from "./part.ts";
 import { type PlanCommand, readPlanCommand } from "./plan-command.ts";
 import { readSourceCommand, type SourceCommand } from "./sources.ts";
 import { readStorageGroupCommand, type StorageGroupCommand } from "./storage-groups.ts";
+import { readTemplateCommand, type TemplateCommand } from "./templates.ts";
 import { readVersionCommand, type VersionCommand } from "./versions.ts";
 
 /** The commands of each part of the meta state. */
@@ -23,6 +24,7 @@ export interface CommandsByPart {
   readonly exports: ExportCommand;
   readonly backups: BackupNote;
   readonly mode: ModeCommand;
+  readonly templates: TemplateCommand;
   readonly continuousQueries: ContinuousCommand;
 }
 
@@ -60,6 +62,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   exports: readExportCommand,
   backups: readBackupNote,
   mode: readModeCommand,
+  templates: readTemplateCommand,
   continuousQueries: readContinuousCommand,
 };
 

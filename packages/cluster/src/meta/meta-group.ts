@@ -24,6 +24,7 @@ const NEWER_PARTS = {
   sources: "does not take rows of other clusters",
   backups: "does not know backups",
   mode: "cannot be read-only",
+  templates: "does not know templates",
   continuousQueries: "does not know continuous queries",
 } as const;
 

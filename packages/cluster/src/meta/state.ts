@@ -36,6 +36,7 @@ import type { PartitionTable } from "./partition-table.ts";
 import { Requests } from "./requests.ts";
 import { type SourcePlan, Sources } from "./sources.ts";
 import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
+import { Templates } from "./templates.ts";
 import { Versions } from "./versions.ts";
 
 type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], object> };
@@ -44,8 +45,9 @@ type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], ob
 function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
   const access = new Access();
+  const storageGroups = new StorageGroups();
   return {
-    storageGroups: new StorageGroups(),
+    storageGroups,
     versions: new Versions(),
     requests: new Requests(),
     plan: new ClusterPlan(formation),
@@ -56,6 +58,7 @@ function makeParts(formation: FormationRecord) {
     backups: new Backups(),
     mode: new Mode(),
     continuousQueries: new ContinuousQueries(access),
+    templates: new Templates(storageGroups),
   } satisfies AnyParts;
 }
 
@@ -131,6 +134,10 @@ export class MetaState {
   /** The same list for as long as none of them changes. */
   get continuousQueries(): readonly ContinuousQuery[] {
     return this.#parts.continuousQueries.list;
+  }
+
+  get templates(): Pick<Templates, "isEmpty" | "all" | "named" | "pathsOf" | "setOn"> {
+    return this.#parts.templates;
   }
 
   /** Users and roles. */
@@ -251,6 +258,7 @@ export class MetaState {
 
   /** What a command of one part means for another. */
   #follow(command: MetaCommand): void {
+    if (command.kind === "deleteStorageGroups") this.#parts.templates.unsetWithin(command.paths);
     if (command.kind === "dropUser") this.#parts.continuousQueries.userDropped(command.user);
   }
 

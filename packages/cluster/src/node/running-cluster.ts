@@ -1,4 +1,4 @@
-import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import { Deadline, type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, IndexCache } from "@ringtide/engine";
 import { encodeMessage, ForceRequest } from "@ringtide/proto";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
@@ -43,6 +43,9 @@ import { Scrub } from "./scrub.ts";
 import { StateReports } from "./state-reports.ts";
 import { StateWatch } from "./state-watch.ts";
 import { Whereabouts } from "./whereabouts.ts";
+
+/** An insert that creates series waits this long at most for news of templates. */
+const CATCH_UP_MS = 500;
 
 /** A replica is opened again meanwhile. */
 const FORCE_TIMEOUT_MS = 60_000;
@@ -123,6 +126,8 @@ export class RunningCluster implements ClusterFront {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
       },
+      catchUpMeta: () =>
+        coordinator.catchUpMeta("mid", new Deadline(parts.clock, CATCH_UP_MS), new AbortController().signal),
       indexCache: new IndexCache(options.indexCacheBytes),
       cleaningTurns: new CleaningTurns(),
       shares: currentShares(options, () => replicas.dataGroups),

@@ -22,6 +22,16 @@ const NONE: readonly Series[] = [];
 /** An empty or missing encoding or compression means the default. */
 type Wanted = Pick<SeriesDefinition, "type"> & Partial<Omit<SeriesDefinition, "path">>;
 
+/** Encoding and compression of a series, with the defaults where it names none. */
+export function shownFormat(series: {
+  readonly type: DataType;
+  readonly encoding?: string | undefined;
+  readonly compression?: string | undefined;
+}) {
+  const { type, encoding, compression } = series;
+  return { encoding: encoding || DEFAULT_ENCODINGS[type], compression: compression || DEFAULT_COMPRESSION };
+}
+
 export interface NamingRules {
   /** Whether a series may have others below it; see DecodedCommand. */
   readonly pathsNest: boolean;
@@ -64,7 +74,7 @@ export class Creations {
   /** Plans a new series. SERIES_EXISTS when its path is taken, ALIAS_EXISTS when its alias is. */
   plan(device: string, measurement: string, wanted: Wanted): void {
     const path = `${device}.${measurement}`;
-    const { type, alias, template } = wanted;
+    const { alias, template } = wanted;
     if (this.typeOf(device, measurement) !== undefined) throw seriesExists(path, path);
     if (!this.#rules.pathsNest) this.#refuseNesting(device, path);
     if (this.#rules.takesAliases !== true && this.#isAlias(device, measurement))
@@ -75,9 +85,7 @@ export class Creations {
       this.#aliases = (this.#aliases ?? new Map<string, string>()).set(`${device}.${alias}`, measurement);
     }
     if (template !== undefined) this.#planTemplate(device, template);
-    const encoding = wanted.encoding || DEFAULT_ENCODINGS[type];
-    const compression = wanted.compression || DEFAULT_COMPRESSION;
-    this.#planned.set(path, { ...wanted, device, measurement, encoding, compression });
+    this.#planned.set(path, { ...wanted, device, measurement, ...shownFormat(wanted) });
   }
 
   #isAlias(device: string, name: string): boolean {

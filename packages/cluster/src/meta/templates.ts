@@ -1,0 +1,228 @@
+import { type ErrorCode, findPrefix, isNode, isPrefixPath, splitPath } from "@ringtide/common";
+import type { ApplyOutcome } from "@ringtide/engine";
+import { isSeriesType } from "@ringtide/tsfile";
+import type { Template, TemplateSeries } from "../base/template.ts";
+import type { CommandFields, MetaPart } from "./part.ts";
+import type { StorageGroups } from "./storage-groups.ts";
+
+export type TemplateCommand =
+  | ({ readonly kind: "createTemplate" } & Template)
+  | { readonly kind: "extendTemplate"; readonly name: string; readonly series: readonly TemplateSeries[] }
+  | { readonly kind: "pruneTemplate"; readonly name: string; readonly measurement: string }
+  | { readonly kind: "dropTemplate"; readonly name: string }
+  | { readonly kind: "setTemplate" | "unsetTemplate"; readonly name: string; readonly path: string };
+
+/** Undefined when the fields are no such command. PATH_INVALID for a path that is none. */
+export function readTemplateCommand(fields: CommandFields): TemplateCommand | undefined {
+  const { kind, name, isAligned, measurement, path } = fields;
+  if (typeof name !== "string" || name === "") return undefined;
+  switch (kind) {
+    case "createTemplate": {
+      const series = readSeries(fields["series"]);
+      return series && typeof isAligned === "boolean" ? { kind, name, isAligned, series } : undefined;
+    }
+    case "extendTemplate": {
+      const series = readSeries(fields["series"]);
+      return series && { kind, name, series };
+    }
+    case "pruneTemplate":
+      return typeof measurement === "string" ? { kind, name, measurement } : undefined;
+    case "dropTemplate":
+      return { kind, name };
+    case "setTemplate":
+    case "unsetTemplate":
+      if (typeof path !== "string") return undefined;
+      splitPath(path);
+      return { kind, name, path };
+    default:
+      return undefined;
+  }
+}
+
+function readSeries(list: unknown): readonly TemplateSeries[] | undefined {
+  if (!Array.isArray(list)) return undefined;
+  const series: TemplateSeries[] = [];
+  for (const each of list) {
+    const { measurement, type, encoding, compression }: CommandFields = { ...Object(each) };
+    if (typeof measurement !== "string" || !isNode(measurement)) return undefined;
+    if (typeof type !== "number" || !isSeriesType(type)) return undefined;
+    if (typeof encoding !== "string" || typeof compression !== "string") return undefined;
+    series.push({ measurement, type, encoding, compression });
+  }
+  return series;
+}
+
+const MAX_TEMPLATES = 1000;
+const MAX_PATHS = 10_000;
+const MAX_NAME_LENGTH = 255;
+/** All series of a template have to fit in one entry of a data group's log. */
+const MAX_TEMPLATE_SIZE = 1024 * 1024;
+const MAX_SIZE_OF_ALL = 8 * MAX_TEMPLATE_SIZE;
+const SERIES_OVERHEAD = 64;
+
+/** About the characters that series take in a checkpoint. */
+function sizeOf(series: readonly TemplateSeries[]): number {
+  const texts = series.map(({ measurement, encoding, compression }) => measurement + encoding + compression);
+  return texts.reduce((sum, { length }) => sum + length + SERIES_OVERHEAD, 0);
+}
+
+interface StoredTemplates {
+  /** Missing while there is no template. */
+  readonly templates?: readonly (Template & { readonly paths: readonly string[] })[];
+}
+
+const DONE: ApplyOutcome = { ok: true, affected: 1 };
+
+function refusal(code: ErrorCode, message: string): ApplyOutcome {
+  return { ok: false, code, message };
+}
+
+/** Templates, and the paths that they are set on. Which devices use one is known to the data groups only. */
+export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
+  readonly #storageGroups: Pick<StorageGroups, "groupOf">;
+  readonly #byName = new Map<string, Template>();
+  /** Names by path. No path lies below another. */
+  readonly #set = new Map<string, string>();
+
+  constructor(storageGroups: Pick<StorageGroups, "groupOf">) {
+    this.#storageGroups = storageGroups;
+  }
+
+  get isEmpty(): boolean {
+    return this.#byName.size === 0;
+  }
+
+  /** Sorted by name. */
+  get all(): readonly Template[] {
+    return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  named(name: string): Template | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** The paths that a template is set on, or any if `name` is undefined. Sorted. */
+  pathsOf(name: string | undefined): readonly string[] {
+    return Array.from(this.#set)
+      .flatMap(([path, set]) => (name === undefined || set === name ? [path] : []))
+      .sort();
+  }
+
+  /** The template that is set on the device or above it, and where. */
+  setOn(device: string): { readonly template: Template; readonly path: string } | undefined {
+    const path = findPrefix(device, (prefix) => this.#set.has(prefix));
+    const template = path === undefined ? undefined : this.#byName.get(this.#set.get(path) ?? "");
+    return path === undefined || template === undefined ? undefined : { template, path };
+  }
+
+  execute(command: TemplateCommand): ApplyOutcome {
+    if (command.kind === "createTemplate") return this.#create(command);
+    const template = this.#byName.get(command.name);
+    if (template === undefined) return refusal("TEMPLATE_NOT_FOUND", `there is no template ${command.name}`);
+    switch (command.kind) {
+      case "extendTemplate":
+        return this.#extend(template, command.series);
+      case "pruneTemplate":
+        return this.#whileSet(template) ?? this.#prune(template, command.measurement);
+      case "dropTemplate":
+        return this.#whileSet(template) ?? this.#drop(template);
+      case "setTemplate":
+        return this.#setOnPath(template, command.path);
+      case "unsetTemplate":
+        return this.#unset(template, command.path);
+    }
+  }
+
+  /** A deleted storage group takes along what was set within it. */
+  unsetWithin(storageGroups: readonly string[]): void {
+    const deleted = new Set(storageGroups);
+    for (const path of this.#set.keys())
+      if (findPrefix(path, (prefix) => deleted.has(prefix)) !== undefined) this.#set.delete(path);
+  }
+
+  #create({ name, isAligned, series }: Template): ApplyOutcome {
+    if (this.#byName.has(name)) return refusal("TEMPLATE_CONFLICT", `template ${name} exists`);
+    if (name.length > MAX_NAME_LENGTH)
+      return refusal("TEMPLATE_LIMIT", `the name of a template has at most ${MAX_NAME_LENGTH} characters`);
+    if (this.#byName.size >= MAX_TEMPLATES)
+      return refusal("TEMPLATE_LIMIT", `there are ${MAX_TEMPLATES} templates, which is the most: drop one first`);
+    return this.#extend({ name, isAligned, series: [] }, series);
+  }
+
+  #extend(template: Template, added: readonly TemplateSeries[]): ApplyOutcome {
+    const { name } = template;
+    const known = new Set(template.series.map(({ measurement }) => measurement));
+    const seen = new Set<string>();
+    for (const { measurement } of added) {
+      if (known.has(measurement)) return refusal("TEMPLATE_CONFLICT", `template ${name} has ${measurement} already`);
+      if (seen.has(measurement)) {
+        const twice = this.#byName.has(name) ? `added to template ${name}` : `in the new template ${name}`;
+        return refusal("TEMPLATE_CONFLICT", `${measurement} would be ${twice} twice`);
+      }
+      seen.add(measurement);
+    }
+    const series = [...template.series, ...added];
+    if (sizeOf(series) > MAX_TEMPLATE_SIZE)
+      return refusal("TEMPLATE_LIMIT", `template ${name} would take more than 1 MiB with ${series.length} series`);
+    if (this.all.reduce((sum, each) => sum + sizeOf(each.series), sizeOf(added)) > MAX_SIZE_OF_ALL)
+      return refusal("TEMPLATE_LIMIT", "all templates together would take more than 8 MiB: drop one first");
+    this.#byName.set(name, { ...template, series });
+    return DONE;
+  }
+
+  #prune(template: Template, measurement: string): ApplyOutcome {
+    const series = template.series.filter((one) => one.measurement !== measurement);
+    if (series.length === template.series.length)
+      return refusal("PATH_NOT_FOUND", `template ${template.name} has no series ${measurement}`);
+    this.#byName.set(template.name, { ...template, series });
+    return DONE;
+  }
+
+  #drop({ name }: Template): ApplyOutcome {
+    this.#byName.delete(name);
+    return DONE;
+  }
+
+  #whileSet({ name }: Template): ApplyOutcome | undefined {
+    const [path] = this.pathsOf(name);
+    if (path === undefined) return undefined;
+    return refusal("TEMPLATE_IN_USE", `template ${name} is set on ${path}: UNSET it first`);
+  }
+
+  #setOnPath({ name }: Template, path: string): ApplyOutcome {
+    if (this.#storageGroups.groupOf(path) === undefined)
+      return refusal("STORAGE_GROUP_NOT_FOUND", `${path} lies in no storage group: create one for it first`);
+    // The first by name: the order of the map differs between nodes that were restored at different times.
+    const [other] = [...this.#set.keys()].filter((one) => isPrefixPath(one, path) || isPrefixPath(path, one)).sort();
+    if (other !== undefined)
+      return refusal("TEMPLATE_CONFLICT", `template ${this.#set.get(other)} is set on ${other}: a device has only one`);
+    if (this.#set.size >= MAX_PATHS)
+      return refusal(
+        "TEMPLATE_LIMIT",
+        `templates are set on ${MAX_PATHS} paths, which is the most: set them higher up`,
+      );
+    this.#set.set(path, name);
+    return DONE;
+  }
+
+  #unset({ name }: Template, path: string): ApplyOutcome {
+    if (this.#set.get(path) !== name) return refusal("TEMPLATE_NOT_SET", `template ${name} is not set on ${path}`);
+    this.#set.delete(path);
+    return DONE;
+  }
+
+  store(): StoredTemplates {
+    if (this.isEmpty) return {};
+    const paths = Map.groupBy([...this.#set.keys()].sort(), (path) => this.#set.get(path));
+    return { templates: this.all.map((template) => ({ ...template, paths: paths.get(template.name) ?? [] })) };
+  }
+
+  restore({ templates = [] }: StoredTemplates): void {
+    this.#byName.clear();
+    this.#set.clear();
+    for (const { paths, ...template } of templates) {
+      this.#byName.set(template.name, template);
+      for (const path of paths) this.#set.set(path, template.name);
+    }
+  }
+}
