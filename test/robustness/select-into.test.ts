@@ -64,7 +64,8 @@ it("SELECT INTO, killed and repeated, writes what a run without a kill does", { 
     const isInTime = outcome === undefined;
     if (isInTime) {
       // The client must not repeat it: what the kill has left is to be seen.
-      await Promise.all([killNode(state.directory, dies + 1), runs === dies && gone.abort()]);
+      await killNode(state.directory, dies + 1);
+      if (runs === dies) gone.abort();
       await statement;
       state = await restartNode(state.directory, dies + 1);
       await caughtUp(addresses);

@@ -23,7 +23,7 @@ export type PartPiece =
   /** A time to live that held for some of the part. */
   | ({ readonly kind: "ttl" } & Ttl)
   | { readonly kind: "loss" }
-  | { readonly kind: "series"; readonly series: readonly Series[] }
+  | { readonly kind: "series"; readonly series: readonly Series[]; readonly isAligned: boolean }
   | {
       readonly kind: "rows";
       readonly device: string;
@@ -74,11 +74,11 @@ async function* readGroup(
     takesFile: (name) => names.has(name),
   });
   const devices = new Set<string>();
-  for await (const all of reader.series()) {
+  for await (const { series: all, isAligned } of reader.series()) {
     const series = all.filter(({ device, measurement }) => takes(`${device}.${measurement}`));
     if (series[0] === undefined) continue;
     devices.add(series[0].device);
-    yield { kind: "series", series };
+    yield { kind: "series", series, isAligned };
   }
   if (devices.size === 0) fetching.totalBytes -= bytesOf(group.files);
   else {

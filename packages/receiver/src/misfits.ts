@@ -41,6 +41,11 @@ export class Misfits {
     switch (refusal.code) {
       case "TYPE_MISMATCH":
         return refusedSeries(refusal).reduce((isNew, { path, want }) => this.#learnType(path, want) || isNew, false);
+      case "VALUE_OUT_OF_RANGE":
+        // A series is DATE here, and gets numbers that are no days.
+        return this.#learnImpossible(
+          refusedSeries(refusal).flatMap(({ path, message }) => (this.#impossible.has(path) ? [] : [[path, message]])),
+        );
       case "TIME_OUT_OF_RANGE": {
         const isNew = this.#lastTime === undefined;
         this.#lastTime = LAST_TICKS[cluster.formation.precision];

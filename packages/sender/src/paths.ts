@@ -28,19 +28,25 @@ export class Paths {
     if (item.kind === "deletion" && !this.#settings.sendsDeletions) return undefined;
     const device = pathThere(item.device, this.#settings.targetPath);
     const room = MAX_PATH_LENGTH - device.length - 1;
+    if (item.kind === "series" && item.alias !== undefined && item.alias.length > room) {
+      this.#refuseLong(`${item.device}.${item.alias}`);
+      return this.there({ ...item, alias: undefined });
+    }
     if (item.measurements.every(({ length }) => length <= room)) return { ...item, device };
     const kept = item.measurements.flatMap((name, i) => (name.length <= room ? [i] : []));
     if (item.kind !== "deletion")
-      for (const name of item.measurements)
-        if (name.length > room)
-          this.#refuse({
-            path: `${item.device}.${name}`,
-            reason: `its path would be longer than ${MAX_PATH_LENGTH} below ${this.#settings.targetPath}`,
-          });
+      for (const name of item.measurements) if (name.length > room) this.#refuseLong(`${item.device}.${name}`);
     if (kept.length === 0) return undefined;
     const measurements = kept.map((i) => item.measurements[i] ?? "");
     if (item.kind === "rows") return { ...item, device, measurements, block: selectColumns(item.block, kept) };
     return { ...item, device, measurements };
+  }
+
+  #refuseLong(path: string): void {
+    this.#refuse({
+      path,
+      reason: `its path would be longer than ${MAX_PATH_LENGTH} below ${this.#settings.targetPath}`,
+    });
   }
 }
 

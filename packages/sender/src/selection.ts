@@ -26,7 +26,8 @@ export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersi
       if (item.kind === "deletion") return deletionWithin({ ...item, measurements }, range);
       const block = rowsWithin(item.block, range, encoderVersion);
       if (block === undefined || kept.length === item.measurements.length) return block && { ...item, block };
-      return { ...item, measurements, block: selectColumns(block, kept) } satisfies ImportItem;
+      const meanings = item.meanings && { meanings: kept.map((i) => item.meanings?.[i]) };
+      return { ...item, measurements, block: selectColumns(block, kept), ...meanings } satisfies ImportItem;
     },
   };
 }

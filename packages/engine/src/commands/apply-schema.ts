@@ -1,5 +1,5 @@
 import { assert, RingtideError, splitSeries } from "@ringtide/common";
-import type { AlterSeriesCommand, EnsureSeriesCommand, SeriesDefinition } from "../api.ts";
+import type { AlterSeriesCommand, EnsureSeriesCommand, SeriesDefinition, SeriesProperties } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { aliasExists, Creations, type NamingRules } from "../schema/creations.ts";
 import { altered } from "./properties.ts";
@@ -50,8 +50,16 @@ function replaceProperties(state: ReplicaState, definition: SeriesDefinition): v
   const alias = definition.alias !== undefined && device.byName.has(definition.alias) ? undefined : definition.alias;
   const other = alias === undefined ? undefined : device.byAlias?.get(alias);
   if (other !== undefined && other !== series) state.changeSeries(device, other, { ...other, alias: undefined });
-  state.changeSeries(device, series, { ...definition, alias });
+  const properties = { ...definition, alias };
+  if (!areSame(series, properties)) state.changeSeries(device, series, properties);
   state.markDevice(device, definition.isAligned === true);
+}
+
+function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
+  const isSame = (kind: "tags" | "attributes" | "settings") =>
+    (a[kind]?.size ?? 0) === (b[kind]?.size ?? 0) &&
+    [...(a[kind] ?? [])].every(([key, value]) => b[kind]?.get(key) === value);
+  return a.alias === b.alias && isSame("tags") && isSame("attributes") && isSame("settings");
 }
 
 /** PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID without any effect. */

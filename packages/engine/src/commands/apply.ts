@@ -299,10 +299,8 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
     affected += item.dropsSeries ? deleteSeries(state, index, matched) : deleteData(state, index, matched, item);
   }
   // A series may be there already, for instance from another source. Its rows tell whether the type fits.
-  const series = missing.flatMap((item) =>
-    item.kind === "series" && state.schema.find(item.device, item.measurements[0] ?? "") === undefined ? [item] : [],
-  );
-  affected += createSeries(state, series, { pathsNest, takesAliases: true });
+  const series = missing.filter((item) => item.kind === "series");
+  affected += ensureSeries(state, { series, existing: "replace" }, pathsNest);
   const blocks = missing.flatMap((item) => (item.kind === "rows" ? [item] : []));
   affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, takesAliases: true });
   const { origin, border, cut, splits } = command;

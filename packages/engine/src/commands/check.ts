@@ -177,7 +177,10 @@ function* checkImport(
     const { device, measurements } = item;
     if (item.kind !== kind) throw new RingtideError("FRAME_MALFORMED", "an import has items of one kind");
     if (item.kind !== "rows") for (const measurement of measurements) splitSeries(`${device}.${measurement}`);
-    if (item.kind === "series") found.creates.add(item.path);
+    if (item.kind === "series") {
+      checkDefinition(item);
+      found.creates.add(item.path);
+    }
     if (item.kind === "deletion" && item.dropsSeries) found.deletes.push(new PathPattern(device));
     yield;
   }

@@ -1,8 +1,9 @@
 import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
-import type { Border, ImportCommand, ImportItem, Origin, RangePlace } from "../api.ts";
+import type { Border, ImportCommand, ImportItem, Origin, RangePlace, SeriesProperties } from "../api.ts";
 import { isSameBorder } from "../feeds/feed.ts";
 import { isAheadNumber, type Origins } from "../feeds/origins.ts";
+import { readExtras, writeExtras } from "../store/extras.ts";
 
 /**
  * Has to be taken before anything else of a range. One group of the cluster takes it for all: the one that has the slot of
@@ -82,6 +83,7 @@ function writeContent(writer: ByteWriter, item: ImportItem): void {
       break;
     case "series":
       writer.u8(item.type).text(item.encoding).text(item.compression);
+      writeExtras(writer.u8(item.isAligned === true ? 1 : 0), item);
       break;
     case "rows":
       writer.bytes(item.block);
@@ -97,8 +99,15 @@ const UNIT_BYTES = 3;
 /** At least what an encoded item takes. */
 export function itemBytes(item: ImportItem): number {
   const names = item.measurements.reduce((bytes, { length }) => bytes + 4 + UNIT_BYTES * length, 0);
-  const content = item.kind === "rows" ? item.block.length : 0;
+  const content = item.kind === "rows" ? item.block.length : item.kind === "series" ? propertyBytes(item) : 0;
   return ITEM_HEAD_BYTES + UNIT_BYTES * item.device.length + names + content;
+}
+
+function propertyBytes({ alias, tags, attributes, settings }: SeriesProperties): number {
+  let bytes = alias === undefined ? 0 : 4 + UNIT_BYTES * alias.length;
+  for (const pairs of [tags, attributes, settings])
+    for (const [key, value] of pairs ?? []) bytes += 12 + UNIT_BYTES * (key.length + value.length);
+  return bytes;
 }
 
 /** Encodes items of a range, as they travel between clusters. */
@@ -160,6 +169,8 @@ function readItem(reader: ByteReader): ImportItem {
         type: type as DataType,
         encoding: reader.text(),
         compression: reader.text(),
+        ...(reader.u8() === 1 && { isAligned: true }),
+        ...readExtras(reader),
       };
     }
     case ITEM_CODES.rows:

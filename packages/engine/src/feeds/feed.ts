@@ -12,7 +12,7 @@ export interface Border {
 
 /** A border as the group remembers it. */
 export interface KnownBorder extends Border {
-  /** The id that the next new series got. So later series are known by their ids. */
+  /** The id that the next new series got. So later series are known by their ids, and so are later changes of series. */
   readonly nextSeriesId: number;
   /** What the leader's wall clock showed, in milliseconds since 1970. */
   readonly closedMs: number;

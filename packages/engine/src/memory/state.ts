@@ -233,7 +233,8 @@ export class ReplicaState {
   constructor(strategy: SlotStrategy, stored: StoredState) {
     this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
     this.schema = new Schema(strategy);
-    for (const { id, path, series, isAligned } of stored.devices) this.schema.restore(id, path, series, isAligned);
+    for (const { id, path, series, isAligned, alteredAt } of stored.devices)
+      this.schema.restore(id, path, series, isAligned, alteredAt);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
     for (const deletion of stored.deletions) this.deletions.add(deletion);
     this.origins = new Origins(stored.origins);
@@ -264,11 +265,18 @@ export class ReplicaState {
   /** Gives a series of the device these properties, and no others. */
   changeSeries(device: Device, series: Series, properties: SeriesProperties): void {
     this.schema.change(device, series, properties);
-    this.#changedDevices.set(device.id, device.path);
+    this.#noteAltered(device);
   }
 
   markDevice(device: Device, isAligned: boolean): void {
+    if (device.isAligned === isAligned) return;
     device.isAligned = isAligned;
+    this.#noteAltered(device);
+  }
+
+  #noteAltered(device: Device): void {
+    // A copy that has nothing yet gets all series anyway.
+    if (this.feeds.keepsDeletions) this.schema.noteAltered(device);
     this.#changedDevices.set(device.id, device.path);
   }
 
@@ -332,6 +340,6 @@ export class ReplicaState {
   #storedDevice(id: number, path: string): StoredDevice | undefined {
     const device = this.schema.device(path);
     if (device?.id !== id) return undefined;
-    return { id, path, series: this.schema.ofDevice(path), isAligned: device.isAligned };
+    return { id, path, series: this.schema.ofDevice(path), isAligned: device.isAligned, alteredAt: device.alteredAt };
   }
 }

@@ -10,6 +10,8 @@ export interface Device extends DeviceFacts {
   /** Undefined until a series has an alias. */
   byAlias: Map<string, Series> | undefined;
   isAligned: boolean;
+  /** See StoredDevice. */
+  alteredAt: number | undefined;
   template: string | undefined;
   /** How many of its series came from the template. */
   templateSeries: number;

@@ -100,8 +100,9 @@ export class Schema implements SchemaView {
   }
 
   /** Restores a stored device and its series with their ids. */
-  restore(id: number, path: string, series: readonly Series[], isAligned: boolean): void {
+  restore(id: number, path: string, series: readonly Series[], isAligned: boolean, alteredAt?: number): void {
     const device = this.#newDevice(id, path, isAligned);
+    device.alteredAt = alteredAt;
     for (const one of series) this.#link(device, one.id, one);
   }
 
@@ -112,6 +113,11 @@ export class Schema implements SchemaView {
     device.byName.set(old.measurement, series);
     this.#unlink(device, old);
     this.#link(device, old.id, series);
+  }
+
+  /** Spends the id of a series. So ranges know of the change as they know of new series. */
+  noteAltered(device: Device): void {
+    device.alteredAt = this.#nextSeriesId++;
   }
 
   restoreNextIds(ids: { readonly device: number; readonly series: number }): void {
@@ -126,6 +132,7 @@ export class Schema implements SchemaView {
       slot: slotOf(path, this.#strategy),
       byName: new Map(),
       byAlias: undefined,
+      alteredAt: undefined,
       isAligned,
       template: undefined,
       templateSeries: 0,

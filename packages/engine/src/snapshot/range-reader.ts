@@ -9,7 +9,7 @@ import {
   slotOf,
 } from "@ringtide/common";
 import { knownEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { ImportItem, RangePlace, Series, SlotRun } from "../api.ts";
+import type { ImportItem, RangePlace, SlotRun } from "../api.ts";
 import { ITEM_ROOM } from "../commands/divide.ts";
 import { decodeFeed } from "../feeds/feed.ts";
 import { decodeKeptDeletions } from "../feeds/kept-deletions.ts";
@@ -24,6 +24,7 @@ import {
   type FileRecord,
   type Ownership,
   ownsSlot,
+  type StoredDevice,
 } from "../store/records.ts";
 import { KeyTag } from "../store/store.ts";
 import { memoryOf, mergedBlocks } from "../writing/blocks-for-file.ts";
@@ -88,8 +89,8 @@ const READ_AHEAD_BYTES = 4 * 1024 * 1024;
 const NOWHERE: RangePlace = { major: -1, minor: 0 };
 
 /**
- * Reads what `exportRange` has written, as the items that a copy has to take: what users have deleted, then the new series,
- * then the rows. Rows that a deletion of the range has removed are left out already. Its memory hardly depends on what the
+ * Reads what `exportRange` has written, as the items that a copy has to take: what users have deleted, then the new and altered
+ * series, then the rows. Rows that a deletion of the range has removed are left out already. Its memory hardly depends on what the
  * range has: some 75 bytes for each device.
  */
 export class RangeReader {
@@ -163,7 +164,7 @@ export class RangeReader {
     if (after.major <= DELETIONS)
       for await (const item of this.deletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
     if (after.major < ROWS)
-      for await (const item of this.#newSeries()) if (isBehind(item) && takes(item.device)) yield item;
+      for await (const item of this.newSeries()) if (isBehind(item) && takes(item.device)) yield item;
     yield* this.#rows(after, { takes, sentUpTo });
     this.#doneBytes = this.totalBytes;
   }
@@ -176,7 +177,7 @@ export class RangeReader {
   /** Says what the range changes, without reading rows. It may name more than that. */
   async *extents(takes: (device: string) => boolean): AsyncGenerator<Extent> {
     for await (const { device, to } of this.deletions()) if (takes(device)) yield { device, from: MIN_TIME, to };
-    for await (const { device } of this.#newSeries()) if (takes(device)) yield { device, from: MAX_TIME, to: MIN_TIME };
+    for await (const { device } of this.newSeries()) if (takes(device)) yield { device, from: MAX_TIME, to: MIN_TIME };
     const { files, state } = await this.#open();
     try {
       for await (const { id, blocks } of files.devices({ slots: this.#slots, deletions: [] })) {
@@ -210,21 +211,26 @@ export class RangeReader {
   }
 
   /** The series of all devices that the state has. Of a whole snapshot, those are all of the group. */
-  async *series(): AsyncGenerator<readonly Series[]> {
-    for await (const [deviceId, value] of this.#records.all(KeyTag.device)) yield decodeDevice(deviceId, value).series;
+  async *series(): AsyncGenerator<Pick<StoredDevice, "series" | "isAligned">> {
+    for await (const [deviceId, value] of this.#records.all(KeyTag.device)) yield decodeDevice(deviceId, value);
   }
 
-  /** The series that were created in the range and are still there. */
-  async *#newSeries(): AsyncGenerator<ImportItem> {
+  /**
+   * The series that were created in the range and are still there, and all of each device of which one was altered. A copy
+   * has them as ordinary series, also where a template made them.
+   */
+  async *newSeries(): AsyncGenerator<Extract<ImportItem, { kind: "series" }>> {
     let first = 0;
     for await (const [id, value] of this.#records.all(KeyTag.feed))
       first = decodeFeed(id, value).done?.nextSeriesId ?? 0;
     for await (const [deviceId, value] of this.#records.all(KeyTag.device)) {
-      const series = decodeDevice(deviceId, value).series.filter(({ id }) => id >= first);
-      for (const { id, device, measurement, ...one } of series.sort((a, b) => a.id - b.id))
+      const { series: all, isAligned, alteredAt = -1 } = decodeDevice(deviceId, value);
+      const series = all.filter(({ id }) => id >= first || alteredAt >= first);
+      for (const { id, device, measurement, template: _, ...one } of series.sort((a, b) => a.id - b.id))
         yield {
           ...one,
           ...{ kind: "series", place: { major: SERIES + deviceId, minor: id } },
+          ...(isAligned && { isAligned }),
           ...{ device, measurements: [measurement], path: `${device}.${measurement}` },
         };
     }
@@ -296,13 +302,18 @@ export class RangeReader {
     const { clock, blockRows = DEFAULT_BLOCK_ROWS, encoderVersion } = this.#options;
     const pacer = new Pacer(clock);
     const names = new Map(device.series.map((one) => [one.id, one.measurement]));
+    const meaningOf = new Map(
+      device.series.flatMap(({ id, meaning }) => (meaning === undefined ? [] : [[id, meaning]])),
+    );
     const input = { blocks: unsent, deletions, blockRows, encoderVersion: knownEncoderVersion(encoderVersion) };
     for await (const [minor, { seriesIds, read }] of withPlaces(mergedBlocks(input, pacer))) {
       if (minor <= skipped) continue;
       const block = await read();
       const measurements = seriesIds.map((series) => names.get(series) ?? "");
       this.#doneBytes += block.length;
-      yield { kind: "rows", place: { major, minor }, device: device.path, measurements, block };
+      const meanings =
+        meaningOf.size === 0 ? undefined : { meanings: seriesIds.map((series) => meaningOf.get(series)) };
+      yield { kind: "rows", place: { major, minor }, device: device.path, measurements, block, ...meanings };
       await pacer.pace();
     }
   }

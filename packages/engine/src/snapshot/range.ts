@@ -36,7 +36,7 @@ export async function exportRange(
   });
 }
 
-/** Chooses the files of a range, what is needed to read them, new series, and deletions. */
+/** Chooses the files of a range, what is needed to read them, new and altered series, and deletions. */
 function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: number) {
   const first = done?.index ?? 0;
   const isWithin = (index: number) => index > first && index <= last;

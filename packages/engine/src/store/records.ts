@@ -43,16 +43,22 @@ export interface StoredDevice {
   readonly path: string;
   readonly series: readonly Series[];
   readonly isAligned: boolean;
+  /** The next id of a series when properties last changed that a copy outside may have had. Undefined: never. */
+  readonly alteredAt?: number | undefined;
 }
 
-/** Version of the records of devices that are aligned, or of which a series has extras. */
+/** Version of the records of devices that are aligned or altered, or of which a series has extras. */
 const EXTRAS_DEVICE_VERSION = 2;
+const IS_ALIGNED = 1;
+const IS_ALTERED = 2;
 
-export function encodeDevice({ path, series, isAligned }: StoredDevice): Uint8Array {
+export function encodeDevice({ path, series, isAligned, alteredAt }: StoredDevice): Uint8Array {
   const writer = new ByteWriter(64 + path.length + series.length * 48);
-  const isPlain = !isAligned && !series.some(hasExtras);
+  const flags = (isAligned ? IS_ALIGNED : 0) | (alteredAt === undefined ? 0 : IS_ALTERED);
+  const isPlain = flags === 0 && !series.some(hasExtras);
   writer.u8(isPlain ? VERSION : EXTRAS_DEVICE_VERSION).text(path);
-  if (!isPlain) writer.u8(isAligned ? 1 : 0);
+  if (!isPlain) writer.u8(flags);
+  if (alteredAt !== undefined) writer.u53(alteredAt);
   writer.u32(series.length);
   for (const one of series) {
     writer.u53(one.id).text(one.measurement).u8(one.type).text(one.encoding).text(one.compression);
@@ -67,7 +73,8 @@ export function decodeDevice(id: number, bytes: Uint8Array): StoredDevice {
   const isPlain = version === VERSION;
   if (!isPlain && version !== EXTRAS_DEVICE_VERSION) reader.fail(`unknown version ${version}`);
   const device = reader.text();
-  const isAligned = !isPlain && reader.u8() === 1;
+  const flags = isPlain ? 0 : reader.u8();
+  const altered = (flags & IS_ALTERED) === 0 ? undefined : { alteredAt: reader.u53() };
   const count = reader.count(21);
   const series: Series[] = [];
   for (let i = 0; i < count; i++) {
@@ -82,7 +89,7 @@ export function decodeDevice(id: number, bytes: Uint8Array): StoredDevice {
     series.push(isPlain ? one : Object.assign(one, readExtras(reader)));
   }
   reader.end();
-  return { id, path: device, series, isAligned };
+  return { id, path: device, series, isAligned: (flags & IS_ALIGNED) !== 0, ...altered };
 }
 
 /** State of the whole group up to a log position. */
