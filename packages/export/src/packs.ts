@@ -1,7 +1,9 @@
 import { ByteReader, ByteWriter, crc32c } from "@ringtide/common";
+import type { DeviceBlock } from "@ringtide/engine";
+import { isMeaning } from "@ringtide/tsfile";
 
 interface OfDevice {
-  /** The storage group. */
+  /** The storage group, or the table of its properties. */
   readonly table: string;
   readonly device: string;
   readonly measurements: readonly string[];
@@ -23,7 +25,7 @@ export interface PortionEnd {
 
 /** What a collector sends of a range. */
 export type Entry =
-  | (OfDevice & { readonly kind: "rows"; readonly block: Uint8Array })
+  | (OfDevice & { readonly kind: "rows" } & Pick<DeviceBlock, "block" | "meanings">)
   | (OfDevice & { readonly kind: "deletion"; readonly from: bigint; readonly to: bigint })
   | PortionEnd;
 
@@ -54,8 +56,13 @@ function writeEntry(writer: ByteWriter, entry: Entry): void {
   }
   writer.text(entry.table).text(entry.device).u32(entry.measurements.length);
   for (const name of entry.measurements) writer.text(name);
-  if (entry.kind === "rows") writer.bytes(entry.block);
-  else writer.i64(entry.from).i64(entry.to);
+  if (entry.kind === "deletion") {
+    writer.i64(entry.from).i64(entry.to);
+    return;
+  }
+  const { block, meanings = [] } = entry;
+  writer.bytes(block).u32(meanings.length);
+  for (const meaning of meanings) writer.text(meaning ?? "");
 }
 
 /** The blocks are views of the pack. FRAME_MALFORMED when it is not as it was sent. */
@@ -79,7 +86,11 @@ function readEntry(reader: ByteReader): Entry {
   }
   const [table, device] = [reader.text(), reader.text()];
   const of = { table, device, measurements: Array.from({ length: reader.count(4) }, () => reader.text()) };
-  if (code === CODES.rows) return { kind: "rows", ...of, block: reader.bytes() };
+  if (code === CODES.rows) {
+    const block = reader.bytes();
+    const names = Array.from({ length: reader.count(4) }, () => reader.text());
+    return { kind: "rows", ...of, block, meanings: names.map((name) => (isMeaning(name) ? name : undefined)) };
+  }
   if (code === CODES.deletion) return { kind: "deletion", ...of, from: reader.i64(), to: reader.i64() };
   return reader.fail(`unknown entry ${code}`);
 }

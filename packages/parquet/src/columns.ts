@@ -12,15 +12,18 @@ const TIME_UNITS = {
 
 /** A column of timestamps, which all rows have. Its values are ticks of that precision. */
 export function timeColumn(name: string, precision: Precision): ParquetColumn {
+  return { name, type: "INT64", repetition_type: "REQUIRED", ...timestampOf(precision) };
+}
+
+function timestampOf(precision: Precision): Pick<ParquetColumn, "converted_type" | "logical_type"> {
   const { unit, converted } = TIME_UNITS[precision];
   return {
-    ...{ name, type: "INT64", repetition_type: "REQUIRED" },
     logical_type: { type: "TIMESTAMP", isAdjustedToUTC: true, unit },
     ...(converted !== undefined && { converted_type: converted }),
   };
 }
 
-/** A column of values of a type that series have. */
+/** A column of values of a type that series have. A DATE is days since 1970, a TIMESTAMP microseconds, a BLOB its `blobText`. */
 export function valueColumn(name: string, type: string): ParquetColumn {
   return { name, repetition_type: "OPTIONAL", ...typeOf(type) };
 }
@@ -35,6 +38,12 @@ function typeOf(type: string): Pick<ParquetColumn, "type" | "converted_type" | "
       return { type };
     case "TEXT":
       return { type: "BYTE_ARRAY", converted_type: "UTF8", logical_type: { type: "STRING" } };
+    case "BLOB":
+      return { type: "BYTE_ARRAY" };
+    case "DATE":
+      return { type: "INT32", converted_type: "DATE", logical_type: { type: "DATE" } };
+    case "TIMESTAMP":
+      return { type: "INT64", ...timestampOf("us") };
     default:
       throw new RingtideError("UNSUPPORTED", `this version does not know how Parquet has values of type '${type}'`);
   }

@@ -1,6 +1,6 @@
 import { zstdDecompressSync } from "node:zlib";
 import { RingtideError } from "@ringtide/common";
-import type { Value } from "@ringtide/tsfile";
+import { blobText, type Value } from "@ringtide/tsfile";
 import { type ParquetScan, parquetScan } from "hyparquet";
 
 /** The bytes of a file, wherever it is. */
@@ -15,8 +15,9 @@ export interface RowGroup {
   readonly to: number;
 }
 
-/** Times are read as ticks, as they were written. */
+/** Times and days are read as numbers, as they were written. */
 const TICKS = {
+  dateFromDays: (days: number) => days,
   timestampFromMilliseconds: (ticks: bigint) => ticks,
   timestampFromMicroseconds: (ticks: bigint) => ticks,
   timestampFromNanoseconds: (ticks: bigint) => ticks,
@@ -44,7 +45,9 @@ export class RowReader {
     const slice = async (start: number, end = sizeBytes) => Uint8Array.from(await read(start, end - start)).buffer;
     const compressors = { ZSTD: (bytes: Uint8Array) => new Uint8Array(zstdDecompressSync(bytes)) };
     try {
-      return new RowReader(await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors, parsers: TICKS }));
+      return new RowReader(
+        await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors, parsers: TICKS, utf8: false }),
+      );
     } catch (error) {
       // The store has failed, and says nothing about the file.
       if (error instanceof RingtideError) throw error;
@@ -54,6 +57,7 @@ export class RowReader {
 
   /** The values of some rows. */
   async read(column: string, from: number, to: number): Promise<readonly (Value | null)[]> {
-    return Array.from(await this.#scan.readColumn({ column, rowStart: from, rowEnd: to }), (value) => value ?? null);
+    const values = await this.#scan.readColumn({ column, rowStart: from, rowEnd: to });
+    return Array.from(values, (value) => (value instanceof Uint8Array ? blobText(value) : (value ?? null)));
   }
 }

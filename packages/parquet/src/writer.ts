@@ -1,5 +1,6 @@
 import { zstdCompressSync } from "node:zlib";
 import { VERSION } from "@ringtide/common";
+import { blobBytes } from "@ringtide/tsfile";
 import { ByteWriter, ParquetWriter } from "hyparquet-writer";
 import type { ParquetColumn } from "./columns.ts";
 import { joined, textLengthOf, type Values } from "./values.ts";
@@ -68,11 +69,12 @@ export class RowWriter {
   async #writeGroup(): Promise<void> {
     const rowGroupSize = this.#waitingRows;
     if (rowGroupSize === 0) return;
-    const columnData = this.#columns.map(({ name, type }, i) => {
+    const columnData = this.#columns.map(({ name, type, logical_type }, i) => {
       const { data, hasNaN, hasMinusZero } = joined(this.#values[i] ?? [], rowGroupSize, type);
+      const isBlob = type === "BYTE_ARRAY" && logical_type === undefined;
       return {
         name,
-        data,
+        data: isBlob ? Array.from(data as (string | null)[], (text) => (text === null ? null : blobBytes(text))) : data,
         // Least and greatest value leave NaN out, and readers would skip the group when they look for it.
         statistics: !hasNaN,
         // The library's dictionaries take −0 for 0.

@@ -4,6 +4,8 @@ import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
 import { selectionOf } from "@ringtide/sender";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
+import { seriesTableOf } from "../series-table.ts";
+import { seriesEntries } from "./series-entries.ts";
 
 /**
  * What the tables of a task lack of a range, from one slot on and up to about `maxBytes`. A portion ends between two slots, so
@@ -22,8 +24,9 @@ export async function* portionOf(
   const [has, storageGroups] = [new Map(call.has), new Set(source.storageGroups)];
   const lacks = (table: string, device: string) => !ownsSlot(has.get(table) ?? [], slotOf(device, slotStrategy));
   /** Undefined also when the storage group was dropped since. */
-  const tableFor = (device: string) => {
-    const table = selection.takes(device) ? findPrefix(device, (path) => storageGroups.has(path)) : undefined;
+  const tableFor = (device: string, named = (storageGroup: string) => storageGroup) => {
+    const group = selection.takes(device) ? findPrefix(device, (path) => storageGroups.has(path)) : undefined;
+    const table = group && named(group);
     return table !== undefined && lacks(table, device) ? table : undefined;
   };
   let [entries, bytes, lastSlot] = [0, 0, call.fromSlot];
@@ -37,16 +40,29 @@ export async function* portionOf(
     lastSlot = slot;
     const [rows, table] = [selection.partOf(item), tableFor(item.device)];
     if (rows?.kind !== "rows" || table === undefined) continue;
-    yield { kind: "rows", table, device: rows.device, measurements: rows.measurements, block: rows.block };
+    const { device, measurements, block, meanings } = rows;
+    yield { kind: "rows", table, device, measurements, block, meanings };
     entries++;
     bytes += rows.block.length;
+  }
+  const isWithin = (device: string) => {
+    const slot = slotOf(device, slotStrategy);
+    return slot >= call.fromSlot && slot < untilSlot;
+  };
+  for await (const entry of seriesEntries(reader.newSeries(), {
+    tableFor: (series) =>
+      isWithin(series.device) && selection.partOf(series) ? tableFor(series.device, seriesTableOf) : undefined,
+    mayBeStale: (table) => !call.isFirst && has.has(table),
+    encoderVersion,
+  })) {
+    yield entry;
+    entries++;
   }
   // The table of a storage group that was dropped still follows the deletions from before.
   const tables = new Set([...has.keys(), ...storageGroups]);
   if (!call.isFirst)
     for await (const { device, measurements: all, dropsSeries, from, to } of reader.deletions()) {
-      const slot = slotOf(device, slotStrategy);
-      if (dropsSeries || slot < call.fromSlot || slot >= untilSlot || !selection.takes(device)) continue;
+      if (dropsSeries || !isWithin(device) || !selection.takes(device)) continue;
       const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
       for (const table of pathsOf(device)) {
         if (measurements.length === 0 || !tables.has(table) || !lacks(table, device)) continue;

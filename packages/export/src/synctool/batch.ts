@@ -1,6 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { CopyBorder, Slots } from "@ringtide/proto";
 import type { Entry, PortionEnd } from "../packs.ts";
+import { isSeriesTable } from "../series-table.ts";
 import type { Changes } from "../table/changes.ts";
 import type { TableExport } from "../table/table-export.ts";
 import { type Reached, slotsWithin, transactionsOf } from "./borders.ts";
@@ -52,7 +53,10 @@ export class Batch {
         const planned = await this.#plannedFor(await this.#tables.of(entry.table));
         touched.add(planned);
         if (entry.kind === "deletion") planned.changes.addDeletion(entry);
-        else rows += await planned.changes.addRows(entry.device, entry.measurements, entry.block);
+        else {
+          const added = await planned.changes.addRows(entry.device, entry.measurements, entry.block, entry.meanings);
+          if (!isSeriesTable(entry.table)) rows += added;
+        }
       }
       throw new RingtideError("INTERNAL", "a portion without an end");
     } finally {

@@ -10,6 +10,7 @@ import {
   type Slots,
   type TableProgress,
 } from "@ringtide/proto";
+import { seriesTableOf } from "../series-table.ts";
 import { TableExport, type TableExportOptions } from "../table/table-export.ts";
 import { type Reached, reachedIn } from "./borders.ts";
 
@@ -36,8 +37,8 @@ export class FeedBroken extends RingtideError {
   }
 }
 
-/** So many fit into the note of a group, and into memory. */
-const MAX_TABLES = 1000;
+/** The two tables of so many fit into memory. */
+const MAX_STORAGE_GROUPS = 1000;
 const MAX_FOLDER_LENGTH = 200;
 const SHOWN_RENAMED = 100;
 const NOTED_ID_LENGTH = 8;
@@ -80,7 +81,8 @@ export class Tables {
 
   /** Call it before groups are asked. */
   async read(storageGroups: readonly string[]): Promise<void> {
-    for (const name of [...storageGroups, ...this.#names]) if (!this.#open.has(name)) await this.#read(name);
+    const names = storageGroups.flatMap((name) => [name, seriesTableOf(name)]);
+    for (const name of [...names, ...this.#names]) if (!this.#open.has(name)) await this.#read(name);
   }
 
   /** What is known of the tables may be old: the next `read` reads them again. */
@@ -100,10 +102,10 @@ export class Tables {
 
   async #read(name: string): Promise<TableExport> {
     const { clusterUuid, task } = this.#options;
-    if (!this.#names.has(name) && this.#names.size >= MAX_TABLES)
+    if (!this.#names.has(name) && this.#names.size >= 2 * MAX_STORAGE_GROUPS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `${task.path} has more than ${MAX_TABLES} storage groups: export it with several tasks of narrower paths`,
+        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: export it with several tasks of narrower paths`,
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });

@@ -1,3 +1,4 @@
+import type { DeviceBlock } from "@ringtide/engine";
 import type { Deletion } from "./deletions.ts";
 import type { Spool } from "./spool.ts";
 
@@ -22,8 +23,13 @@ export class Changes {
   }
 
   /** Takes an encoded block with the newest rows of a device. Returns their number. */
-  addRows(device: string, measurements: readonly string[], block: Uint8Array): Promise<number> {
-    return this.spool.add(device, measurements, block);
+  addRows(
+    device: string,
+    measurements: readonly string[],
+    block: Uint8Array,
+    meanings?: DeviceBlock["meanings"],
+  ): Promise<number> {
+    return this.spool.add({ device, measurements, block, meanings });
   }
 
   /** Concerns only what the table has. */

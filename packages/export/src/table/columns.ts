@@ -1,15 +1,28 @@
 import { nameOfNode, type Precision, RingtideError } from "@ringtide/common";
 import type { MetaData } from "@ringtide/delta";
 import { type ParquetColumn, timeColumn, type Values, valueColumn } from "@ringtide/parquet";
-import { type Column, canWiden, DataType, type DataTypeName, typeName, valuesIn } from "@ringtide/tsfile";
+import {
+  type Column,
+  canWiden,
+  DataType,
+  isMeaning,
+  type Meaning,
+  type SeriesTypeName,
+  typeName,
+  valuesIn,
+} from "@ringtide/tsfile";
 import type { Siblings } from "./rows.ts";
+import { daysOf, microsOf } from "./times.ts";
+
+/** Readers know no difference between STRING and TEXT. */
+type ColumnType = Exclude<SeriesTypeName, "STRING">;
 
 /** A column with values of series. */
 interface SeriesColumn {
   /** As readers see it. */
   readonly name: string;
   readonly measurement: string;
-  readonly type: DataTypeName;
+  readonly type: ColumnType;
 }
 
 /** The columns that every table has, in front of those of the series. */
@@ -20,15 +33,19 @@ export const TIME_NS = "time_ns";
 export const MONTH = "month";
 const RESERVED = [DEVICE, TIME, TIME_NS, MONTH];
 
-const DELTA_TYPES: Readonly<Record<DataTypeName, string>> = {
+const DELTA_TYPES: Readonly<Record<ColumnType, string>> = {
   BOOLEAN: "boolean",
   INT32: "integer",
   INT64: "long",
   FLOAT: "float",
   DOUBLE: "double",
   TEXT: "string",
-  BLOB: "string",
+  BLOB: "binary",
+  DATE: "date",
+  TIMESTAMP: "timestamp",
 };
+
+const LAST_MS = 2n ** 63n / 1000n;
 
 /** Beyond this, readers and files get slow, and users should export less in one table. */
 const MAX_COLUMNS = 1000;
@@ -62,7 +79,7 @@ export class TableColumns {
         : (JSON.parse(metaData.schemaString) as { fields: readonly DeltaField[] });
     for (const { name, metadata } of fields) {
       const { "ringtide.measurement": measurement, "ringtide.type": type } = metadata;
-      if (typeof measurement === "string") this.#add({ name, measurement, type: type as DataTypeName });
+      if (typeof measurement === "string") this.#add({ name, measurement, type: type as ColumnType });
     }
   }
 
@@ -81,8 +98,17 @@ export class TableColumns {
     return this.#siblings;
   }
 
+  /** Times that do not fit a timestamp, which has 64 bits of microseconds, stay ticks. */
+  typeFor(column: Column, meaning: Meaning | undefined): ColumnType {
+    if (meaning === "DATE") return meaning;
+    const precision = this.#precision;
+    if (meaning !== "TIMESTAMP" || column.type !== DataType.INT64 || precision === "ns") return typeName(column.type);
+    const fits = precision === "us" || column.values.every((ms) => ms >= -LAST_MS && ms <= LAST_MS);
+    return fits ? meaning : "INT64";
+  }
+
   /** The column for values of this type. Makes one if there is none. */
-  numberOf(measurement: string, type: DataTypeName): number {
+  numberOf(measurement: string, type: ColumnType): number {
     const key = `${type} ${measurement}`;
     const known =
       this.#places.get(key) ??
@@ -107,6 +133,9 @@ export class TableColumns {
     const isFloat = from.type === DataType.DOUBLE || from.type === DataType.FLOAT;
     if (isFloat && from.present === undefined && typeName(from.type) === type) return from.values;
     const values = valuesIn(from);
+    if (type === "DATE") return values.map((date) => (typeof date === "number" ? daysOf(date) : date));
+    if (type === "TIMESTAMP")
+      return values.map((ticks) => (typeof ticks === "bigint" ? microsOf(ticks, this.#precision) : ticks));
     return type === "INT64" ? values.map((value) => (typeof value === "number" ? BigInt(value) : value)) : values;
   }
 
@@ -116,7 +145,7 @@ export class TableColumns {
       valueColumn(DEVICE, "TEXT"),
       timeColumn(TIME, "us"),
       ...(this.#precision === "ns" ? [valueColumn(TIME_NS, "INT64")] : []),
-      ...this.#columns.map(({ name, type }) => valueColumn(name, type === "BLOB" ? "TEXT" : type)),
+      ...this.#columns.map(({ name, type }) => valueColumn(name, type)),
     ];
   }
 
@@ -150,7 +179,7 @@ export class TableColumns {
     return place;
   }
 
-  #nameFor(measurement: string, type: DataTypeName): string {
+  #nameFor(measurement: string, type: ColumnType): string {
     const plain = nameOfNode(measurement).replaceAll(FORBIDDEN, "_") || "_";
     const isTaken = (name: string) => this.#names.has(name.toLowerCase());
     const hasColumn = this.#columns.some((column) => column.measurement === measurement);
@@ -159,6 +188,7 @@ export class TableColumns {
   }
 }
 
-function fits(type: DataTypeName, column: DataTypeName): boolean {
-  return type === column || canWiden(type, column);
+function fits(type: ColumnType, column: ColumnType): boolean {
+  if (type === column) return true;
+  return !isMeaning(type) && !isMeaning(column) && canWiden(type, column);
 }

@@ -1,5 +1,6 @@
 import type { Disk, DiskFile, Precision } from "@ringtide/common";
-import { blockBatch, type ColumnBatch, readAt, timeAt, typeName } from "@ringtide/tsfile";
+import type { DeviceBlock } from "@ringtide/engine";
+import { blockBatch, type ColumnBatch, readAt, timeAt } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
 import { type Rows, rowAt, sliceRows, withoutEmptyRows } from "./rows.ts";
 import { type Month, monthOf } from "./times.ts";
@@ -70,11 +71,13 @@ export class Spool {
   }
 
   /** Takes an encoded block with rows of a device. Returns their number. */
-  async add(device: string, measurements: readonly string[], block: Uint8Array): Promise<number> {
+  async add({ device, measurements, block, meanings }: DeviceBlock): Promise<number> {
     const batch = blockBatch(block);
     const { times, rows } = batch;
     if (times === undefined || rows === 0) return 0;
-    const columns = batch.columns.map(({ type }, i) => this.#columns.numberOf(measurements[i] ?? "", typeName(type)));
+    const columns = batch.columns.map((column, i) =>
+      this.#columns.numberOf(measurements[i] ?? "", this.#columns.typeFor(column, meanings?.[i])),
+    );
     const [first, last] = [timeAt(times, 0), timeAt(times, rows - 1)];
     this.#noteMonths(batch, first, last);
     const blocks = this.#devices.get(device) ?? [];
