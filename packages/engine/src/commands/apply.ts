@@ -278,7 +278,7 @@ function perform(state: ReplicaState, index: number, command: Command, rules: Cr
       return importItems(state, index, command, rules);
     case "expireData":
       if (command.lackedBy.length > 0) state.feeds.lose(command.lackedBy, command);
-      return deletePoints(state, index, matchAll(state.schema, command.devices), MIN_TIME, command.to);
+      return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);
     case "replaceFile":
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;
@@ -369,6 +369,12 @@ function deletePoints(state: ReplicaState, index: number, matched: Matched, from
 
 /** Matching series as ids by device. A million series are too many to go through one by one. */
 type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
+
+/** The series of exactly these devices. Those below them may have another time to live. */
+function matchDevices(schema: Schema, devices: readonly string[]): Matched {
+  const named = new Set(devices);
+  return matchAll(schema, devices).filter(([{ path }]) => named.has(path));
+}
 
 function matchAll(schema: Schema, patterns: readonly string[]): Matched {
   const [first = [], ...others] = patterns.map((text) => Array.from(schema.matchByDevice(new PathPattern(text))));

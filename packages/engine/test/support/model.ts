@@ -70,7 +70,12 @@ export class Model {
       case "replaceFile":
         throw new Error("nothing is lost here");
       case "expireData":
-        this.apply({ kind: "deleteData", patterns: command.devices, from: MIN_TIME, to: command.to });
+        this.apply({
+          kind: "deleteData",
+          patterns: command.devices.map((device) => `${device}.*!`),
+          from: MIN_TIME,
+          to: command.to,
+        });
         break;
       case "deleteData":
         this.#each(command.patterns, (_device, _measurement, { points }) => {
