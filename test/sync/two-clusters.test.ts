@@ -70,6 +70,19 @@ it("has rows of the edge at the centre after a period, without a FLUSH", async (
   expect(await client.finished()).toMatchObject({ code: 0 });
 });
 
+it("keeps its rows while the centre is read-only, and sends them afterwards", async () => {
+  await from.execute("INSERT INTO root.line1.held(time, s) VALUES (1, 1.5)");
+  await to.execute("SET SYSTEM TO READONLY");
+  const client = startClient("--sync_period_in_second", "1", ...TARGET);
+  try {
+    await eventually("the centre refuses", 30_000, async () => `${client.out}${client.err}`.includes("read-only"));
+    expect(await rowsOf(to, "root.f7.line1.held")).toEqual([]);
+  } finally {
+    await to.execute("SET SYSTEM TO WRITABLE");
+  }
+  await eventually("the row arrives", 60_000, async () => (await rowsOf(to, "root.f7.line1.held")).length === 1);
+});
+
 it("tells the operators of the edge what keeps it from sending", async () => {
   await to.execute("CREATE USER wary 'right-7'");
   const password = `${edge.directory}/wrong`;

@@ -153,6 +153,17 @@ export const MIXED_CASES: readonly MixedCase[] = [
     onceAllAreNew: true,
   },
   {
+    name: "times to live of devices, and settings of a storage group",
+    write: [
+      "CREATE DATABASE $g WITH TTL=86400000, TIME_PARTITION_INTERVAL=1000",
+      "INSERT INTO $d(time, s) VALUES (1, 1)",
+      "INSERT INTO $g.e.below(time, s) VALUES (1, 1)",
+      "SET TTL TO $g.e.** INF",
+    ],
+    read: ["SELECT s FROM $g.**", "SHOW TTL ON $g", "SHOW DATABASES DETAILS $g"],
+    onceAllAreNew: true,
+  },
+  {
     name: "names with quotes, backslashes and line breaks in them",
     write: [
       `INSERT INTO $d(time, "a""b", "C:\\\\", "two\\nlines") VALUES (1, 2, 3, 4)`,

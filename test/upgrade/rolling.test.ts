@@ -17,6 +17,7 @@ import { compareNodes } from "./support/mixed-state.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
 import { SyncPartner } from "./support/sync-partner.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import { becomesReadOnly, refusesNewUpkeep } from "./support/upkeep.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 /** What nodes of a version answer while only some are replaced. */
@@ -182,6 +183,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       expect(await readAsUser("early", first, second)).toBe(before.user);
       // Old replicas do not know how to leave out what a user may not see.
       if (before.user === "") expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
+      await refusesNewUpkeep(first);
       const loss = { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false } as const;
       const refused = today.operate(today.parseAddress(first.address), loss);
       await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -236,6 +238,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await compare("joined");
       await eventually("all replicas agree after splits and moves", VERSION_MS, agree);
       for (const load of loads) await load.stop();
+      await becomesReadOnly(first, joining);
       for (const node of nodes) expect(node.log).not.toContain("replicas differ");
 
       for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of loads)

@@ -66,11 +66,15 @@ const LATER_PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map<stri
   ["USE_CQ", ["CREATE_CONTINUOUS_QUERY", "DROP_CONTINUOUS_QUERY"]],
 ]);
 
+const later = (...names: readonly string[]) => names.flatMap((name) => LATER_PRIVILEGES.get(name) ?? []);
+
 /** Words for several privileges, and the names that releases 1.0 to 1.2 gave to two of them. */
 const OTHER_NAMES: ReadonlyMap<string, readonly Privilege[]> = new Map<string, readonly Privilege[]>([
   ["ALL", PRIVILEGES],
   ["READ", ["READ_TIMESERIES"]],
   ["WRITE", ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "DELETE_TIMESERIES", "ALTER_TIMESERIES"]],
+  ["SYSTEM", [...later("MANAGE_DATABASE", "USE_UDF", "USE_TRIGGER", "USE_CQ"), "MONITOR", "MAINTAIN"]],
+  ["SECURITY", CLUSTER_PRIVILEGES.filter((name) => /USER|ROLE|PASSWORD/.test(name))],
   ["CREATE_DATABASE", ["SET_STORAGE_GROUP"]],
   ["DELETE_DATABASE", ["DELETE_STORAGE_GROUP"]],
 ]);

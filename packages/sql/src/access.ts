@@ -64,6 +64,12 @@ function privilegesOf(token: IToken): readonly Privilege[] {
   const name = nameOfPrivilege(token);
   const privileges = privilegesNamed(name);
   if (privileges !== undefined) return privileges;
+  if (/^(?:(?:USE|CREATE|DROP|START|STOP|SHOW|ALTER|RENAME)_(?:PIPE(?:S|PLUGINS?)?|MODEL|VIEW)|AUDIT)$/.test(name))
+    throw new Fault(
+      "UNSUPPORTED",
+      placeOf(token),
+      `${name} is not supported: there is nothing that needs it, so leave it out`,
+    );
   const nearest = nearestPrivileges(name);
   const hint =
     nearest.length > 0

@@ -1,8 +1,11 @@
+import { assert } from "@ringtide/common";
 import { isQuoted, piecesOf } from "./pieces.ts";
 import { Fault } from "./tokens.ts";
 
 /** The words with which statements begin, and why they are refused. In the pattern, `'` stands for a text in quotes. */
 type Refusal = readonly [words: string, instead: string];
+
+const NO_INDEXES = "there are no indexes of similar sequences. top_k finds the largest values";
 
 /** What the grammars of IoTDB can say, and Ringtide will not do. The first row that fits counts. */
 const REFUSALS: readonly Refusal[] = [
@@ -56,14 +59,7 @@ const REFUSALS: readonly Refusal[] = [
   ["VERIFY CONNECTION|SHOW DISK_USAGE", "nodetool status and nodetool doctor tell how the nodes are"],
   ["SET SYSTEM TO ERROR", "the cluster is READONLY or WRITABLE"],
   ["UPDATE", "INSERT at the time of a point replaces its value"],
-  [
-    "ALTER TIMESERIES(?= \\S+ SET (?:DATA TYPE|STORAGE_PROPERTIES))",
-    "a series keeps its type and encoding. SELECT … INTO copies its points to a new one",
-  ],
-  [
-    "(?:CREATE|DROP) INDEX|SELECT TOP(?= \\d)",
-    "there are no indexes of similar sequences. top_k finds the largest values",
-  ],
+  ["(?:CREATE|DROP) INDEX|SELECT TOP(?= \\d)", NO_INDEXES],
   ["DESCRIBE|DESC|SHOW METADATA", "SHOW TIMESERIES tells what there is"],
   [
     "(?:SET|SHOW) (?:SPACE|THROTTLE) QUOTA",
@@ -74,32 +70,42 @@ const REFUSALS: readonly Refusal[] = [
     "there are no views. An alias is a second name of a series, and a continuous query keeps what is computed",
   ],
   [
-    "ALTER USER(?= \\S+ (?:RENAME|ACCOUNT))",
-    "users are neither renamed nor locked. Create another one, and drop this one",
-  ],
-  [
     "SET SQL_DIALECT ?= ?TABLE|USE|(?:CREATE|ALTER|DROP) TABLE|SHOW (?:TABLES|CURRENT_DATABASE)",
     "there is no table model. For SQL with joins, export rows to a table with synctool-helper.sh",
   ],
 ];
 
-const PATTERNS = REFUSALS.map(([words, instead]) => [new RegExp(`^(?:${words})(?= |$)`), instead] as const);
+/** The same for words further behind: what stands before them, the words, and why. */
+const CLAUSES: readonly (readonly [before: string, ...Refusal])[] = [
+  ["SELECT .* ", "(?:LIKE|CONTAIN)(?= ?\\()", NO_INDEXES],
+  ["SELECT .* LIKE ' ", "ESCAPE", "a backslash before % or _ makes it a character like others"],
+  ["ALTER USER \\S+ ", "RENAME|ACCOUNT", "users are neither renamed nor locked. Create another one, and drop this one"],
+  [
+    "ALTER TIMESERIES \\S+ ",
+    "SET (?:DATA TYPE|STORAGE_PROPERTIES)",
+    "a series keeps its type and encoding. SELECT … INTO copies its points to a new one",
+  ],
+];
 
-/** No row needs more. */
-const MAX_WORDS = 6;
-const MAX_WORD_LENGTH = 1100;
+const PATTERNS = [...REFUSALS.map((refusal) => ["", ...refusal] as const), ...CLAUSES].map(
+  ([before, words, instead]) => [new RegExp(`^(${before})(${words})(?= |\\(|$)`), instead] as const,
+);
+
+/** Of a longer statement only the beginning is looked at. */
+const MAX_LENGTH = 4096;
 
 /** The refusal of a text that is no statement of ours. Undefined when it is none of IoTDB's either. */
 export function refusalOf(sql: string, escapesQuotes: boolean): Fault | undefined {
-  const pieces = piecesOf(sql, escapesQuotes, MAX_WORDS);
-  const words = pieces.map((piece) => (isQuoted(piece) ? "'" : piece.text.slice(0, MAX_WORD_LENGTH).toUpperCase()));
+  const pieces = piecesOf(sql.slice(0, MAX_LENGTH), escapesQuotes);
+  const words = pieces.map((piece) => (isQuoted(piece) ? "'" : piece.text.toUpperCase())).join(" ");
   for (const [pattern, instead] of PATTERNS) {
-    const [name] = pattern.exec(words.join(" ")) ?? [];
-    const [first, last] = [pieces[0], pieces[(name?.split(" ").length ?? 0) - 1]];
-    if (first === undefined || last === undefined) continue;
+    const [, before, name] = pattern.exec(words) ?? [];
+    if (before === undefined || name === undefined) continue;
+    const at = before.split(" ").length - 1;
+    const [first, last] = [pieces[at], pieces[at + name.split(" ").length - 1]];
+    assert(first !== undefined && last !== undefined, "words are pieces");
     const place = { offset: first.offset, length: last.offset + last.text.length - first.offset };
-    const more = /^(?:ALTER (?:USER|TIMESERIES))$/.test(name ?? "") ? ` … ${words.slice(3, 5).join(" ")}` : "";
-    return new Fault("UNSUPPORTED", place, `${name}${more.replace(/ '$/, "")} is not supported: ${instead}`);
+    return new Fault("UNSUPPORTED", place, `${name} is not supported: ${instead}`);
   }
   return undefined;
 }

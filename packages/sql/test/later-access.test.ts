@@ -42,7 +42,7 @@ it.each<[string, object]>([
 it.each<[string, string, string]>([
   ["GRANT READ ON root.a TO USER jo WITH GRANT OPTION", "UNSUPPORTED", "WITH GRANT OPTION is not supported"],
   ["GRANT READ_SCHEMA ON root.a TO USER jo", "UNSUPPORTED", "name READ"],
-  ["GRANT USE_PIPE ON root.a TO USER jo", "ACCESS_INVALID", "unknown privilege 'USE_PIPE'"],
+  ["GRANT USE_PIPE ON root.a TO USER jo", "UNSUPPORTED", "USE_PIPE is not supported"],
   ["GRANT READ ON root.a TO jo", "SQL_SYNTAX", "expected USER or ROLE"],
   ["GRANT READ ON root.a FROM USER jo", "SQL_SYNTAX", "expected"],
   ["REVOKE READ ON root.a TO USER jo", "SQL_SYNTAX", "expected"],

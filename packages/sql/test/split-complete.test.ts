@@ -76,7 +76,7 @@ describe("complete", () => {
       ],
       path: false,
     });
-    expect(words("SHOW DEVICES; s")).toEqual(["SELECT", "SET", "SHOW"]);
+    expect(words("SHOW DEVICES; s")).toEqual(["SELECT", "SET", "SETTLE", "SHOW"]);
   });
 
   it("completes an unfinished word", () => {

@@ -1,0 +1,46 @@
+import { connect } from "@ringtide/client";
+import { asRingtideError } from "@ringtide/common";
+import { expect } from "vitest";
+import type { UpgradableNode } from "./upgradable-node.ts";
+
+/** Code and message of the error of a statement, or "". */
+async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<string> {
+  const session = await connect({ addresses: [address] });
+  try {
+    await (await session.execute(sql)).toArray();
+    return "";
+  } catch (error) {
+    return `${asRingtideError(error).code}: ${asRingtideError(error).message}`;
+  } finally {
+    await session.close();
+  }
+}
+
+/** At a node of today, while node 2 is older. `root.iotdb` is a storage group. */
+export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
+  for (const sql of [
+    "SET SYSTEM TO READONLY",
+    "SET TTL TO root.iotdb.early INF",
+    "SET TTL TO root.** INF",
+    "CREATE DATABASE root.settings WITH DATA_REGION_GROUP_NUM=2",
+    "ALTER DATABASE root.iotdb WITH DATA_REGION_GROUP_NUM=2",
+  ])
+    expect(await outcomeOf(node, sql), sql).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
+  for (const sql of [
+    "SET SYSTEM TO WRITABLE",
+    "UNSET TTL TO root.iotdb.**",
+    "SHOW CLUSTER",
+    "SHOW REGIONS",
+    "SHOW QUERIES",
+  ])
+    expect(await outcomeOf(node, sql), sql).toBe("");
+}
+
+/** Once all nodes are of today, and nobody writes. */
+export async function becomesReadOnly(one: UpgradableNode, other: UpgradableNode): Promise<void> {
+  const insert = "INSERT INTO root.iotdb.writable(time, s) VALUES (1, 1)";
+  expect(await outcomeOf(one, "SET SYSTEM TO READONLY")).toBe("");
+  expect(await outcomeOf(other, insert)).toMatch(/^READ_ONLY/);
+  expect(await outcomeOf(other, "SET SYSTEM TO WRITABLE")).toBe("");
+  expect(await outcomeOf(one, insert)).toBe("");
+}
