@@ -48,7 +48,7 @@ export { type ConnectOptions, connect } from "./connect.ts";
 export { ErrorCode, isRingtideError } from "./errors.ts";
 export { RawTablet, rawTabletFromArrays } from "./raw-tablet.ts";
 export { beginRemoval, type Removal } from "./removal.ts";
-export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, Row } from "./result.ts";
+export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, ResultValue, Row } from "./result.ts";
 export type { ClusterInfo, ExecuteOptions, Insertable, InsertOptions, Session } from "./session.ts";
 export { type SqlParameter, type SqlStatement, sql } from "./sql.ts";
 export { Tablet, type TabletColumn, type TabletInput, type Times, tabletFromArrays, type Values } from "./tablet.ts";

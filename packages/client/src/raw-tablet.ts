@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { Init, RawColumn, RawTablet as RawMessage } from "@ringtide/proto";
-import { bytesOf, type Column, hasBytes, type Times, typeName } from "@ringtide/tsfile";
+import { bytesOf, type Column, hasBytes, seriesTypeNamed, type Times, typedAs, typeName } from "@ringtide/tsfile";
 import { type TabletInput, valuesOf } from "./tablet.ts";
 import { type Precision, tabletTimes } from "./time.ts";
 
@@ -26,7 +26,10 @@ export class RawTablet {
  */
 export function rawTabletFromArrays(input: TabletInput): RawTablet {
   const values = valuesOf(input);
-  const columns = input.columns.map(({ name }, i) => rawColumn(name, values[i] as Column));
+  const columns = input.columns.map(({ name, type }, i) => ({
+    ...rawColumn(name, values[i] as Column),
+    meaning: typedAs(seriesTypeNamed(type)).meaning ?? "",
+  }));
   const { times, madeFor } = tabletTimes(input.times, input.unit, input.precision);
   return new RawTablet(input.device, timeBytes(times), columns, madeFor);
 }

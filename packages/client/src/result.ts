@@ -1,9 +1,13 @@
 import { endOfQuoted, hasCode, QUOTED_CHAR, RingtideError, skipBlank } from "@ringtide/common";
 import { decodeMessage, type ExecuteDone, type ExecuteHeader, ExecuteResponse } from "@ringtide/proto";
 import {
+  bytesAt,
+  type Column,
   type ColumnBatch,
   DataType,
+  dateText,
   eraOf,
+  isPresent,
   openBlock,
   sliceBatch,
   timeAt,
@@ -19,21 +23,26 @@ export interface ResultColumn {
   readonly type: string;
 }
 
+/**
+ * INT64 and TIMESTAMP are bigints, a DATE is a text such as `2026-12-31`, a BLOB is a `Uint8Array`; null means no value.
+ */
+export type ResultValue = Value | Uint8Array | null;
+
 export interface Row {
   /** A number where that is exact, else a bigint. Undefined for results without times. */
   readonly time: number | bigint | undefined;
-  /** In the order of the columns. INT64 values are bigints; null means no value. */
-  readonly values: readonly (Value | null)[];
+  /** In the order of the columns. */
+  readonly values: readonly ResultValue[];
 }
 
 /** A row as an object with the names of its columns. It has no `time` when the result has no times. */
 export interface NamedRow<Time = number | bigint> {
   readonly time: Time;
-  readonly [name: string]: Value | null | Time;
+  readonly [name: string]: ResultValue | Time;
 }
 
 export interface NamedRowOptions {
-  /** Gives times as `Date`. A Date has milliseconds: finer digits are cut off. */
+  /** Gives times, and the values of a TIMESTAMP, as `Date`. A Date has milliseconds: finer digits are cut off. */
   readonly dates?: boolean;
 }
 
@@ -89,7 +98,7 @@ export class Result implements AsyncIterable<Row> {
     return this.#reader.done?.served ?? "";
   }
 
-  /** The result as batches of columns, in the order of `columns`. */
+  /** The result as batches of columns, in the order of `columns`. They have the stored types: a DATE is an INT32. */
   async *batches(): AsyncGenerator<ColumnBatch> {
     try {
       let block = this.#first ?? (await this.#reader.block());
@@ -121,7 +130,7 @@ export class Result implements AsyncIterable<Row> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Row> {
-    for await (const batch of this.batches()) for (let i = 0; i < batch.rows; i++) yield rowOf(batch, i);
+    for await (const batch of this.batches()) for (let i = 0; i < batch.rows; i++) yield rowOf(batch, i, this.columns);
   }
 
   /**
@@ -145,6 +154,7 @@ export class Result implements AsyncIterable<Row> {
       namesOf(this.columns, this.hasTime, deviceOf(sql)),
       precision,
       options,
+      this.columns,
     );
   }
 
@@ -186,10 +196,16 @@ function* timesFromFront(batch: ColumnBatch): Generator<ColumnBatch> {
   }
 }
 
-function rowOf(batch: ColumnBatch, i: number): Row {
+function resultValue(column: Column, row: number, type: string | undefined): ResultValue {
+  if (column.type === DataType.BLOB) return isPresent(column, row) ? bytesAt(column.values, row).slice() : null;
+  const value = valueAt(column, row);
+  return type === "DATE" && value !== null ? dateText(Number(value)) : value;
+}
+
+function rowOf(batch: ColumnBatch, i: number, columns: readonly ResultColumn[]): Row {
   return {
     time: batch.times === undefined ? undefined : jsTime(timeAt(batch.times, i)),
-    values: batch.columns.map((column) => valueAt(column, i)),
+    values: batch.columns.map((column, c) => resultValue(column, i, columns[c]?.type)),
   };
 }
 
@@ -260,6 +276,8 @@ export class ResultReader {
 export class NamedRows<T> implements AsyncIterable<T> {
   readonly #batches: () => AsyncIterable<ColumnBatch>;
   readonly #names: readonly string[];
+  readonly #columns: readonly ResultColumn[];
+  readonly #dates: boolean;
   readonly #timeOf: (time: bigint) => number | bigint | Date;
 
   constructor(
@@ -267,7 +285,10 @@ export class NamedRows<T> implements AsyncIterable<T> {
     names: readonly string[],
     precision: Precision,
     { dates = false }: NamedRowOptions,
+    columns: readonly ResultColumn[] = [],
   ) {
+    this.#columns = columns;
+    this.#dates = dates;
     this.#batches = batches;
     this.#names = names;
     this.#timeOf = dates ? (time) => dateOf(jsTime(time), precision) : jsTime;
@@ -291,10 +312,18 @@ export class NamedRows<T> implements AsyncIterable<T> {
     this.#names.forEach((name, c) => {
       const column = columns[c];
       if (column === undefined) return;
-      const values = valuesIn(column);
+      const values = this.#valuesOf(column, count, this.#columns[c]?.type);
       for (let i = 0; i < count; i++) set(rows[i] as Record<string, unknown>, name, values[i]);
     });
     return rows as T[];
+  }
+
+  #valuesOf(column: Column, rows: number, type: string | undefined): readonly unknown[] {
+    if (type === "DATE" || type === "BLOB") return Array.from({ length: rows }, (_, i) => resultValue(column, i, type));
+    const values = valuesIn(column);
+    return type === "TIMESTAMP" && this.#dates
+      ? values.map((time) => (time === null ? null : this.#timeOf(BigInt(time))))
+      : values;
   }
 }
 

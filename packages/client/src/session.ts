@@ -69,7 +69,7 @@ const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*
 
 function onlyReads(sql: string): boolean {
   if (!READS.test(sql)) return false;
-  return !/into/i.test(sql) || !sql.matchAll(TEXTS_OR_INTO).some(([, into]) => into !== undefined);
+  return !/into/i.test(sql) || !Array.from(sql.matchAll(TEXTS_OR_INTO)).some(([, into]) => into !== undefined);
 }
 
 interface Content {
@@ -194,6 +194,7 @@ export class Session {
       timeoutMs,
       consistency: options.consistency ?? "",
       encoderVersion: NEWEST_ENCODER_VERSION,
+      knowsLaterTypes: true,
     });
     const late = new AbortController();
     const signals = [late.signal, ...(options.signal === undefined ? [] : [options.signal])];
@@ -344,7 +345,7 @@ function contentOf(tablets: readonly (Tablet | RawTablet)[]): Content {
     if (tablet instanceof RawTablet) raw.push(tablet.message);
     else
       for (const block of tablet.blocks)
-        blocks.push({ device: tablet.device, measurements: tablet.measurements, block });
+        blocks.push({ device: tablet.device, measurements: tablet.measurements, block, meanings: tablet.meanings });
   }
   return { blocks, raw };
 }

@@ -1,4 +1,4 @@
-import { endOfQuoted, isNode, quotedNode, RingtideError, skipBlank } from "@ringtide/common";
+import { endOfQuoted, hexText, isNode, quotedNode, RingtideError, skipBlank } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, ticksOf } from "./time.ts";
 
@@ -78,7 +78,7 @@ class SqlTime {
 }
 
 /** One value or path. */
-type SqlPart = string | number | bigint | boolean | null | Date | SqlTime | SqlPath;
+type SqlPart = string | number | bigint | boolean | null | Date | Uint8Array | SqlTime | SqlPath;
 
 /**
  * A parameter of a statement: a value, a `Date`, the result of `sql.time`, `sql.identifier` or `sql.path`, or a list of
@@ -240,6 +240,7 @@ function textOf(part: SqlPart, i: number, precision: Precision): string {
     default:
       if (part === null) return "NULL";
       if (part instanceof SqlPath) return part.text;
+      if (part instanceof Uint8Array) return `X'${hexText(part)}'`;
       if (part instanceof SqlTime) return String(ticksOf(part.time, part.unit, precision));
       if (isDate(part)) return String(ticksOf(part, undefined, precision));
       throw refused(i, `a statement takes no ${part === undefined ? "undefined" : typeof part}`, "TYPE_MISMATCH");

@@ -1,13 +1,20 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import {
+  blobColumn,
   type Column,
   type ColumnBatch,
   columnFromValues,
+  DATES,
   DataType,
-  type DataTypeName,
   encodeBlock,
+  firstNonDate,
+  parseDate,
+  SeriesType,
+  type SeriesTypeName,
+  seriesTypeNamed,
   type Times,
   tabletBatches,
+  typedAs,
   typeName,
   typeOf,
   type Value,
@@ -18,9 +25,10 @@ export type { Times };
 
 /**
  * Values of one measurement, one for each row. A typed array must match the column's type; BOOLEAN takes bytes 0 and 1.
+ * A DATE is `"2026-12-31"` or 20261231, a TIMESTAMP is ticks of the cluster's precision, a BLOB is a `Uint8Array`.
  */
 export type Values =
-  | readonly (Value | null | undefined)[]
+  | readonly (Value | Uint8Array | null | undefined)[]
   | Uint8Array
   | Int32Array
   | BigInt64Array
@@ -29,7 +37,7 @@ export type Values =
 
 export interface TabletColumn {
   readonly name: string;
-  readonly type: DataTypeName;
+  readonly type: SeriesTypeName;
   readonly values: Values;
 }
 
@@ -37,6 +45,8 @@ export interface TabletColumn {
 export class Tablet {
   readonly device: string;
   readonly measurements: readonly string[];
+  /** By column: DATE, TIMESTAMP, STRING, or empty. No entries when all are empty. */
+  readonly meanings: readonly string[];
   readonly blocks: readonly Uint8Array[];
   /** Number of rows that will be written. Of rows with the same time, only one is counted. */
   readonly rows: number;
@@ -50,7 +60,10 @@ export class Tablet {
     measurements: readonly string[],
     batches: readonly ColumnBatch[],
     precision?: Precision | undefined,
+    types: readonly SeriesType[] = [],
   ) {
+    const meanings = types.map((type) => typedAs(type).meaning ?? "");
+    this.meanings = meanings.some((meaning) => meaning !== "") ? meanings : [];
     this.device = device;
     this.precision = precision;
     this.measurements = measurements;
@@ -105,7 +118,8 @@ export function tabletFor(input: TabletInput, precision: Precision | undefined):
   const values = valuesOf(input);
   const { times, madeFor } = tabletTimes(input.times, input.unit, precision);
   const names = input.columns.map((column) => column.name);
-  return new Tablet(input.device, names, [...tabletBatches(times, values)], madeFor);
+  const types = input.columns.map(({ type }) => seriesTypeNamed(type));
+  return new Tablet(input.device, names, [...tabletBatches(times, values)], madeFor, types);
 }
 
 /** Checks an input and returns its columns. */
@@ -155,11 +169,24 @@ function checkColumns(device: string, rows: number, columns: readonly TabletColu
 
 function columnOf(device: string, { name, type, values }: TabletColumn): Column {
   try {
-    return columnFrom(typeOf(type), values);
+    return seriesTypeNamed(type) === SeriesType.DATE ? datesFrom(values) : columnFrom(typeOf(type), values);
   } catch (error) {
     if (!(error instanceof RingtideError)) throw error;
     throw new RingtideError(error.code, `tablet of ${device}, column ${name}: ${error.message}`);
   }
+}
+
+function datesFrom(values: Values): Column {
+  const dateOf = (value: unknown, row: number) => {
+    if (typeof value !== "string") return value as Value;
+    const date = parseDate(value);
+    if (date !== undefined) return date;
+    throw new RingtideError("VALUE_OUT_OF_RANGE", `row ${row}: '${value.slice(0, 40)}' is not ${DATES}`);
+  };
+  const column = columnFrom(DataType.INT32, Array.isArray(values) ? values.map(dateOf) : values);
+  const other = firstNonDate(column);
+  if (other === undefined) return column;
+  throw new RingtideError("VALUE_OUT_OF_RANGE", `${other} is not ${DATES}`);
 }
 
 /** A typed array of the column's own type is used as it is: only the encoder copies its bytes. */
@@ -174,7 +201,7 @@ function columnFrom(type: DataType, values: Values): Column {
   }
   if (Array.isArray(values)) {
     if (type === DataType.FLOAT) refuseChanged(values);
-    return columnFromValues(type, values);
+    return type === DataType.BLOB ? blobColumn(values) : columnFromValues(type, values);
   }
   throw new RingtideError("TYPE_MISMATCH", `${typeName(type)} expected, got ${values.constructor.name}`);
 }

@@ -59,13 +59,13 @@ const TEXT = fc.array(NASTY, { maxLength: 8 }).map((pieces) => pieces.join(""));
 
 type Bound = Extract<Statement, { kind: "select" }>;
 
-/** What the parser reads, without the positions in the text. */
+/** What the parser reads, without the positions in the text and the ticks of texts that are dates. */
 function read(text: string): Bound {
   const statement = parse(text, MS);
   expect(statement.kind).toBe("select");
   return JSON.parse(
     JSON.stringify(statement, (key, value: unknown) =>
-      key === "place" ? undefined : typeof value === "bigint" ? `${value}n` : value,
+      key === "place" || key === "ticks" ? undefined : typeof value === "bigint" ? `${value}n` : value,
     ),
   ) as Bound;
 }

@@ -110,7 +110,7 @@ it("fails a row whose value does not fit, names the series, and writes the other
     ["root.a.d", { i: "7" }, 'root.a.d.i is INT32: "7" is a string'],
     ["root.a.d", { f: 16777217 }, "root.a.d.f is FLOAT: 16777217 does not fit"],
     ["root.a.d", { l: 2n ** 63n }, "root.a.d.l is INT64: 9223372036854775808 does not fit"],
-    ["root.a.d", { ok: {} }, "root.a.d.ok: a value is a number, bigint, boolean or string, not object"],
+    ["root.a.d", { ok: {} }, "root.a.d.ok: a value is a number, bigint, boolean, string or Uint8Array, not object"],
     ["root.a.d", { "a b": 1 }, 'root.a.d.a b: "a b" is no name of a series'],
     ["root.a.d", "ok" as unknown as Record<string, unknown>, "a row of root.a.d has the form { name: value, … }"],
     [

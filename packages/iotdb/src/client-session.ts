@@ -1,29 +1,36 @@
 import type { Written } from "@ringtide/cluster";
-import { type Clock, type Random, RingtideError, randomId } from "@ringtide/common";
-import type { WrittenRow } from "@ringtide/engine";
-import type {
-  ColumnsWritten,
-  Dialect,
-  OpenRequest,
-  Principal,
-  SentRows,
-  Session,
-  SessionService,
-  StatementResult,
+import { type Clock, type Precision, type Random, RingtideError, randomId } from "@ringtide/common";
+import type { LooseValue, WrittenRow } from "@ringtide/engine";
+import type { ResultSet } from "@ringtide/query";
+import {
+  type ColumnsWritten,
+  type Dialect,
+  type OpenRequest,
+  type Principal,
+  type SentRows,
+  type Session,
+  type SessionService,
+  type StatementResult,
+  withEarlierTypes,
 } from "@ringtide/session";
-import { ownPath, type Statement } from "@ringtide/sql";
+import { ownPath, type Statement, textLiteral } from "@ringtide/sql";
+import { type SeriesTypeName, storedType, typeName } from "@ringtide/tsfile";
 import type { Cursor } from "./cursor.ts";
 import { untilAnswered } from "./patience.ts";
 import { Statuses } from "./status.ts";
+import { typeOfCode } from "./tablets.ts";
 
 /** Results that a client has open at once. The oldest is closed for one more. */
 const MAX_CURSORS = 1000;
 
 interface ClientSessionParts {
   readonly sessions: SessionService;
+  readonly cluster: () => { readonly precision: Precision; readonly hasLaterTypes: boolean };
   readonly random: Random;
   readonly clock: Clock;
   readonly request: Omit<OpenRequest, "session">;
+  /** True for clients of 2.x, which know STRING, BLOB, DATE and TIMESTAMP. */
+  readonly knowsLaterTypes: boolean;
   /** Aborted when the client is gone. */
   readonly gone: AbortSignal;
 }
@@ -98,6 +105,22 @@ export class ClientSession {
       device: this.ownPath(device),
       measurements: isOwn ? measurements : measurements.map((name) => this.ownPath(name)),
     };
+  }
+
+  /** A result with the types that the client knows. */
+  shown(rows: ResultSet): ResultSet {
+    return this.#parts.knowsLaterTypes ? rows : withEarlierTypes(rows);
+  }
+
+  /** The type of a series that the client creates by a call: the stored one, until all nodes know the others. */
+  typeToCreate(code: number): SeriesTypeName {
+    const type = typeOfCode(code);
+    return typeName(this.#parts.cluster().hasLaterTypes ? type : storedType(type));
+  }
+
+  /** The value of a text, as the client writes it. */
+  textValue(text: string): LooseValue {
+    return textLiteral(text, { precision: this.#parts.cluster().precision, zone: this.#session.zone });
   }
 
   async parse(sql: string): Promise<Statement> {

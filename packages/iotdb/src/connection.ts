@@ -1,4 +1,4 @@
-import { type DoorName, RingtideError } from "@ringtide/common";
+import { type DoorName, knows, RingtideError } from "@ringtide/common";
 import { DIALECTS, type Dialect, type DialectName, type DoorHost, type Principal } from "@ringtide/session";
 import { ClientSession } from "./client-session.ts";
 import type { OpenSessionRequest } from "./generated/messages.ts";
@@ -22,6 +22,7 @@ export class ClientConnection {
   #session: ClientSession | undefined;
   /** What the last log-in said of the client, also when it was refused. */
   #asked: DialectName = "iotdb-0.12";
+  #knowsLaterTypes = false;
 
   /** `from` is the client's address, as `host:port`. */
   constructor(options: DoorOptions, from: string) {
@@ -34,6 +35,8 @@ export class ClientConnection {
     this.#asked = dialectOf(configuration?.get("version") ?? "V_0_12");
     if (configuration?.get("sql_dialect") === "table")
       throw new RingtideError("UNSUPPORTED", "the table model is not supported: use sql_dialect=tree");
+    // Clients of 1.x and 2.x name the same version. Only those of 2.x name a dialect.
+    this.#knowsLaterTypes = configuration?.has("sql_dialect") === true;
     const { sessions } = this.options.serving();
     const { door = "iotdb" } = this.options;
     const principal = await sessions.logIn({ user, password, from: this.#from, door, servedBy: "iotdb" });
@@ -44,6 +47,11 @@ export class ClientConnection {
     this.close();
     this.#session = new ClientSession({
       sessions: this.options.serving().sessions,
+      cluster: () => {
+        const { record, metaState } = this.options.serving().cluster;
+        return { precision: record.precision, hasLaterTypes: knows(metaState, "laterTypes") };
+      },
+      knowsLaterTypes: this.#knowsLaterTypes,
       random: this.options.random,
       clock: this.options.clock,
       request: { principal, zone, dialect },

@@ -61,7 +61,8 @@ interface TextRecord {
 /** Writes rows whose values are texts. */
 async function writeTexts({ session, statuses }: ClientConnection, records: readonly TextRecord[]): Promise<Status> {
   for (const { measurements, values } of records) sideBySide(measurements, values);
-  const parts = records.map(({ values, ...row }) => [{ ...row, values: values.map(looseValue) }]);
+  const read = (text: string) => looseValue(text) ?? session.textValue(text);
+  const parts = records.map(({ values, ...row }) => [{ ...row, values: values.map(read) }]);
   const outcomes = await insertInLots(session, parts);
   const [first] = outcomes;
   return outcomes.length === 1 && first !== undefined ? first : statuses.ofParts(outcomes);

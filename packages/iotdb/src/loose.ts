@@ -5,15 +5,15 @@ const INTEGER = /^[+-]?\d+$/;
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
 
 /**
- * The value that a text stands for, where a client sends all values as texts. The series decides in the end: a TEXT
- * series keeps the text as it is.
+ * The number or truth that a text stands for, if any, where a client sends all values as texts. The series decides in the
+ * end: a TEXT series keeps the text as it is.
  */
-export function looseValue(text: string): LooseValue {
+export function looseValue(text: string): LooseValue | undefined {
   const word = text.toLowerCase();
   if (word === "true" || word === "false") return { kind: "boolean", value: word === "true", text };
   if (word === "nan") return { kind: "decimal", value: Number.NaN, text };
   const whole = INTEGER.test(text) ? parseInt64(text) : undefined;
   if (whole !== undefined) return { kind: "integer", value: whole, text };
   if (DECIMAL.test(text)) return { kind: "decimal", value: Number(text), text };
-  return { kind: "text", value: text };
+  return undefined;
 }

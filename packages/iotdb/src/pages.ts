@@ -44,7 +44,8 @@ function blockOf(batch: ColumnBatch, columns: readonly number[]): Uint8Array {
   const view = new DataView(head.buffer);
   view.setInt32(0, picked.length);
   head.set(
-    picked.map(({ type }) => type),
+    // Here clients know only how values are laid out. The header of the result has the types.
+    picked.map(({ type }) => (type === DataType.BLOB ? DataType.TEXT : type)),
     4,
   );
   view.setInt32(4 + picked.length, rows);

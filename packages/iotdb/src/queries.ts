@@ -1,7 +1,7 @@
 import { assert } from "@ringtide/common";
 import type { Dialect } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
-import { typeName } from "@ringtide/tsfile";
+import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { ClientNames } from "./client-names.ts";
 import type { ClientSession } from "./client-session.ts";
 import { Cursor } from "./cursor.ts";
@@ -54,8 +54,9 @@ async function firstPage(client: ClientSession, execution: Execution, timeoutMs:
   assert(result.kind === "rows", `${statement.kind} answers with rows`);
   const { told } = result;
   const openedMs = times?.nowMs() ?? 0;
-  const names = new ClientNames(statement, result.rows, client.dialect.syntax);
-  const cursor = new Cursor(result.rows, names, counts);
+  const rows = client.shown(result.rows);
+  const names = new ClientNames(statement, rows, client.dialect.syntax);
+  const cursor = new Cursor(rows, names, counts);
   const query = client.keep(statementId, cursor);
   try {
     const { content } = await nextPage(cursor, fetchSize, form);
@@ -72,7 +73,7 @@ function headerOf(cursor: Cursor, client: ClientSession) {
   const names = rows.columns.map(({ name }) => name);
   return {
     columns: names,
-    types: rows.columns.map(({ type }) => typeName(type)),
+    types: rows.columns.map((column) => typeName(seriesTypeOf(column))),
     operation: rows.operation,
     ignoresTime: !rows.hasTime,
     places: cursor.places,

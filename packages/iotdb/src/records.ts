@@ -1,6 +1,14 @@
 import { type Clock, inTurns, RingtideError, utf8Text } from "@ringtide/common";
 import type { SentRows } from "@ringtide/session";
-import { blobText, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
+import {
+  blobText,
+  columnFromValues,
+  DataType,
+  type SeriesType,
+  storedType,
+  typedAs,
+  type Value,
+} from "@ringtide/tsfile";
 import { typeOfCode } from "./tablets.ts";
 
 /** A row as clients send it: the values with their types, one after the other. */
@@ -18,7 +26,7 @@ const NULL = -2;
 interface Table {
   readonly device: string;
   readonly measurements: readonly string[];
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   readonly times: bigint[];
   readonly rows: (Value | undefined)[][];
   readonly parts: number[];
@@ -50,6 +58,7 @@ function* readInSteps(records: readonly SentRecord[]): Generator<void, readonly 
     device,
     measurements,
     times: BigInt64Array.from(times),
+    meanings: types.map((type) => typedAs(type).meaning),
     columns: types.map((type, c) =>
       columnFromValues(
         type,
@@ -59,7 +68,7 @@ function* readInSteps(records: readonly SentRecord[]): Generator<void, readonly 
   }));
 }
 
-function isSame(table: Table, measurements: readonly string[], types: readonly DataType[]): boolean {
+function isSame(table: Table, measurements: readonly string[], types: readonly SeriesType[]): boolean {
   return (
     table.measurements.length === measurements.length &&
     table.measurements.every((measurement, i) => measurement === measurements[i] && table.types[i] === types[i])
@@ -96,14 +105,14 @@ function readValues({ device, measurements, values: bytes }: SentRecord) {
       }
     }
   };
-  const found = { measurements: [] as string[], types: [] as DataType[], values: [] as Value[] };
+  const found = { measurements: [] as string[], types: [] as SeriesType[], values: [] as Value[] };
   for (const measurement of measurements) {
     const code = view.getInt8(take(1));
     if (code === NULL) continue;
     const type = typeOfCode(code);
     found.measurements.push(measurement);
     found.types.push(type);
-    found.values.push(read(type));
+    found.values.push(read(storedType(type)));
   }
   return found;
 }

@@ -1,11 +1,10 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { type PathText, type Statement, spelledName } from "@ringtide/sql";
-import { typeName, valueAt } from "@ringtide/tsfile";
+import { valueAt } from "@ringtide/tsfile";
 import type { Calls } from "./calls.ts";
 import type { ClientSession } from "./client-session.ts";
 import type { Status } from "./generated/messages.ts";
 import { SUCCESS } from "./status.ts";
-import { typeOfCode } from "./tablets.ts";
 
 /** Names of encodings and compressions, by the clients' numbers. They are kept for display. */
 const ENCODINGS = "PLAIN DICTIONARY RLE DIFF TS_2DIFF BITMAP GORILLA_V1 REGULAR GORILLA ZIGZAG FREQ CHIMP SPRINTZ RLBE";
@@ -28,7 +27,7 @@ async function createSeries(session: ClientSession, series: SeriesRequest): Prom
   return perform(session, {
     kind: "createTimeseries",
     path: checked(session, path),
-    type: typeName(typeOfCode(type)),
+    type: session.typeToCreate(type),
     encoding: ENCODINGS.split(" ")[encoding],
     compression: COMPRESSIONS.split(" ")[compression],
   });
@@ -78,7 +77,7 @@ async function seriesOf(session: ClientSession, path: string) {
   if (result.kind !== "rows") return found;
   const column = (name: string) => result.rows.columns.findIndex((one) => one.name.toLowerCase() === name);
   const [names, types] = [column("timeseries"), column("datatype")];
-  for await (const { rows, columns } of result.rows.batches)
+  for await (const { rows, columns } of session.shown(result.rows).batches)
     for (let row = 0; row < rows; row++) {
       const text = (at: number) => String(columns[at] === undefined ? "" : valueAt(columns[at], row));
       found.push({ path: spelledName(text(names), session.dialect.syntax), type: text(types) });

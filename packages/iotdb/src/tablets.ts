@@ -6,7 +6,10 @@ import {
   DataType,
   hasBytes,
   isBytesType,
+  isSeriesType,
+  type SeriesType,
   type TextVector,
+  typedAs,
   widthOf,
 } from "@ringtide/tsfile";
 import { timesFrom, valuesFrom } from "./big-endian.ts";
@@ -32,27 +35,21 @@ export function readTablet(tablet: SentTablet): DeviceRows {
   if (rows < 1 || times.length !== rows * TIME_BYTES || types.length !== measurements.length)
     throw shape(device, `${rows} rows, ${times.length} bytes of times, ${types.length} types`);
   const reader = new TabletReader(tablet);
-  const values = types.map((type, i) => reader.values(typeOfCode(type), tablet.encodings?.[i]));
+  const typed = types.map((code) => typedAs(typeOfCode(code)));
+  const values = typed.map(({ type }, i) => reader.values(type, tablet.encodings?.[i]));
   const columns = values.map((column) => withoutNulls(column, reader.present(), rows));
   reader.end();
-  return { device, measurements, times: timesFrom(times), columns };
+  return { device, measurements, times: timesFrom(times), columns, meanings: typed.map(({ meaning }) => meaning) };
 }
 
 function shape(device: string, what: string): RingtideError {
   return new RingtideError("TABLET_SHAPE", `tablet of ${device}: ${what} do not fit together`);
 }
 
-/** The types that release 1.3 has added, by their codes, and how they are stored. */
-const LATER_TYPES: Readonly<Record<number, DataType>> = {
-  8: DataType.INT64, // TIMESTAMP
-  9: DataType.INT32, // DATE: 20240131
-  11: DataType.TEXT, // STRING
-};
-
-export function typeOfCode(code: number): DataType {
-  const type = code >= 0 && code <= DataType.TEXT ? (code as DataType) : LATER_TYPES[code];
-  if (type === undefined) throw new RingtideError("UNSUPPORTED", `data type ${code} of this client is not supported`);
-  return type;
+/** Our codes are those of the clients. UNSUPPORTED for one that is no type here. */
+export function typeOfCode(code: number): SeriesType {
+  if (isSeriesType(code)) return code;
+  throw new RingtideError("UNSUPPORTED", `data type ${code} of this client is not supported`);
 }
 
 class TabletReader {

@@ -18,6 +18,8 @@ it("goes on after a long pause for a user who has changed his own password befor
   const principal = { name: "ann", credential: "old", from: "10.0.0.1:5000", door: "iotdb" } as const;
   const client = new ClientSession({
     sessions,
+    cluster: () => ({ precision: "ms", hasLaterTypes: true }),
+    knowsLaterTypes: false,
     random: systemRandom,
     clock: systemClock,
     request: { principal, zone: "UTC", dialect: "iotdb-0.13" },
@@ -32,6 +34,8 @@ it("repeats a query as long as query_timeout_ms says now: LOAD CONFIGURATION may
   const sessions = { queryTimeoutMs: 600_000, open: () => ({ id: 1 }), isOpen: () => true };
   const client = new ClientSession({
     sessions: sessions as unknown as SessionService,
+    cluster: () => ({ precision: "ms", hasLaterTypes: true }),
+    knowsLaterTypes: false,
     random: systemRandom,
     clock: systemClock,
     request: {

@@ -89,7 +89,7 @@ it("texts stand for numbers and truth values, and keep how they were written", (
     { kind: "boolean", value: true, text: "TRUE" },
     { kind: "decimal", value: Number.NaN, text: "NaN" },
     { kind: "decimal", value: 2 ** 63, text: "9223372036854775808" },
-    { kind: "text", value: "12a" },
-    { kind: "text", value: "" },
+    undefined,
+    undefined,
   ]);
 });

@@ -41,7 +41,8 @@ describe("a tablet", () => {
   it("takes the types of later releases that have a place among ours", () => {
     const read = readTablet(tablet([8, 11], "000000000000000100000000000000020000000161000000016200"));
     expect(read.columns.map(({ type }) => type)).toEqual([DataType.INT64, DataType.TEXT]);
-    expect(() => readTablet(tablet([10], "00"))).toThrow(/data type 10/);
+    expect(read.meanings).toEqual(["TIMESTAMP", "STRING"]);
+    expect(() => readTablet(tablet([12], "00"))).toThrow(/data type 12/);
   });
 
   it.each([

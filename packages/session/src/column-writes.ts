@@ -18,6 +18,7 @@ export interface DeviceRows {
   readonly measurements: readonly string[];
   readonly times: BigInt64Array;
   readonly columns: readonly Column[];
+  readonly meanings?: DeviceBlock["meanings"];
 }
 
 /** Rows, and the numbers of the request's parts that they come from. */
@@ -87,14 +88,19 @@ class Misfits {
       if (series === undefined) return column;
       isSame = false;
       this.wereFound = true;
-      const cast = this.#castsNumbers ? castColumn(column, series.want) : undefined;
+      const cast = this.#castsNumbers
+        ? castColumn(column, series.want === "TIMESTAMP" ? "INT64" : series.want)
+        : undefined;
       if (cast === undefined) for (const part of parts) series.parts.add(part);
       return cast;
     });
     if (isSame) return [rows];
     const left = kept.flatMap((column) => column ?? []);
     if (left.length === 0) return [];
-    return [{ ...rows, measurements: measurements.filter((_, i) => kept[i] !== undefined), columns: left }];
+    const isKept = (_: unknown, i: number) => kept[i] !== undefined;
+    // What was cast is for a series that exists.
+    const meanings = rows.meanings?.map((meaning, i) => (kept[i] === columns[i] ? meaning : undefined)).filter(isKept);
+    return [{ ...rows, measurements: measurements.filter(isKept), columns: left, meanings }];
   }
 }
 
@@ -105,10 +111,10 @@ async function encode(
   encoderVersion: EncoderVersion,
 ): Promise<readonly DeviceBlock[]> {
   const blocks: DeviceBlock[] = [];
-  for (const { device, measurements, times, columns } of rows)
+  for (const { device, measurements, times, columns, meanings } of rows)
     for (const batch of tabletBatches(times, columns)) {
       if (blocks.length > 0) await yieldTurn(clock);
-      blocks.push({ device, measurements, block: encodeBlock(batch, encoderVersion) });
+      blocks.push({ device, measurements, meanings, block: encodeBlock(batch, encoderVersion) });
     }
   return blocks;
 }

@@ -8,6 +8,7 @@ export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";
 export { DIALECTS } from "./dialects/index.ts";
 export type { CallCounts, Door, DoorHost, OpenDoor, ServingNode } from "./door.ts";
+export { withEarlierTypes } from "./earlier-types.ts";
 export { IMPORT, needsOfImport, type SentImport } from "./imports.ts";
 export type { ReloadedKey, SessionServiceOptions } from "./options.ts";
 export { partlyRefused, type RefusedSeries, refusedIn, refusedSeries } from "./partial-writes.ts";

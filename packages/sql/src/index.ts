@@ -23,6 +23,7 @@ export {
 } from "./functions.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
+export { textLiteral } from "./operand.ts";
 export { parse } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
 export {

@@ -4,7 +4,7 @@ import { columnFromValues, DataType, encodeBlock, timesFromNumbers, type Value }
 /** Makes a block of one device with the column `s`. */
 export function block(device: string, times: readonly number[], values: readonly Value[], type: DataType): DeviceBlock {
   const batch = { rows: times.length, times: timesFromNumbers(times), columns: [columnFromValues(type, values)] };
-  return { device, measurements: ["s"], block: encodeBlock(batch) };
+  return { device, measurements: ["s"], block: encodeBlock(batch), meanings: [] };
 }
 
 export function doubles(device: string, times: readonly number[]): DeviceBlock {

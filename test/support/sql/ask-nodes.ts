@@ -1,5 +1,5 @@
 import { connect, type Session } from "@ringtide/client";
-import { DataType, type DataTypeName } from "@ringtide/tsfile";
+import { blobText, DataType, type DataTypeName } from "@ringtide/tsfile";
 import { caughtUp } from "../cluster.ts";
 import type { Answer, ResultRow } from "./clauses.ts";
 import { Dice } from "./dice.ts";
@@ -88,7 +88,10 @@ async function answerOf(session: Session, sql: string, consistency: (typeof LEVE
   const result = await session.execute(sql, { consistency });
   const rows: ResultRow[] = [];
   for await (const { time, values } of result)
-    rows.push({ time: time === undefined ? undefined : BigInt(time), values });
+    rows.push({
+      time: time === undefined ? undefined : BigInt(time),
+      values: values.map((value) => (value instanceof Uint8Array ? blobText(value) : value)),
+    });
   return {
     names: result.columns.map(({ name }) => name),
     types: result.columns.map(({ type }) => DataType[type as DataTypeName]),

@@ -1,4 +1,5 @@
 import type { Session } from "@ringtide/client";
+import { blobText } from "@ringtide/tsfile";
 
 export type TypeName = "BOOLEAN" | "INT32" | "INT64" | "FLOAT" | "DOUBLE" | "TEXT";
 export type Value = boolean | number | bigint | string;
@@ -79,7 +80,10 @@ export async function ask(
 ): Promise<Answer> {
   const result = await session.execute(sql, { consistency });
   const rows: Cell[][] = [];
-  for await (const { time, values } of result) rows.push(time === undefined ? [...values] : [BigInt(time), ...values]);
+  for await (const { time, values } of result) {
+    const cells = values.map((value) => (value instanceof Uint8Array ? blobText(value) : value));
+    rows.push(time === undefined ? cells : [BigInt(time), ...cells]);
+  }
   return { names: result.columns.map(({ name }) => name), rows };
 }
 

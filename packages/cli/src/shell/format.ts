@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import type { Result } from "@ringtide/client";
 import { type Precision, printable } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
-import { type ColumnBatch, timeAt, type Value } from "@ringtide/tsfile";
+import { dateText, timeAt, type Value } from "@ringtide/tsfile";
 import { csvPrinter } from "./csv.ts";
 import { tablePrinter } from "./table.ts";
 import { shownValue } from "./values.ts";
@@ -46,6 +46,7 @@ export type Write = (text: string, signal: AbortSignal) => Promise<void>;
  */
 export async function printRows(result: Rows, style: RowStyle, write: Write, signal: AbortSignal): Promise<number> {
   const names = result.columns.map((column) => column.name);
+  const types = result.columns.map((column) => column.type);
   const header = result.hasTime ? ["Time", ...names] : names;
   let count = 0;
   let ready = "";
@@ -62,8 +63,8 @@ export async function printRows(result: Rows, style: RowStyle, write: Write, sig
   };
   for await (const batch of result.batches()) {
     for (let row = 0; row < batch.rows; row++) {
-      const values = batch.columns.map((column) => shownValue(column, row));
-      printer?.row(batch.times === undefined ? values : [timeOf(batch.times, row, style), ...values]);
+      const values = batch.columns.map((column, at) => asMeant(shownValue(column, row), types[at], style));
+      printer?.row(batch.times === undefined ? values : [timeOf(timeAt(batch.times, row), style), ...values]);
       const isTurn = ++count % ROWS_A_TURN === 0;
       if (isTurn || ready.length > CHARACTERS_A_WRITE) await handOver();
       if (!isTurn) continue;
@@ -93,8 +94,14 @@ function printerOf(
   }
 }
 
-function timeOf(times: NonNullable<ColumnBatch["times"]>, row: number, style: RowStyle): Value {
-  const time = timeAt(times, row);
+/** A DATE as a day, and a TIMESTAMP like the time of a row. */
+function asMeant(value: Value | null, type: string | undefined, style: RowStyle): Value | null {
+  if (value === null) return null;
+  if (type === "DATE") return dateText(Number(value));
+  return type === "TIMESTAMP" ? timeOf(BigInt(value), style) : value;
+}
+
+function timeOf(time: bigint, style: RowStyle): Value {
   return style.format === "json" ? time : formatTimestamp(time, style.precision, style.zone);
 }
 

@@ -1,5 +1,5 @@
 import { assert, isNode, MAX_PATH_LENGTH, RingtideError, utf8Bytes } from "@ringtide/common";
-import { type DataType, MAX_BLOCK_COLUMNS, tabletBatches, type Value } from "@ringtide/tsfile";
+import { MAX_BLOCK_COLUMNS, type SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
 import { Tablet } from "../tablet.ts";
 import { jsTime } from "../time.ts";
 import { fitValue, fixedBytes, GatheredColumn, inferredType, misfit } from "./gathered-column.ts";
@@ -16,7 +16,7 @@ const COLUMN_BYTES = 400;
 export interface DeviceFacts {
   readonly device: string;
   /** The type of a series if the caller or the cluster has named it. Otherwise the first value decides. */
-  typeOf(name: string): DataType | undefined;
+  typeOf(name: string): SeriesType | undefined;
   /** Longest text that the cluster accepts, in bytes of UTF-8. */
   readonly maxTextBytes: number;
   /** Estimate of how many rows will come. */
@@ -131,18 +131,20 @@ export class DeviceRows {
         ? "apart"
         : misfit(`${this.device}.${name}`, type, value);
     }
-    return typeof value === "string" ? this.#countText(name, value) : undefined;
+    return typeof value === "string" || value instanceof Uint8Array ? this.#countText(name, value) : undefined;
   }
 
-  #countText(name: string, text: string): RingtideError | undefined {
+  #countText(name: string, text: string | Uint8Array): RingtideError | undefined {
     const { maxTextBytes } = this.#facts;
     this.bytes += TEXT_BYTES + text.length;
     this.#textBytes += TEXT_BYTES + text.length;
     // A character takes at most three bytes: most texts need no exact count.
-    if (text.length * 3 <= maxTextBytes || utf8Bytes(text).length <= maxTextBytes) return undefined;
+    if (text.length * 3 <= maxTextBytes) return undefined;
+    if ((typeof text === "string" ? utf8Bytes(text) : text).length <= maxTextBytes) return undefined;
+    const what = typeof text === "string" ? `a text of ${text.length} characters` : `a BLOB of ${text.length} bytes`;
     return new RingtideError(
       "TABLET_TOO_LARGE",
-      `${this.device}.${name}: a text of ${text.length} characters is too long, one may have ${maxTextBytes} bytes`,
+      `${this.device}.${name}: ${what} is too long, one may have ${maxTextBytes} bytes`,
     );
   }
 
@@ -186,8 +188,8 @@ export class DeviceRows {
     return jsTime(this.#times[row] as bigint);
   }
 
-  valuesAt(row: number): Record<string, Value> {
-    const entries: [string, Value][] = [];
+  valuesAt(row: number): Record<string, Value | Uint8Array> {
+    const entries: [string, Value | Uint8Array][] = [];
     for (const column of this.#columns) {
       const value = column.valueAt(row);
       if (value !== undefined) entries.push([column.name, value]);
@@ -198,7 +200,14 @@ export class DeviceRows {
   tablet(): Tablet {
     const columns = this.#columns.map((column) => column.column(this.rows));
     const names = this.#columns.map(({ name }) => name);
-    return new Tablet(this.device, names, [...tabletBatches(this.#times.subarray(0, this.rows), columns)]);
+    const batches = [...tabletBatches(this.#times.subarray(0, this.rows), columns)];
+    return new Tablet(
+      this.device,
+      names,
+      batches,
+      undefined,
+      this.#columns.map(({ type }) => type),
+    );
   }
 }
 

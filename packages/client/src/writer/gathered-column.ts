@@ -10,8 +10,12 @@ import {
   DataType,
   type FixedType,
   isBytesType,
+  isDate,
   MAX_TIME as MAX_INT64,
   MIN_TIME as MIN_INT64,
+  parseDate,
+  SeriesType,
+  storedType,
   typeName,
   type Value,
   valuesOver,
@@ -33,15 +37,16 @@ export function inferredType(value: unknown): DataType | undefined {
     case "string":
       return DataType.TEXT;
     default:
-      return undefined;
+      return value instanceof Uint8Array ? DataType.BLOB : undefined;
   }
 }
 
 /**
  * The value as a column of this type stores it, or undefined when the value would change. A FLOAT may round fractions.
  */
-export function fitValue(type: DataType, value: unknown): Value | undefined {
-  switch (type) {
+export function fitValue(seriesType: SeriesType, value: unknown): Value | undefined {
+  if (seriesType === SeriesType.DATE) return dateIn(value);
+  switch (storedType(seriesType)) {
     case DataType.BOOLEAN:
       return typeof value === "boolean" ? value : undefined;
     case DataType.TEXT:
@@ -71,15 +76,22 @@ export function fitValue(type: DataType, value: unknown): Value | undefined {
   }
 }
 
+function dateIn(value: unknown): number | undefined {
+  if (typeof value === "string") return parseDate(value);
+  return isDate(numberOf(value)) ? numberOf(value) : undefined;
+}
+
 /** The error for a value that does not fit the series at `path`. Without a type, the value fits no series at all. */
-export function misfit(path: string, type: DataType | undefined, value: unknown): RingtideError {
+export function misfit(path: string, type: SeriesType | undefined, value: unknown): RingtideError {
   if (type === undefined || inferredType(value) === undefined)
     return new RingtideError(
       "TYPE_MISMATCH",
-      `${path}: a value is a number, bigint, boolean or string, not ${typeof value}`,
+      `${path}: a value is a number, bigint, boolean, string or Uint8Array, not ${typeof value}`,
     );
   const shown = shorten(typeof value === "string" ? JSON.stringify(value) : String(value));
-  const isNumeric = (typeof value === "number" || typeof value === "bigint") && NUMERIC.has(type);
+  const isNumber = typeof value === "number" || typeof value === "bigint";
+  const isNumeric =
+    (isNumber && NUMERIC.has(storedType(type))) || (typeof value === "string" && type === SeriesType.DATE);
   const [code, why] = isNumeric
     ? (["VALUE_OUT_OF_RANGE", `${shown} does not fit`] as const)
     : (["TYPE_MISMATCH", `${shown} is a ${typeof value}`] as const);
@@ -105,7 +117,7 @@ type Fixed = Exclude<ColumnValues, { type: BytesType }>;
 /** Values of one series, added row by row. The bitmap of present values exists only once a row has no value. */
 export class GatheredColumn {
   readonly name: string;
-  readonly type: DataType;
+  readonly type: SeriesType;
   /** Number of rows that have a value. */
   count = 0;
   #fixed: Fixed | undefined;
@@ -113,10 +125,11 @@ export class GatheredColumn {
   /** One bit for each row. Undefined while the first `count` rows are exactly those with a value. */
   #present: Uint8Array | undefined;
 
-  constructor(name: string, type: DataType, capacity: number) {
+  constructor(name: string, type: SeriesType, capacity: number) {
     this.name = name;
     this.type = type;
-    if (!isBytesType(type)) this.#fixed = allocate(type, capacity);
+    const stored = storedType(type);
+    if (!isBytesType(stored)) this.#fixed = allocate(stored, capacity);
   }
 
   grow(capacity: number): void {
@@ -168,8 +181,9 @@ export class GatheredColumn {
     else this.#fixed.values[row] = 0;
   }
 
-  valueAt(row: number): Value | undefined {
+  valueAt(row: number): Value | Uint8Array | undefined {
     if (!this.has(row)) return undefined;
+    if (this.type === DataType.BLOB) return blobBytes(this.#texts[row] ?? "");
     if (this.#fixed === undefined) return this.#texts[row];
     return this.type === DataType.BOOLEAN ? this.#fixed.values[row] === 1 : this.#fixed.values[row];
   }
@@ -187,7 +201,8 @@ export class GatheredColumn {
 }
 
 /** Bytes for `capacity` values. Texts are counted as they come. */
-export function fixedBytes(type: DataType, capacity: number): number {
+export function fixedBytes(seriesType: SeriesType, capacity: number): number {
+  const type = storedType(seriesType);
   return isBytesType(type) ? 0 : capacity * widthOf(type);
 }
 

@@ -1,5 +1,5 @@
 import { asRingtideError, type Deferred, deferred, RingtideError, splitPath } from "@ringtide/common";
-import { DataType, type DataTypeName } from "@ringtide/tsfile";
+import { SeriesType, type SeriesTypeName } from "@ringtide/tsfile";
 import type { Tablet } from "../tablet.ts";
 import { dateOf, type Precision } from "../time.ts";
 import { addRow, type DeviceFacts, type DeviceRows, type Values } from "./device-rows.ts";
@@ -140,7 +140,7 @@ export class Outbox {
 /** Settings that all devices of a writer share. */
 interface QueueSettings {
   /** Types given by the caller, by the name of a series or by its full path. */
-  readonly types: ReadonlyMap<string, DataType>;
+  readonly types: ReadonlyMap<string, SeriesType>;
   readonly maxTextBytes: number;
   /** Memory of rows that are sent together. */
   readonly maxBytes: number;
@@ -154,7 +154,7 @@ class DeviceQueue implements DeviceFacts {
   readonly device: string;
   readonly #settings: QueueSettings;
   /** Types learnt from the cluster. */
-  readonly #known = new Map<string, DataType>();
+  readonly #known = new Map<string, SeriesType>();
   readonly #waiting: DeviceRows[] = [];
   /** True while some of its rows are being sent. */
   isBusy = false;
@@ -174,16 +174,16 @@ class DeviceQueue implements DeviceFacts {
   }
 
   /** The type that the caller has given. A series of another type refuses the values. */
-  declaredType(name: string): DataType | undefined {
+  declaredType(name: string): SeriesType | undefined {
     const { types } = this.#settings;
     return types.size === 0 ? undefined : (types.get(`${this.device}.${name}`) ?? types.get(name));
   }
 
-  typeOf(name: string): DataType | undefined {
+  typeOf(name: string): SeriesType | undefined {
     return this.declaredType(name) ?? this.#known.get(name);
   }
 
-  learn(name: string, type: DataType): void {
+  learn(name: string, type: SeriesType): void {
     this.#known.set(name, type);
   }
 
@@ -296,8 +296,8 @@ async function deliverRest({ queue, rows }: Shipment, error: RingtideError, port
 function learn(queue: DeviceQueue, rows: DeviceRows, { code, details }: RingtideError): boolean {
   const column = rows.columns.find(({ name }) => details["path"] === `${queue.device}.${name}`);
   const want = String(details["want"]);
-  if (code !== "TYPE_MISMATCH" || column === undefined || !Object.hasOwn(DataType, want)) return false;
-  const type = DataType[want as DataTypeName];
+  if (code !== "TYPE_MISMATCH" || column === undefined || !Object.hasOwn(SeriesType, want)) return false;
+  const type = SeriesType[want as SeriesTypeName];
   if (type === column.type || queue.declaredType(column.name) !== undefined) return false;
   queue.learn(column.name, type);
   return true;

@@ -7,14 +7,14 @@ import {
   type Timer,
   yieldTurn,
 } from "@ringtide/common";
-import { type DataTypeName, typeOf } from "@ringtide/tsfile";
+import { type SeriesTypeName, seriesTypeNamed } from "@ringtide/tsfile";
 import type { Tablet } from "../tablet.ts";
 import { type Precision, type TimeInput, type TimeUnit, ticksOf, timeIn } from "../time.ts";
 import type { DeviceRows, Values } from "./device-rows.ts";
 import { Outbox } from "./outbox.ts";
 
 /** A value of a row. `null` and `undefined` mean "no value". */
-export type RowValue = number | bigint | boolean | string | null | undefined;
+export type RowValue = number | bigint | boolean | string | Uint8Array | null | undefined;
 
 /** A row, as `write` takes it. */
 export interface WrittenRow {
@@ -37,9 +37,9 @@ export interface WriterOptions {
   /**
    * Types of series, by name or full path: `{ temperature: "FLOAT", "root.home.cellar.count": "INT32" }`. Without an
    * entry, an existing series keeps its type. A new one gets DOUBLE for numbers, INT64 for bigints, BOOLEAN for
-   * booleans and TEXT for strings.
+   * booleans, TEXT for strings and BLOB for a `Uint8Array`.
    */
-  readonly types?: { readonly [name: string]: DataTypeName };
+  readonly types?: { readonly [name: string]: SeriesTypeName };
   /** Unit of times that are no `Date`. Default: the cluster's precision. */
   readonly unit?: TimeUnit;
   /** Rows are sent when this many have gathered. Default: 10,000. */
@@ -101,7 +101,7 @@ export class RowWriter {
     this.#options = settings;
     this.#ports = ports;
     this.#outbox = new Outbox({
-      types: new Map(Object.entries(types).map(([name, type]) => [name, typeOf(type)])),
+      types: new Map(Object.entries(types).map(([name, type]) => [name, seriesTypeNamed(type)])),
       // A block may hold a text up to three times, and a request holds more than one block.
       maxTextBytes: Math.floor(ports.maxWriteBytes / 3),
       maxBytes: Math.min(flushBytes, ports.maxWriteBytes / 4),

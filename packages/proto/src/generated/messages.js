@@ -734,6 +734,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.timeoutMs = 0;
             ExecuteRequest.prototype.consistency = "";
             ExecuteRequest.prototype.encoderVersion = 0;
+            ExecuteRequest.prototype.knowsLaterTypes = false;
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -760,6 +761,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(66).string(message.consistency);
                 if (message.encoderVersion != null && $Object.hasOwnProperty.call(message, "encoderVersion") && message.encoderVersion !== 0)
                     writer.uint32(72).uint32(message.encoderVersion);
+                if (message.knowsLaterTypes != null && $Object.hasOwnProperty.call(message, "knowsLaterTypes") && message.knowsLaterTypes !== false)
+                    writer.uint32(80).bool(message.knowsLaterTypes);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -872,6 +875,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.encoderVersion = value;
                             else
                                 delete message.encoderVersion;
+                            continue;
+                        }
+                    case 10: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.knowsLaterTypes = value;
+                            else
+                                delete message.knowsLaterTypes;
                             continue;
                         }
                     }
@@ -1346,6 +1358,7 @@ export const ringtide = $root.ringtide = (() => {
 
             const DeviceBlock = function (properties) {
                 this.measurements = [];
+                this.meanings = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1355,6 +1368,7 @@ export const ringtide = $root.ringtide = (() => {
             DeviceBlock.prototype.device = "";
             DeviceBlock.prototype.measurements = $util.emptyArray;
             DeviceBlock.prototype.block = $util.newBuffer([]);
+            DeviceBlock.prototype.meanings = $util.emptyArray;
 
             DeviceBlock.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1370,6 +1384,9 @@ export const ringtide = $root.ringtide = (() => {
                         writer.uint32(18).string(message.measurements[i]);
                 if (message.block != null && $Object.hasOwnProperty.call(message, "block") && message.block.length)
                     writer.uint32(26).bytes(message.block);
+                if (message.meanings != null && message.meanings.length)
+                    for (let i = 0; i < message.meanings.length; ++i)
+                        writer.uint32(34).string(message.meanings[i]);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1427,6 +1444,14 @@ export const ringtide = $root.ringtide = (() => {
                                 message.block = value;
                             else
                                 delete message.block;
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.meanings && message.meanings.length))
+                                message.meanings = [];
+                            message.meanings.push(reader.stringVerify());
                             continue;
                         }
                     }
@@ -1571,6 +1596,7 @@ export const ringtide = $root.ringtide = (() => {
             RawColumn.prototype.values = $util.newBuffer([]);
             RawColumn.prototype.texts = $util.emptyArray;
             RawColumn.prototype.present = $util.newBuffer([]);
+            RawColumn.prototype.meaning = "";
 
             RawColumn.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1590,6 +1616,8 @@ export const ringtide = $root.ringtide = (() => {
                         writer.uint32(34).bytes(message.texts[i]);
                 if (message.present != null && $Object.hasOwnProperty.call(message, "present") && message.present.length)
                     writer.uint32(42).bytes(message.present);
+                if (message.meaning != null && $Object.hasOwnProperty.call(message, "meaning") && message.meaning !== "")
+                    writer.uint32(50).string(message.meaning);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1665,6 +1693,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.present = value;
                             else
                                 delete message.present;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.meaning = value;
+                            else
+                                delete message.meaning;
                             continue;
                         }
                     }

@@ -77,12 +77,14 @@ export interface ExecuteRequest {
   readonly consistency: string;
   /** The newest encoder whose blocks the client can read; 0 = 1. */
   readonly encoderVersion: number;
+  /** The client knows STRING, BLOB, DATE and TIMESTAMP. Others get TEXT, TEXT (`0xcafe`), INT32 and INT64 for them. */
+  readonly knowsLaterTypes: boolean;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
 export interface ColumnHeader {
   readonly name: string;
-  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE or TEXT. */
+  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, STRING, BLOB, DATE or TIMESTAMP. Blocks have STRING as TEXT, DATE as INT32 (20261231) and TIMESTAMP as INT64. */
   readonly type: string;
 }
 export const ColumnHeader: MessageType<ColumnHeader> = messageType("ColumnHeader", ringtide.v1["ColumnHeader"] as never);
@@ -125,6 +127,8 @@ export interface DeviceBlock {
   /** Name of each column of the block, in its order. */
   readonly measurements: readonly string[];
   readonly block: Uint8Array;
+  /** By column, for series that the block creates: STRING, DATE, TIMESTAMP, or empty. May be left out. */
+  readonly meanings: readonly string[];
 }
 export const DeviceBlock: MessageType<DeviceBlock> = messageType("DeviceBlock", ringtide.v1["DeviceBlock"] as never);
 
@@ -139,14 +143,16 @@ export const RawTablet: MessageType<RawTablet> = messageType("RawTablet", ringti
 
 export interface RawColumn {
   readonly name: string;
-  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE or TEXT. */
+  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT or BLOB. */
   readonly type: string;
-  /** One value a row, little-endian, as wide as the type (BOOLEAN: a byte, 0 or 1); anything where a row has none. Empty for TEXT. */
+  /** One value a row, little-endian, as wide as the type (BOOLEAN: a byte, 0 or 1); anything where a row has none. Empty for TEXT and BLOB. */
   readonly values: Uint8Array;
-  /** TEXT only: UTF-8, one a row. */
+  /** TEXT (in UTF-8) and BLOB only: one a row. */
   readonly texts: readonly Uint8Array[];
   /** One bit a row, beginning with the lowest of the first byte; 1: it has a value. Empty: all have. */
   readonly present: Uint8Array;
+  /** As in DeviceBlock. */
+  readonly meaning: string;
 }
 export const RawColumn: MessageType<RawColumn> = messageType("RawColumn", ringtide.v1["RawColumn"] as never);
 

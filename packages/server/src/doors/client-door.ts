@@ -19,7 +19,7 @@ import {
   RingRequest,
 } from "@ringtide/proto";
 import { answerSums } from "@ringtide/receiver";
-import { type CallCounts, callerOf, type Door, type Principal } from "@ringtide/session";
+import { type CallCounts, callerOf, type Door, type Principal, withEarlierTypes } from "@ringtide/session";
 import { commonEncoderVersion } from "@ringtide/tsfile";
 import { answerBackup, readForBackup } from "../backups.ts";
 import { answerCopy } from "../copies.ts";
@@ -180,7 +180,10 @@ async function* execute(
       signal,
     });
     if (result.kind === "rows") {
-      yield* sendRows(result, commonEncoderVersion(request.encoderVersion), () => calls.done("query", sinceMs));
+      const rows = request.knowsLaterTypes ? result.rows : withEarlierTypes(result.rows);
+      yield* sendRows({ ...result, rows }, commonEncoderVersion(request.encoderVersion), () =>
+        calls.done("query", sinceMs),
+      );
       return;
     }
     calls.done("write", sinceMs);

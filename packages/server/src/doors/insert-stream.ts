@@ -30,6 +30,7 @@ import {
   type EncoderVersion,
   encodeBlock,
   isBytesType,
+  isMeaning,
   tabletBatches,
   typeOf,
   valuesOver,
@@ -122,7 +123,8 @@ export class InsertStream {
     const sinceMs = calls.nowMs;
     try {
       const session = sessions.session(request.session);
-      const { blocks, raw } = request;
+      const { raw } = request;
+      const blocks = request.blocks.map((block) => ({ ...block, meanings: meaningsOf(block.device, block.meanings) }));
       const all =
         raw.length === 0 ? blocks : [...blocks, ...(await encodeRaw(raw, clock, cluster.metaState.encoderVersion))];
       const { affected, redirect } = await sessions.insert(session, request, all);
@@ -196,13 +198,26 @@ export async function encodeRaw(
     if (!Number.isInteger(rows) || rows === 0 || columns.length === 0)
       throw shape(device, `${times.length} bytes of times (8 a row) and ${columns.length} columns`);
     const measurements = columns.map(({ name }) => name);
+    const meanings = meaningsOf(
+      device,
+      columns.map(({ meaning }) => meaning),
+    );
     const values = columns.map((column) => columnOf(device, column, rows));
     for (const batch of tabletBatches(new BigInt64Array(memoryOf(times)), values)) {
       if (blocks.length > 0) await yieldTurn(clock);
-      blocks.push({ device, measurements, block: encodeBlock(batch, encoderVersion) });
+      blocks.push({ device, measurements, meanings, block: encodeBlock(batch, encoderVersion) });
     }
   }
   return blocks;
+}
+
+function meaningsOf(device: string, names: readonly string[]): DeviceBlock["meanings"] {
+  if (names.every((name) => name === "")) return undefined;
+  return names.map((name) => {
+    if (name === "") return undefined;
+    if (isMeaning(name)) return name;
+    throw shape(device, `'${name.slice(0, 40)}' is no meaning of a column: known are STRING, DATE and TIMESTAMP`);
+  });
 }
 
 function columnOf(device: string, { name, type: typeText, values, texts, present }: RawColumn, rows: number): Column {

@@ -8,6 +8,7 @@ import {
   type EncoderVersion,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_ROWS,
+  seriesTypeOf,
   sliceBatch,
   timesAscend,
   typeName,
@@ -25,7 +26,7 @@ export async function* sendRows(
   try {
     yield encodeMessage(ExecuteResponse, {
       header: {
-        columns: rows.columns.map((column) => ({ name: column.name, type: typeName(column.type) })),
+        columns: rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) })),
         hasTime: rows.hasTime,
         descending: rows.descending,
         operation: rows.operation,

@@ -1,7 +1,6 @@
-import { NUMBERS, type TypeSet } from "../data-types.ts";
+import { NUMBERS, ORDERED, type TypeSet } from "../data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
-const ORDERED: TypeSet = { types: [...NUMBERS.types, "TEXT"], words: "numbers or texts" };
 const ZEROS: TypeSet = { types: [...NUMBERS.types, "BOOLEAN"], words: "numbers or conditions" };
 
 const LEAST = "-9223372036854775808";
