@@ -13,6 +13,7 @@ export const PATH_PRIVILEGES = [
   "DELETE_TIMESERIES",
   "ALTER_TIMESERIES",
   "DELETE_STORAGE_GROUP",
+  "APPLY_TEMPLATE",
 ] as const;
 
 /** Privileges that hold for the whole cluster. */
@@ -40,6 +41,7 @@ export const CLUSTER_PRIVILEGES = [
   // Continuous queries need these.
   "CREATE_CONTINUOUS_QUERY",
   "DROP_CONTINUOUS_QUERY",
+  "UPDATE_TEMPLATE",
   // Ours: to look at the cluster's state and metrics, to look after it, and to copy rows to tables outside.
   "MONITOR",
   "MAINTAIN",

@@ -7,6 +7,7 @@ import {
   laterNamesOf,
   type Passwords,
   PRIVILEGES,
+  type Privilege,
   type RequestId,
   RingtideError,
 } from "@ringtide/common";
@@ -86,7 +87,7 @@ export class AccessStatements {
       }
       case "grantPrivileges":
       case "revokePrivileges":
-        return { ...statement, ...meantBy(statement, knows(cluster.metaState, "exports")) };
+        return { ...statement, ...meantBy(statement, cluster.metaState) };
       default:
         return statement;
     }
@@ -118,12 +119,24 @@ export class AccessStatements {
   }
 }
 
-/** Without a path, everything is meant. ALL on a path is all that has a path. Older nodes do not know EXPORT. */
-function meantBy({ privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">, knowsExport: boolean) {
+/** The privileges that older nodes do not know, with the feature that brings each. */
+const NEWER: Partial<Record<Privilege, Parameters<typeof knows>[1]>> = {
+  EXPORT: "exports",
+  APPLY_TEMPLATE: "templates",
+  UPDATE_TEMPLATE: "templates",
+};
+
+/** Without a path, everything is meant. ALL is all that the nodes know, and on a path all that has a path. */
+function meantBy(
+  { privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">,
+  metaState: UsersFront["metaState"],
+) {
   const isAll = named.length === PRIVILEGES.length;
-  if (!knowsExport && !isAll && named.includes("EXPORT"))
-    throw new RingtideError("UNSUPPORTED", "there is no privilege EXPORT before all nodes have this version");
-  const privileges = knowsExport ? named : named.filter((privilege) => privilege !== "EXPORT");
+  const isKnown = (privilege: Privilege) => knows(metaState, NEWER[privilege] ?? "users");
+  const unknown = named.find((privilege) => !isKnown(privilege));
+  if (unknown !== undefined && !isAll)
+    throw new RingtideError("UNSUPPORTED", `there is no privilege ${unknown} before all nodes have this version`);
+  const privileges = named.filter(isKnown);
   if (paths.length === 0) return { privileges, paths: ["root"] };
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };
 }
