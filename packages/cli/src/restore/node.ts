@@ -25,7 +25,7 @@ The second writes a part into a running cluster: restore.sh --into --help explai
 export const RESTORE_FLAGS = {
   ...STORE_FLAGS,
   ...CHOICE_FLAGS,
-  "without-ttl": { type: "boolean", default: false, describe: "no storage group has a time to live afterwards" },
+  "without-ttl": { type: "boolean", default: false, describe: "no path has a time to live afterwards" },
 } as const;
 
 function parse(words: readonly string[]) {
