@@ -230,4 +230,20 @@ export const MIXED_CASES: readonly MixedCase[] = [
     ],
     onceAllAreNew: true,
   },
+  {
+    name: "texts that read as times",
+    write: ["INSERT INTO $d(time, t) VALUES (1, '2026-12-31'), (2, '2027-01-01T08:00:00+08:00')"],
+    read: [...SERIES, "SELECT t FROM $d WHERE t > '2026-12-31'", "SELECT count(t) FROM $d WHERE t IN ('2026-12-31')"],
+  },
+  {
+    name: "STRING, BLOB, DATE and TIMESTAMP",
+    write: [
+      "CREATE TIMESERIES $d.s STRING",
+      "CREATE TIMESERIES $d.day DATE",
+      "CREATE TIMESERIES $d.due TIMESTAMP",
+      "INSERT INTO $d(time, s, day, due, raw) VALUES (1, 'b', '2026-12-31', '2026-12-31T00:00:00Z', X'FF00'), (2, 'a', NULL, 5, X'')",
+    ],
+    read: [...SERIES, "SELECT LAST * FROM $d", "SELECT min_value(s), max_value(day) FROM $d WHERE raw != X'00'"],
+    onceAllAreNew: true,
+  },
 ];

@@ -6,6 +6,7 @@ from iotdb.Session import Session
 from iotdb.utils.IoTDBConstants import Compressor, TSDataType, TSEncoding
 from iotdb.utils.Tablet import Tablet
 
+import later_types
 import statements
 import tables
 from account import PASSWORD, USER
@@ -24,6 +25,7 @@ def main(host, port, group, files):
     for file in files:
         statements.check_file(file, group, steps, lambda sql: tables.run(session, sql))
     Inserts(session, group, steps).run()
+    later_types.check(session, group, steps)
     deletes(session, group, steps)
     errors(session, group, steps, host, port)
     zones(session, group, steps)

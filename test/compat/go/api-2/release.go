@@ -15,6 +15,7 @@ import (
 func checkRelease(session *Session, address, group string, steps *Steps) {
 	checkNulls(session, group, steps)
 	checkQueries(session, group, steps)
+	checkTypes(session, group, steps)
 	checkPool(address, group, steps)
 }
 

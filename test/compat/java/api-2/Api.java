@@ -69,6 +69,7 @@ final class Api {
   /** What older versions do not have. */
   static void more(Session session, String group, Steps steps) {
     new Later(session, group, steps).run();
+    Types.run(session, group, steps);
   }
 
   /** What tools ask the JDBC driver for, in their order. */
