@@ -196,6 +196,7 @@ struct RecordRequest {
   3: required list<string> measurements
   4: required binary values
   5: required i64 time
+  6: optional bool isAligned
 }
 
 struct TextRecordRequest {
@@ -203,6 +204,7 @@ struct TextRecordRequest {
   3: required list<string> measurements
   4: required list<string> values
   5: required i64 time
+  6: optional bool isAligned
 }
 
 struct RecordsRequest {
@@ -210,6 +212,7 @@ struct RecordsRequest {
   3: required list<list<string>> measurements
   4: required list<binary> values
   5: required list<i64> times
+  6: optional bool isAligned
 }
 
 struct TextRecordsRequest {
@@ -217,6 +220,7 @@ struct TextRecordsRequest {
   3: required list<list<string>> measurements
   4: required list<list<string>> values
   5: required list<i64> times
+  6: optional bool isAligned
 }
 
 struct DeviceRecordsRequest {
@@ -224,6 +228,7 @@ struct DeviceRecordsRequest {
   3: required list<list<string>> measurements
   4: required list<binary> values
   5: required list<i64> times
+  6: optional bool isAligned
 }
 
 struct DeviceTextRecordsRequest {
@@ -231,6 +236,7 @@ struct DeviceTextRecordsRequest {
   3: required list<list<string>> measurements
   4: required list<list<string>> values
   5: required list<i64> times
+  6: optional bool isAligned
 }
 
 struct TabletRequest {
@@ -240,6 +246,7 @@ struct TabletRequest {
   5: required binary times
   6: required list<i32> types
   7: required i32 rows
+  8: optional bool isAligned
   9: optional bool isTable
   11: optional bool isCompressed
   // Of the times, then of each column.
@@ -254,6 +261,7 @@ struct TabletsRequest {
   5: required list<binary> times
   6: required list<list<i32>> types
   7: required list<i32> rows
+  8: optional bool isAligned
 }
 
 struct DeleteDataRequest {
@@ -267,6 +275,7 @@ struct CreateSeriesRequest {
   3: required i32 type
   4: required i32 encoding
   5: required i32 compression
+  6: optional map<string, string> settings
   7: optional map<string, string> tags
   8: optional map<string, string> attributes
   9: optional string alias
@@ -277,6 +286,7 @@ struct CreateManySeriesRequest {
   3: required list<i32> types
   4: required list<i32> encodings
   5: required list<i32> compressions
+  6: optional list<map<string, string>> settings
   7: optional list<map<string, string>> tags
   8: optional list<map<string, string>> attributes
   9: optional list<string> aliases
@@ -289,6 +299,8 @@ struct CreateAlignedSeriesRequest {
   5: required list<i32> encodings
   6: required list<i32> compressions
   7: optional list<string> aliases
+  8: optional list<map<string, string>> tags
+  9: optional list<map<string, string>> attributes
 }
 
 service Clients {

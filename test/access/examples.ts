@@ -34,6 +34,7 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   insert: "INSERT INTO root.a.d(time, s) VALUES (1, 1)",
   createTimeseries: "CREATE TIMESERIES root.a.d.made WITH DATATYPE=INT32, ENCODING=PLAIN",
   createAlignedTimeseries: "CREATE ALIGNED TIMESERIES root.a.d(aligned INT32)",
+  alterTimeseries: "ALTER TIMESERIES root.a.d.s UPSERT TAGS(unit=C)",
   deleteTimeseries: "DELETE TIMESERIES root.a.d.made",
   deleteData: "DELETE FROM root.a.d.s WHERE time < 0",
   createStorageGroup: "SET STORAGE GROUP TO root.made",

@@ -96,6 +96,7 @@ export const ERRORS = {
     400,
     "The dates or numbers of a CSV file can be read in two ways. The message names the flag that decides.",
   ),
+  DEADBAND_INVALID: wrongInput(1019, 318, "LOSS=SDT needs COMPDEV from 0 on, and COMPMAXTIME above COMPMINTIME."),
 
   PATH_NOT_FOUND: wrongData(2001, 304, "There is no series of that name."),
   STORAGE_GROUP_NOT_FOUND: wrongData(
@@ -120,11 +121,11 @@ export const ERRORS = {
     "There is no user or role of that name, or it does not have what is to be taken from it.",
   ),
   ACCESS_EXISTS: wrongData(2011, 411, "The user or role exists, or has already what it is to be given."),
-  ALIAS_EXISTS: wrongData(2012, 302, "The alias is the name or the alias of a series of the same device."),
+  ALIAS_EXISTS: wrongData(2012, 299, "The alias is the name or the alias of a series of the same device."),
   PROPERTY_INVALID: wrongData(
     2013,
     303,
-    "A tag or attribute is missing or exists already, or those of a series would take more than 64 KiB.",
+    "An encoding does not fit its type, a tag or attribute is missing or exists already, or those of a series would take more than 64 KiB.",
   ),
   CONTINUOUS_QUERY_EXISTS: wrongData(2030, 300, "A continuous query of that name exists."),
   CONTINUOUS_QUERY_NOT_FOUND: wrongData(2031, 300, "There is no continuous query of that name."),

@@ -14,15 +14,18 @@ export async function executeBatch(client: ClientConnection, statements: readonl
   const pacer = new Pacer(client.options.clock);
   const outcomes: Status[] = [];
   let inserts: (readonly WrittenRow[])[] = [];
+  let areAligned = false;
   const writeInserts = async () => {
-    if (inserts.length > 0) outcomes.push(...(await insertTogether(session, inserts)));
+    if (inserts.length > 0) outcomes.push(...(await insertTogether(session, inserts, areAligned)));
     inserts = [];
   };
   for (const sql of statements) {
     await pacer.pace();
     const item = await itemOf(session, sql);
     const rows = "statement" in item ? rowsOf(item.statement) : undefined;
-    if (rows === undefined || inserts.length === MAX_TOGETHER) await writeInserts();
+    const isAligned = "statement" in item && item.statement.kind === "insert" && item.statement.isAligned === true;
+    if (rows === undefined || inserts.length === MAX_TOGETHER || isAligned !== areAligned) await writeInserts();
+    areAligned = isAligned;
     if (rows !== undefined) inserts.push(rows);
     else outcomes.push("status" in item ? item.status : await execute(session, item.statement, sql));
   }

@@ -147,13 +147,13 @@ export class ClientSession {
   }
 
   /** Inserts rows whose values take the types of their series. */
-  insertRows(rows: readonly WrittenRow[]): Promise<Written> {
-    return this.#parts.sessions.insertRows(this.session, rows);
+  insertRows(rows: readonly WrittenRow[], isAligned: boolean): Promise<Written> {
+    return this.#parts.sessions.insertRows(this.session, rows, isAligned);
   }
 
   /** Inserts rows as blocks. Columns that their series cannot take are left out, and named. */
-  insertColumns(rows: readonly SentRows[]): Promise<ColumnsWritten> {
-    return this.#parts.sessions.insertColumns(this.session, rows);
+  insertColumns(rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
+    return this.#parts.sessions.insertColumns(this.session, rows, isAligned);
   }
 
   nextStatement(): bigint {

@@ -12,14 +12,19 @@ import { at, sideBySide } from "./side-by-side.ts";
 import { redirected, SUCCESS } from "./status.ts";
 import { readTablet } from "./tablets.ts";
 
+/** What the aligned calls of a client have, and its other calls lack. */
+interface How {
+  readonly isAligned?: boolean | undefined;
+}
+
 /** Writes rows, and counts them for monitoring. */
-async function write(client: ClientConnection, rows: readonly SentRows[]) {
+async function write(client: ClientConnection, how: How, rows: readonly SentRows[]) {
   const { calls } = client.options;
   const { session } = client;
   // A record of nulls has nothing to write.
   if (rows.length === 0) return { result: undefined, refused: [] };
   const sinceMs = calls.nowMs;
-  const outcome = await session.insertColumns(rows);
+  const outcome = await session.insertColumns(rows, how.isAligned);
   calls.inserted(sinceMs, outcome.result?.affected ?? 0);
   return outcome;
 }
@@ -30,14 +35,19 @@ function redirectOf(client: ClientConnection, result: Written | undefined) {
 }
 
 /** Writes rows of one device. */
-async function writeOne(client: ClientConnection, rows: readonly SentRows[]): Promise<Status> {
-  const { result, refused } = await write(client, rows);
+async function writeOne(client: ClientConnection, how: How, rows: readonly SentRows[]): Promise<Status> {
+  const { result, refused } = await write(client, how, rows);
   return refused.length > 0 ? client.statuses.of(partlyRefused(refused)) : redirected(redirectOf(client, result));
 }
 
 /** Writes a request whose parts each have an outcome of their own. */
-async function writeMany(client: ClientConnection, rows: readonly SentRows[], parts: number): Promise<Status> {
-  const { refused } = await write(client, rows);
+async function writeMany(
+  client: ClientConnection,
+  how: How,
+  rows: readonly SentRows[],
+  parts: number,
+): Promise<Status> {
+  const { refused } = await write(client, how, rows);
   if (refused.length === 0) return SUCCESS;
   return client.statuses.ofParts(
     Array.from({ length: parts }, (_, part) => {
@@ -47,8 +57,8 @@ async function writeMany(client: ClientConnection, rows: readonly SentRows[], pa
   );
 }
 
-async function writeRecords(client: ClientConnection, records: readonly SentRecord[]): Promise<Status> {
-  return writeMany(client, await readRecords(client.options.clock, records), records.length);
+async function writeRecords(client: ClientConnection, how: How, records: readonly SentRecord[]): Promise<Status> {
+  return writeMany(client, how, await readRecords(client.options.clock, records), records.length);
 }
 
 interface TextRecord {
@@ -59,11 +69,15 @@ interface TextRecord {
 }
 
 /** Writes rows whose values are texts. */
-async function writeTexts({ session, statuses }: ClientConnection, records: readonly TextRecord[]): Promise<Status> {
+async function writeTexts(
+  { session, statuses }: ClientConnection,
+  how: How,
+  records: readonly TextRecord[],
+): Promise<Status> {
   for (const { measurements, values } of records) sideBySide(measurements, values);
   const read = (text: string) => looseValue(text) ?? session.textValue(text);
   const parts = records.map(({ values, ...row }) => [{ ...row, values: values.map(read) }]);
-  const outcomes = await insertInLots(session, parts);
+  const outcomes = await insertInLots(session, parts, how.isAligned);
   const [first] = outcomes;
   return outcomes.length === 1 && first !== undefined ? first : statuses.ofParts(outcomes);
 }
@@ -92,25 +106,27 @@ function rowsOfDevice<Values>(client: ClientConnection, lists: RowLists<Values> 
 
 /** Writing rows. */
 export const insertCalls = {
-  insertRecord: async ({ request: { device, measurements, values, time } }, client) => {
+  insertRecord: async ({ request }, client) => {
+    const { device, measurements, values, time } = request;
     const record = { ...client.session.ownNames(device, measurements), values, time };
-    return writeOne(client, await readRecords(client.options.clock, [record]));
+    return writeOne(client, request, await readRecords(client.options.clock, [record]));
   },
-  insertRecords: ({ request }, client) => writeRecords(client, rowsOfDevices(client, request)),
-  insertRecordsOfOneDevice: ({ request }, client) => writeRecords(client, rowsOfDevice(client, request)),
-  insertStringRecord: ({ request: { device, measurements, values, time } }, client) =>
-    writeTexts(client, [{ ...client.session.ownNames(device, measurements), values, time }]),
-  insertStringRecords: ({ request }, client) => writeTexts(client, rowsOfDevices(client, request)),
-  insertStringRecordsOfOneDevice: ({ request }, client) => writeTexts(client, rowsOfDevice(client, request)),
+  insertRecords: ({ request }, client) => writeRecords(client, request, rowsOfDevices(client, request)),
+  insertRecordsOfOneDevice: ({ request }, client) => writeRecords(client, request, rowsOfDevice(client, request)),
+  insertStringRecord: ({ request: { device, measurements, values, time, isAligned } }, client) =>
+    writeTexts(client, { isAligned }, [{ ...client.session.ownNames(device, measurements), values, time }]),
+  insertStringRecords: ({ request }, client) => writeTexts(client, request, rowsOfDevices(client, request)),
+  insertStringRecordsOfOneDevice: ({ request }, client) => writeTexts(client, request, rowsOfDevice(client, request)),
   insertTablet: ({ request }, client) => {
     if (request.isTable === true) throw new RingtideError("UNSUPPORTED", "the table model is not supported");
     const { device, measurements, types, rows, times, values } = request;
     const sent = { ...client.session.ownNames(device, measurements), types, rows, times, values };
     const { maxMessageBytes } = client.options;
     const tablet = request.isCompressed ? decompressTablet({ ...request, ...sent }, maxMessageBytes) : sent;
-    return writeOne(client, [{ ...readTablet(tablet), parts: [0] }]);
+    return writeOne(client, request, [{ ...readTablet(tablet), parts: [0] }]);
   },
-  insertTablets: ({ request: { devices, measurements, values, times, types, rows } }, client) => {
+  insertTablets: ({ request }, client) => {
+    const { devices, measurements, values, times, types, rows } = request;
     const tablets = sideBySide(devices, measurements, values, times, types, rows).map((i) => {
       const tablet = readTablet({
         ...client.session.ownNames(at(devices, i), at(measurements, i)),
@@ -121,7 +137,7 @@ export const insertCalls = {
       });
       return { ...tablet, parts: [i] };
     });
-    return writeMany(client, tablets, tablets.length);
+    return writeMany(client, request, tablets, tablets.length);
   },
   testInsertRecord: () => SUCCESS,
   testInsertStringRecord: () => SUCCESS,

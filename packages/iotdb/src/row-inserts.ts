@@ -12,10 +12,14 @@ export const MAX_TOGETHER = 1000;
 export type RowsOfPart = readonly WrittenRow[];
 
 /** Writes rows whose values take the types of their series. Returns the outcome of each part. */
-export async function insertInLots(session: ClientSession, parts: readonly RowsOfPart[]): Promise<readonly Status[]> {
+export async function insertInLots(
+  session: ClientSession,
+  parts: readonly RowsOfPart[],
+  isAligned = false,
+): Promise<readonly Status[]> {
   const outcomes: Status[] = [];
   for (let from = 0; from < parts.length; from += MAX_TOGETHER)
-    outcomes.push(...(await insertTogether(session, parts.slice(from, from + MAX_TOGETHER))));
+    outcomes.push(...(await insertTogether(session, parts.slice(from, from + MAX_TOGETHER), isAligned)));
   return outcomes;
 }
 
@@ -23,10 +27,14 @@ export async function insertInLots(session: ClientSession, parts: readonly RowsO
  * Writes parts at once. When something is wrong with one of them, writes them one by one, so that each gets the outcome
  * that it deserves.
  */
-export async function insertTogether(session: ClientSession, parts: readonly RowsOfPart[]): Promise<readonly Status[]> {
+export async function insertTogether(
+  session: ClientSession,
+  parts: readonly RowsOfPart[],
+  isAligned = false,
+): Promise<readonly Status[]> {
   const statuses = session.statuses;
   try {
-    await session.insertRows(parts.flat());
+    await session.insertRows(parts.flat(), isAligned);
     return parts.map(() => SUCCESS);
   } catch (error) {
     const refused = refusedIn(error);
@@ -34,7 +42,7 @@ export async function insertTogether(session: ClientSession, parts: readonly Row
     const isWrong = asRingtideError(error).spec.judges !== undefined || hasCode(error, "NO_PERMISSION");
     if (parts.length === 1 || !isWrong) return parts.map(() => statuses.of(error));
     const outcomes: Status[] = [];
-    for (const part of parts) outcomes.push(...(await insertTogether(session, [part])));
+    for (const part of parts) outcomes.push(...(await insertTogether(session, [part], isAligned)));
     return outcomes;
   }
 }

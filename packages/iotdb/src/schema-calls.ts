@@ -1,36 +1,61 @@
-import { RingtideError, splitPath } from "@ringtide/common";
-import { type PathText, type Statement, spelledName } from "@ringtide/sql";
+import { splitPath } from "@ringtide/common";
+import {
+  COMPRESSIONS,
+  type CreateTimeseriesStatement,
+  ENCODINGS,
+  type PathText,
+  type Statement,
+  spelledName,
+} from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 import type { Calls } from "./calls.ts";
 import type { ClientSession } from "./client-session.ts";
-import type { Status } from "./generated/messages.ts";
+import type { CreateManySeriesRequest, Status } from "./generated/messages.ts";
 import { SUCCESS } from "./status.ts";
-
-/** Names of encodings and compressions, by the clients' numbers. They are kept for display. */
-const ENCODINGS = "PLAIN DICTIONARY RLE DIFF TS_2DIFF BITMAP GORILLA_V1 REGULAR GORILLA ZIGZAG FREQ CHIMP SPRINTZ RLBE";
-const COMPRESSIONS = "UNCOMPRESSED SNAPPY GZIP LZO SDT PAA PLA LZ4 ZSTD LZMA2";
 
 interface SeriesRequest {
   readonly path: string;
   readonly type: number;
   readonly encoding: number;
   readonly compression: number;
-  readonly alias: string | undefined;
-  readonly tags: ReadonlyMap<string, string> | undefined;
-  readonly attributes: ReadonlyMap<string, string> | undefined;
+  readonly alias?: string | undefined;
+  readonly settings?: ReadonlyMap<string, string> | undefined;
+  readonly tags?: ReadonlyMap<string, string> | undefined;
+  readonly attributes?: ReadonlyMap<string, string> | undefined;
 }
 
-async function createSeries(session: ClientSession, series: SeriesRequest): Promise<Status> {
-  const { path, type, encoding, compression, alias = "", tags, attributes } = series;
-  if (alias !== "" || (tags?.size ?? 0) > 0 || (attributes?.size ?? 0) > 0)
-    throw new RingtideError("UNSUPPORTED", `${path}: aliases, tags and attributes of series are not supported`);
-  return perform(session, {
+/** Clients send an empty alias or map where there is none. */
+function statementOf(session: ClientSession, series: SeriesRequest): CreateTimeseriesStatement {
+  const { path, type, encoding, compression, alias, settings, tags, attributes } = series;
+  return {
     kind: "createTimeseries",
     path: checked(session, path),
     type: session.typeToCreate(type),
-    encoding: ENCODINGS.split(" ")[encoding],
-    compression: COMPRESSIONS.split(" ")[compression],
-  });
+    encoding: ENCODINGS[encoding],
+    compression: COMPRESSIONS[compression],
+    ...(alias ? { alias: session.ownPath(alias) } : {}),
+    ...(settings?.size ? { settings: Array.from(settings) } : {}),
+    ...(tags?.size ? { tags: Array.from(tags) } : {}),
+    ...(attributes?.size ? { attributes: Array.from(attributes) } : {}),
+  };
+}
+
+async function createSeries(session: ClientSession, series: SeriesRequest): Promise<Status> {
+  return perform(session, statementOf(session, series));
+}
+
+/** The series of a request with lists that lie side by side. */
+function seriesIn(paths: readonly string[], lists: Omit<CreateManySeriesRequest, "paths">): readonly SeriesRequest[] {
+  return paths.map((path, i) => ({
+    path,
+    type: lists.types[i] ?? -1,
+    encoding: lists.encodings[i] ?? 0,
+    compression: lists.compressions[i] ?? 0,
+    alias: lists.aliases?.[i],
+    settings: lists.settings?.[i],
+    tags: lists.tags?.[i],
+    attributes: lists.attributes?.[i],
+  }));
 }
 
 /** Creates series one after the other. Each has an outcome of its own. */
@@ -91,33 +116,14 @@ export const schemaCalls = {
     perform(client.session, { kind: "createStorageGroup", path: checked(client.session, path) }),
   deleteStorageGroups: ({ paths }, client) =>
     perform(client.session, { kind: "deleteStorageGroup", paths: pathTexts(client.session, paths) }),
-  createTimeseries: ({ request: { alias, tags, attributes, ...series } }, client) =>
-    createSeries(client.session, { ...series, alias, tags, attributes }),
-  createMultiTimeseries: ({ request }, client) =>
-    createMany(
-      client.session,
-      request.paths.map((path, i) => ({
-        path,
-        type: request.types[i] ?? -1,
-        encoding: request.encodings[i] ?? 0,
-        compression: request.compressions[i] ?? 0,
-        alias: request.aliases?.[i],
-        tags: request.tags?.[i],
-        attributes: request.attributes?.[i],
-      })),
-    ),
-  createAlignedTimeseries: ({ request }, client) =>
-    createMany(
-      client.session,
-      request.measurements.map((name, i) => ({
-        path: `${request.device}.${name}`,
-        type: request.types[i] ?? -1,
-        encoding: request.encodings[i] ?? 0,
-        compression: request.compressions[i] ?? 0,
-        alias: request.aliases?.[i],
-        ...{ tags: undefined, attributes: undefined },
-      })),
-    ),
+  createTimeseries: ({ request }, client) => createSeries(client.session, request),
+  createMultiTimeseries: ({ request }, client) => createMany(client.session, seriesIn(request.paths, request)),
+  createAlignedTimeseries: async ({ request }, { session }) => {
+    const paths = request.measurements.map((name) => `${request.device}.${name}`);
+    const series = seriesIn(paths, request).map((one) => statementOf(session, one));
+    await session.perform({ kind: "createAlignedTimeseries", series }, `createAlignedTimeseries ${request.device}`);
+    return SUCCESS;
+  },
   deleteTimeseries: ({ paths }, client) =>
     perform(client.session, { kind: "deleteTimeseries", paths: pathTexts(client.session, paths) }),
   deleteData: ({ request: { paths, from, to } }, client) =>

@@ -2,6 +2,7 @@ import { asRingtideError, type ErrorCode, RingtideError } from "@ringtide/common
 import { type DialectName, refusedIn } from "@ringtide/session";
 import type { Address, Status } from "./generated/messages.ts";
 import { withSentence } from "./sentences.ts";
+import { seriesSentence } from "./series-sentences.ts";
 
 const SUCCESS_CODE = 200;
 export const SUCCESS: Status = { code: SUCCESS_CODE, message: "" };
@@ -26,6 +27,9 @@ const LATER_CODES: Partial<Record<ErrorCode, number>> = {
   STORAGE_GROUP_NOT_FOUND: 500,
   STORAGE_GROUP_EXISTS: 501,
   SERIES_EXISTS: 503,
+  ALIAS_EXISTS: 505,
+  PROPERTY_INVALID: 507,
+  DEADBAND_INVALID: 303,
   PATH_NOT_FOUND: 508,
   PATH_INVALID: 509,
   READ_ONLY: 600,
@@ -91,7 +95,10 @@ const CODES: Readonly<Record<DialectName, Codes>> = {
 const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => string>> = {
   SQL_SYNTAX: (message) => `Error occurred while parsing SQL to physical plan: ${message}`,
   SQL_SEMANTIC: (message) => `Error occurred while parsing SQL to physical plan: ${withSentence(message)}`,
-  SERIES_EXISTS: (message) => message.replace(/^(.+) exists$/, "Path [$1] already exist"),
+  SERIES_EXISTS: (message) => message.replace(/^(.+) exists(?: as an alias)?$/, "Path [$1] already exist"),
+  ALIAS_EXISTS: seriesSentence,
+  PROPERTY_INVALID: seriesSentence,
+  DEADBAND_INVALID: seriesSentence,
   PATH_NOT_FOUND: (message, path) => (typeof path === "string" ? `Path [${path}] does not exist` : message),
   UNAUTHENTICATED: () => "Authentication failed.",
   NO_PERMISSION: (message) =>

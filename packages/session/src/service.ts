@@ -180,11 +180,19 @@ export class SessionService {
     return this.#insertBlocks(session, session.request(numbering), blocks);
   }
 
-  #insertBlocks(session: Session, request: RequestId | undefined, blocks: readonly DeviceBlock[]): Promise<Written> {
+  #insertBlocks(
+    session: Session,
+    request: RequestId | undefined,
+    blocks: readonly DeviceBlock[],
+    isAligned = false,
+  ): Promise<Written> {
     const { principal } = session;
     const { rights, limits } = this.#guard;
     const missing = () => rights.missingForSeries(principal.name, blocks);
-    const write = () => this.#options.cluster.data.write({ kind: "blocks", blocks }, request);
+    const write = () => {
+      const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", blocks);
+      return this.#options.cluster.data.write({ kind: "blocks", blocks, isAligned, aliasesCount }, request);
+    };
     // Most inserts need no more than this.
     if (!limits.limitsCalls && missing() === undefined) return write();
     const bytes = blocks.reduce((sum, { block }) => sum + block.length, 0);
@@ -197,13 +205,13 @@ export class SessionService {
   }
 
   /** Inserts rows that lie column by column. Columns that their series cannot take are left out, and named. */
-  insertColumns(session: Session, rows: readonly SentRows[]): Promise<ColumnsWritten> {
+  insertColumns(session: Session, rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
     const { clock, cluster } = this.#options;
     return writeColumns(rows, {
       clock,
       encoderVersion: cluster.metaState.encoderVersion,
       castsNumbers: session.dialect.writes.castsNumbers,
-      write: (blocks, request) => this.#insertBlocks(session, request, blocks),
+      write: (blocks, request) => this.#insertBlocks(session, request, blocks, isAligned),
       nextRequest: () => session.nextRequest(),
     });
   }
@@ -212,11 +220,14 @@ export class SessionService {
    * Inserts rows for a client of IoTDB: values take the types of their series. TYPE_MISMATCH or VALUE_OUT_OF_RANGE names
    * the measurements that could not; the others are written.
    */
-  async insertRows(session: Session, rows: readonly WrittenRow[]): Promise<Written> {
+  async insertRows(session: Session, rows: readonly WrittenRow[], isAligned = false): Promise<Written> {
     const { rights } = this.#guard;
     const { principal } = session;
     await rights.require(principal, () => rights.missingForSeries(principal.name, rows), "an insert");
-    return this.#guard.limited(session, bytesOfRows(rows), () => this.#executors.writes.insertWhatFits(session, rows));
+    const how = { isAligned, aliasesCount: rights.aliasesCount(principal.name, "INSERT_TIMESERIES", rows) };
+    return this.#guard.limited(session, bytesOfRows(rows), () =>
+      this.#executors.writes.insertWhatFits(session, rows, how),
+    );
   }
 
   #closeIdle(): void {

@@ -1,5 +1,5 @@
 import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
-import { type RequestId, RingtideError } from "@ringtide/common";
+import { type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
 import type { AccessStatement, Statement } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
@@ -12,6 +12,7 @@ import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
 import type { Queries } from "./queries.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
+import { alterSeries, createSeries } from "./series.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
@@ -138,13 +139,21 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   showTemplates: extensions,
 
   insert: change((statement, execution) => {
-    const { session, writes, now } = execution;
+    const { session, writes, now, guard } = execution;
     const rows = writtenRows(statement, now);
-    if (session.dialect.writes.takesParts) return writes.insertWhatFits(session, rows);
-    return writes.insert(requestOf(execution), rows);
+    const aliasesCount = guard.rights.aliasesCount(session.principal.name, "INSERT_TIMESERIES", [statement]);
+    const how = { isAligned: statement.isAligned === true, aliasesCount };
+    if (session.dialect.writes.takesParts) return writes.insertWhatFits(session, rows, how);
+    return writes.insert(requestOf(execution), rows, how);
   }),
-  createTimeseries: numbered((statement, request, { writes }) => writes.createTimeseries(request, [statement])),
-  createAlignedTimeseries: numbered(({ series }, request, { writes }) => writes.createTimeseries(request, series)),
+  createTimeseries: numbered((statement, request, { cluster }) => createSeries(cluster, request, [statement], false)),
+  createAlignedTimeseries: numbered(({ series }, request, { cluster }) => createSeries(cluster, request, series, true)),
+  alterTimeseries: numbered((statement, request, { cluster, guard, session }) => {
+    const byAlias = guard.rights.aliasesCount(session.principal.name, "ALTER_TIMESERIES", [
+      splitSeries(statement.path),
+    ]);
+    return alterSeries(cluster, request, statement, byAlias);
+  }),
   deleteTimeseries: numbered(({ paths }, request, { session, writes }) =>
     writes.deleteTimeseries(request, paths, session.dialect),
   ),

@@ -1,19 +1,18 @@
 import type { ClusterFront, Written } from "@ringtide/cluster";
 import { PathPattern, type RequestId, RingtideError } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
-import {
-  type CreateTimeseriesStatement,
-  type DeleteDataStatement,
-  fixTime,
-  type InsertStatement,
-  type PathText,
-} from "@ringtide/sql";
-import { MAX_TIME, MIN_TIME, SeriesType, typedAs } from "@ringtide/tsfile";
+import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Dialect, NeededPaths } from "./dialects/dialect.ts";
 import { partlyRefused, withoutRefused, writePartially } from "./partial-writes.ts";
 import type { Session } from "./session.ts";
 
-/** Carries out the statements that create and delete series and points. */
+interface HowInserted {
+  readonly isAligned: boolean;
+  readonly aliasesCount: boolean;
+}
+
+/** Carries out the statements that write points, and that delete series and points. */
 export class Writes {
   readonly #cluster: ClusterFront;
 
@@ -21,32 +20,24 @@ export class Writes {
     this.#cluster = cluster;
   }
 
-  insert(request: RequestId | undefined, rows: readonly WrittenRow[]): Promise<Written> {
-    return this.#cluster.data.write({ kind: "rows", rows }, request);
+  insert(request: RequestId | undefined, rows: readonly WrittenRow[], how: HowInserted): Promise<Written> {
+    return this.#cluster.data.write({ kind: "rows", rows, ...how }, request);
   }
 
   /**
    * Inserts rows for a client of IoTDB: values take the types of their series. TYPE_MISMATCH or VALUE_OUT_OF_RANGE names
    * the measurements that could not; the others are written.
    */
-  async insertWhatFits(session: Session, rows: readonly WrittenRow[]): Promise<Written> {
+  async insertWhatFits(session: Session, rows: readonly WrittenRow[], how: HowInserted): Promise<Written> {
     const numbers = session.dialect.writes.newNumbers;
     const { result, refused, error } = await writePartially(
       rows,
       withoutRefused,
-      (part, request) => this.#cluster.data.write({ kind: "rows", rows: part, numbers }, request),
+      (part, request) => this.#cluster.data.write({ kind: "rows", rows: part, numbers, ...how }, request),
       () => session.nextRequest(),
     );
     if (refused.length > 0) throw partlyRefused(refused, error?.code);
     return result ?? { affected: 0, redirect: undefined };
-  }
-
-  /** Series of one device are created together or not at all. */
-  createTimeseries(request: RequestId | undefined, statements: readonly CreateTimeseriesStatement[]): Promise<Written> {
-    const series = statements.map(({ path, type, encoding = "", compression = "" }) => {
-      return { path, ...typedAs(SeriesType[type]), encoding, compression };
-    });
-    return this.#cluster.data.write({ kind: "series", series }, request);
   }
 
   async deleteTimeseries(

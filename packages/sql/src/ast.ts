@@ -1,7 +1,10 @@
 import type { Precision, Privilege } from "@ringtide/common";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
+import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Syntax } from "./syntax.ts";
+
+export type * from "./series-statements.ts";
 
 /** Where a piece of the statement stands, for messages that point at it: UTF-16 offset from the start, and length. */
 export interface Place {
@@ -200,6 +203,7 @@ export interface ExplainStatement {
 
 export interface InsertStatement {
   readonly kind: "insert";
+  readonly isAligned?: boolean;
   readonly device: string;
   readonly measurements: readonly string[];
   /** Values are in the order of `measurements`. A row without a time gets a time of its own, at or after now(). */
@@ -208,15 +212,6 @@ export interface InsertStatement {
     readonly values: readonly (Literal | Extract<TimeExpression, { kind: "now" }>)[];
     readonly place: Place;
   }[];
-}
-
-export interface CreateTimeseriesStatement {
-  readonly kind: "createTimeseries";
-  readonly path: string;
-  readonly type: TypeName;
-  /** ENCODING=… and COMPRESSION=… are accepted and kept for SHOW; blocks choose their encoding themselves. */
-  readonly encoding: string | undefined;
-  readonly compression: string | undefined;
 }
 
 export interface DeleteDataStatement {
@@ -283,6 +278,7 @@ export type Statement =
   | ExplainStatement
   | InsertStatement
   | CreateTimeseriesStatement
+  | AlterTimeseriesStatement
   | DeleteDataStatement
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }

@@ -1,36 +1,10 @@
 import type { IToken, ParserMethod } from "chevrotain";
-import type { CreateTimeseriesStatement, ParseOptions, Statement } from "./ast.ts";
-import {
-  alignedPathOf,
-  buildCreateTimeseries,
-  buildInsert,
-  checkPropertyKey,
-  type Property,
-  type Row,
-  type SeriesDefinition,
-  timeRangeOf,
-} from "./create.ts";
+import type { ParseOptions, Statement } from "./ast.ts";
+import { buildInsert, type Row, timeRangeOf } from "./create.ts";
 import { withoutInto } from "./into.ts";
-import { placeBetween, seriesPathOf } from "./operand.ts";
+import { placeBetween } from "./operand.ts";
 import { ShowRules } from "./show-rules.ts";
-import {
-  CloseRound,
-  Comma,
-  DateTime,
-  Decimal,
-  DoubleQuoted,
-  DurationText,
-  Equal,
-  Identifier,
-  Integer,
-  K,
-  OpenRound,
-  RootPath,
-  Semicolon,
-  SingleQuoted,
-  SuffixPath,
-  Word,
-} from "./tokens.ts";
+import { CloseRound, Comma, K, OpenRound, RootPath, Semicolon } from "./tokens.ts";
 
 /**
  * The whole grammar: adds the rules of the statements. Built once and used for every parse, because it keeps nothing
@@ -61,6 +35,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.loadConfiguration) },
       { ALT: () => this.SUBRULE(this.killQuery) },
       { ALT: () => this.SUBRULE(this.alterUser) },
+      { ALT: () => this.SUBRULE(this.alterTimeseries) },
       { ALT: () => this.SUBRULE(this.alterStorageGroup) },
       { ALT: () => this.SUBRULE(this.grant) },
       { ALT: () => this.SUBRULE(this.revoke) },
@@ -117,23 +92,14 @@ export class Grammar extends ShowRules {
     this.CONSUME(OpenRound);
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => columns.push(this.SUBRULE(this.column)) });
     this.CONSUME(CloseRound);
-    this.OPTION(() => this.CONSUME(K.ALIGNED));
+    const aligned = this.OPTION(() => this.CONSUME(K.ALIGNED));
     this.CONSUME(K.VALUES);
     this.AT_LEAST_ONE_SEP1({ SEP: Comma, DEF: () => rows.push(this.SUBRULE(this.row)) });
-    return this.ACTION(() => buildInsert(device, columns, rows, this.options));
+    return this.ACTION(() => ({
+      ...buildInsert(device, columns, rows, this.options),
+      ...(aligned && { isAligned: true }),
+    }));
   });
-
-  private readonly column: ParserMethod<[], IToken> = this.RULE("column", () =>
-    this.OR([
-      { ALT: () => this.CONSUME(Word) },
-      { ALT: () => this.CONSUME(SuffixPath) },
-      { ALT: () => this.CONSUME(DoubleQuoted) },
-      { ALT: () => this.CONSUME(Integer) },
-      { ALT: () => this.CONSUME(DurationText) },
-      { ALT: () => this.CONSUME(Decimal) },
-      { ALT: () => this.CONSUME(DateTime) },
-    ]),
-  );
 
   private readonly row: ParserMethod<[], Row> = this.RULE("row", () => {
     const values: Row["values"][number][] = [];
@@ -166,74 +132,6 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.systemState) },
     ]);
   });
-
-  private readonly newTimeseries: ParserMethod<[], Statement> = this.RULE("newTimeseries", () => {
-    this.CONSUME(K.TIMESERIES);
-    const path = this.CONSUME(RootPath);
-    const definition = this.SUBRULE(this.seriesDefinition);
-    return this.ACTION(() => buildCreateTimeseries(path, seriesPathOf(path), definition));
-  });
-
-  private readonly newAlignedTimeseries: ParserMethod<[], Statement> = this.RULE(
-    "newAlignedTimeseries",
-    (): Statement => {
-      const series: CreateTimeseriesStatement[] = [];
-      this.CONSUME(K.ALIGNED);
-      this.CONSUME(K.TIMESERIES);
-      const device = this.CONSUME(RootPath);
-      this.CONSUME(OpenRound);
-      this.AT_LEAST_ONE_SEP({
-        SEP: Comma,
-        DEF: () => {
-          const name = this.SUBRULE(this.column);
-          const definition = this.SUBRULE(this.seriesDefinition);
-          this.ACTION(() => series.push(buildCreateTimeseries(name, alignedPathOf(device, name), definition)));
-        },
-      });
-      this.CONSUME(CloseRound);
-      return { kind: "createAlignedTimeseries", series };
-    },
-  );
-
-  /** What stands behind the name of a new series. */
-  private readonly seriesDefinition: ParserMethod<[], SeriesDefinition> = this.RULE("seriesDefinition", () => {
-    const properties: Property[] = [];
-    this.OPTION(() => this.refuse(this.CONSUME(OpenRound), "an alias of a time series"));
-    this.OPTION1(() => this.CONSUME(K.WITH));
-    const type = this.OPTION2(() => this.SUBRULE(this.dataType));
-    this.MANY({
-      // Behind a comma, another aligned series may begin.
-      GATE: () => this.LA(1).tokenType !== Comma || this.LA(3).tokenType === Equal,
-      DEF: () => {
-        this.OPTION3(() => this.CONSUME(Comma));
-        properties.push(this.SUBRULE(this.property));
-      },
-    });
-    return { type, properties };
-  });
-
-  private readonly property: ParserMethod<[], Property> = this.RULE("property", () => {
-    const key = this.OR([
-      { ALT: () => this.CONSUME(K.DATATYPE) },
-      { ALT: () => this.CONSUME(K.ENCODING) },
-      { ALT: () => this.CONSUME(K.COMPRESSION) },
-      { ALT: () => this.CONSUME(K.COMPRESSOR) },
-      { ALT: () => this.CONSUME(Identifier) },
-    ]);
-    this.ACTION(() => checkPropertyKey(key));
-    this.CONSUME(Equal);
-    return { key, value: this.SUBRULE(this.propertyValue) };
-  });
-
-  private readonly propertyValue: ParserMethod<[], IToken> = this.RULE("propertyValue", () =>
-    this.OR([
-      { ALT: () => this.CONSUME(Word) },
-      { ALT: () => this.CONSUME(SingleQuoted) },
-      { ALT: () => this.CONSUME(DoubleQuoted) },
-      { ALT: () => this.CONSUME(Integer) },
-      { ALT: () => this.CONSUME(Decimal) },
-    ]),
-  );
 
   private readonly delete: ParserMethod<[], Statement> = this.RULE("delete", () => {
     this.CONSUME(K.DELETE);

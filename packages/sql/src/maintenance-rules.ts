@@ -1,11 +1,11 @@
 import type { ParserMethod, TokenType } from "chevrotain";
 import type { Statement } from "./ast.ts";
-import { ClusterRules } from "./cluster-rules.ts";
 import { exactPathOf, unquote } from "./operand.ts";
+import { SeriesRules } from "./series-rules.ts";
 import { Comma, DoubleQuoted, Equal, K, RootPath, SingleQuoted } from "./tokens.ts";
 
 /** Rules of the statements that look after a running cluster. */
-export class MaintenanceRules extends ClusterRules {
+export class MaintenanceRules extends SeriesRules {
   protected readonly flush: ParserMethod<[], Statement> = this.RULE("flush", (): Statement => {
     const storageGroups: string[] = [];
     this.CONSUME(K.FLUSH);

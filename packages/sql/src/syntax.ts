@@ -23,6 +23,8 @@ export interface Syntax {
    * one device, or nothing.
    */
   readonly ttlReach: "all" | "device" | "storage groups";
+  /** A new series may have properties that mean nothing here. They are kept. */
+  readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
   /** TRACING SELECT gives the rows, and figures beside them. Elsewhere it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
@@ -43,6 +45,7 @@ export const OWN_SYNTAX: Syntax = {
   followsCalendar: true,
   allowsDay31: false,
   ttlReach: "all",
+  takesAnySetting: false,
   hasDisableAlign: false,
   tracesRows: false,
   limitsInto: false,

@@ -340,12 +340,14 @@ export interface RecordRequest {
   readonly measurements: readonly string[];
   readonly values: Uint8Array;
   readonly time: bigint;
+  readonly isAligned?: boolean | undefined;
 }
 export const RecordRequest: Type<RecordRequest> = struct("RecordRequest", () => [
   field(2, "device", string, "required"),
   field(3, "measurements", list(string), "required"),
   field(4, "values", binary, "required"),
   field(5, "time", i64, "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface TextRecordRequest {
@@ -353,12 +355,14 @@ export interface TextRecordRequest {
   readonly measurements: readonly string[];
   readonly values: readonly string[];
   readonly time: bigint;
+  readonly isAligned?: boolean | undefined;
 }
 export const TextRecordRequest: Type<TextRecordRequest> = struct("TextRecordRequest", () => [
   field(2, "device", string, "required"),
   field(3, "measurements", list(string), "required"),
   field(4, "values", list(string), "required"),
   field(5, "time", i64, "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface RecordsRequest {
@@ -366,12 +370,14 @@ export interface RecordsRequest {
   readonly measurements: readonly (readonly string[])[];
   readonly values: readonly Uint8Array[];
   readonly times: readonly bigint[];
+  readonly isAligned?: boolean | undefined;
 }
 export const RecordsRequest: Type<RecordsRequest> = struct("RecordsRequest", () => [
   field(2, "devices", list(string), "required"),
   field(3, "measurements", list(list(string)), "required"),
   field(4, "values", list(binary), "required"),
   field(5, "times", list(i64), "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface TextRecordsRequest {
@@ -379,12 +385,14 @@ export interface TextRecordsRequest {
   readonly measurements: readonly (readonly string[])[];
   readonly values: readonly (readonly string[])[];
   readonly times: readonly bigint[];
+  readonly isAligned?: boolean | undefined;
 }
 export const TextRecordsRequest: Type<TextRecordsRequest> = struct("TextRecordsRequest", () => [
   field(2, "devices", list(string), "required"),
   field(3, "measurements", list(list(string)), "required"),
   field(4, "values", list(list(string)), "required"),
   field(5, "times", list(i64), "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface DeviceRecordsRequest {
@@ -392,12 +400,14 @@ export interface DeviceRecordsRequest {
   readonly measurements: readonly (readonly string[])[];
   readonly values: readonly Uint8Array[];
   readonly times: readonly bigint[];
+  readonly isAligned?: boolean | undefined;
 }
 export const DeviceRecordsRequest: Type<DeviceRecordsRequest> = struct("DeviceRecordsRequest", () => [
   field(2, "device", string, "required"),
   field(3, "measurements", list(list(string)), "required"),
   field(4, "values", list(binary), "required"),
   field(5, "times", list(i64), "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface DeviceTextRecordsRequest {
@@ -405,12 +415,14 @@ export interface DeviceTextRecordsRequest {
   readonly measurements: readonly (readonly string[])[];
   readonly values: readonly (readonly string[])[];
   readonly times: readonly bigint[];
+  readonly isAligned?: boolean | undefined;
 }
 export const DeviceTextRecordsRequest: Type<DeviceTextRecordsRequest> = struct("DeviceTextRecordsRequest", () => [
   field(2, "device", string, "required"),
   field(3, "measurements", list(list(string)), "required"),
   field(4, "values", list(list(string)), "required"),
   field(5, "times", list(i64), "required"),
+  field(6, "isAligned", bool, "optional"),
 ]);
 
 export interface TabletRequest {
@@ -420,6 +432,7 @@ export interface TabletRequest {
   readonly times: Uint8Array;
   readonly types: readonly number[];
   readonly rows: number;
+  readonly isAligned?: boolean | undefined;
   readonly isTable?: boolean | undefined;
   readonly isCompressed?: boolean | undefined;
   readonly encodings?: readonly number[] | undefined;
@@ -432,6 +445,7 @@ export const TabletRequest: Type<TabletRequest> = struct("TabletRequest", () => 
   field(5, "times", binary, "required"),
   field(6, "types", list(i32), "required"),
   field(7, "rows", i32, "required"),
+  field(8, "isAligned", bool, "optional"),
   field(9, "isTable", bool, "optional"),
   field(11, "isCompressed", bool, "optional"),
   field(12, "encodings", list(byte), "optional"),
@@ -445,6 +459,7 @@ export interface TabletsRequest {
   readonly times: readonly Uint8Array[];
   readonly types: readonly (readonly number[])[];
   readonly rows: readonly number[];
+  readonly isAligned?: boolean | undefined;
 }
 export const TabletsRequest: Type<TabletsRequest> = struct("TabletsRequest", () => [
   field(2, "devices", list(string), "required"),
@@ -453,6 +468,7 @@ export const TabletsRequest: Type<TabletsRequest> = struct("TabletsRequest", () 
   field(5, "times", list(binary), "required"),
   field(6, "types", list(list(i32)), "required"),
   field(7, "rows", list(i32), "required"),
+  field(8, "isAligned", bool, "optional"),
 ]);
 
 export interface DeleteDataRequest {
@@ -471,6 +487,7 @@ export interface CreateSeriesRequest {
   readonly type: number;
   readonly encoding: number;
   readonly compression: number;
+  readonly settings?: ReadonlyMap<string, string> | undefined;
   readonly tags?: ReadonlyMap<string, string> | undefined;
   readonly attributes?: ReadonlyMap<string, string> | undefined;
   readonly alias?: string | undefined;
@@ -480,6 +497,7 @@ export const CreateSeriesRequest: Type<CreateSeriesRequest> = struct("CreateSeri
   field(3, "type", i32, "required"),
   field(4, "encoding", i32, "required"),
   field(5, "compression", i32, "required"),
+  field(6, "settings", map(string), "optional"),
   field(7, "tags", map(string), "optional"),
   field(8, "attributes", map(string), "optional"),
   field(9, "alias", string, "optional"),
@@ -490,6 +508,7 @@ export interface CreateManySeriesRequest {
   readonly types: readonly number[];
   readonly encodings: readonly number[];
   readonly compressions: readonly number[];
+  readonly settings?: readonly ReadonlyMap<string, string>[] | undefined;
   readonly tags?: readonly ReadonlyMap<string, string>[] | undefined;
   readonly attributes?: readonly ReadonlyMap<string, string>[] | undefined;
   readonly aliases?: readonly string[] | undefined;
@@ -499,6 +518,7 @@ export const CreateManySeriesRequest: Type<CreateManySeriesRequest> = struct("Cr
   field(3, "types", list(i32), "required"),
   field(4, "encodings", list(i32), "required"),
   field(5, "compressions", list(i32), "required"),
+  field(6, "settings", list(map(string)), "optional"),
   field(7, "tags", list(map(string)), "optional"),
   field(8, "attributes", list(map(string)), "optional"),
   field(9, "aliases", list(string), "optional"),
@@ -511,6 +531,8 @@ export interface CreateAlignedSeriesRequest {
   readonly encodings: readonly number[];
   readonly compressions: readonly number[];
   readonly aliases?: readonly string[] | undefined;
+  readonly tags?: readonly ReadonlyMap<string, string>[] | undefined;
+  readonly attributes?: readonly ReadonlyMap<string, string>[] | undefined;
 }
 export const CreateAlignedSeriesRequest: Type<CreateAlignedSeriesRequest> = struct("CreateAlignedSeriesRequest", () => [
   field(2, "device", string, "required"),
@@ -519,6 +541,8 @@ export const CreateAlignedSeriesRequest: Type<CreateAlignedSeriesRequest> = stru
   field(5, "encodings", list(i32), "required"),
   field(6, "compressions", list(i32), "required"),
   field(7, "aliases", list(string), "optional"),
+  field(8, "tags", list(map(string)), "optional"),
+  field(9, "attributes", list(map(string)), "optional"),
 ]);
 
 export const METHODS = {

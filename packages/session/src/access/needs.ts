@@ -1,4 +1,4 @@
-import { PathPattern, type PathPrivilege, type Privilege } from "@ringtide/common";
+import { PathPattern, type PathPrivilege, type Privilege, splitSeries } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import {
   fixedTargets,
@@ -39,6 +39,11 @@ const EVERYTHING = "root";
 
 function on(privilege: PathPrivilege, paths: readonly string[]): readonly Need[] {
   return paths.map((path) => ({ privilege, path }));
+}
+
+/** Giving an alias concerns the whole device: what others write under that name would go to the series. */
+function reachOf(series: string, alias: string | undefined): string {
+  return alias === undefined ? series : splitSeries(series).device;
 }
 
 function textsOf(paths: readonly PathText[]): readonly string[] {
@@ -90,12 +95,14 @@ export const NEEDS: Needs = {
       "INSERT_TIMESERIES",
       measurements.map((name) => `${device}.${name}`),
     ),
-  createTimeseries: ({ path }) => on("CREATE_TIMESERIES", [path]),
+  createTimeseries: ({ path, alias }) => on("CREATE_TIMESERIES", [reachOf(path, alias)]),
   createAlignedTimeseries: ({ series }) =>
     on(
       "CREATE_TIMESERIES",
-      series.map(({ path }) => path),
+      series.map(({ path, alias }) => reachOf(path, alias)),
     ),
+  alterTimeseries: ({ path, alteration }) =>
+    on("ALTER_TIMESERIES", [reachOf(path, alteration.kind === "upsert" ? alteration.alias : undefined)]),
   deleteTimeseries: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
   deleteData: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
   createStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),

@@ -1,5 +1,5 @@
 import { type ClusterFront, ROOT_USER } from "@ringtide/cluster";
-import { isSamePassword, knows, PathPattern, RingtideError } from "@ringtide/common";
+import { isSamePassword, knows, PathPattern, type PathPrivilege, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { type Audit, eventOf } from "./audit.ts";
 import type { Need } from "./needs.ts";
@@ -63,6 +63,12 @@ export class Rights {
     const { access } = this.#options.cluster.metaState;
     const isPart = read.some((path) => !access.may(user, "READ_TIMESERIES", exactPrefixOf(path)));
     return new View([...paths], isPart);
+  }
+
+  /** Aliases count only for a user who has the privilege on the whole of each device. Else one could open any series there. */
+  aliasesCount(user: string, privilege: PathPrivilege, written: readonly { readonly device: string }[]): boolean {
+    const { access } = this.#options.cluster.metaState;
+    return user === ROOT_USER || written.every(({ device }) => access.may(user, privilege, device));
   }
 
   /** The first series that the user may not write. */

@@ -1,0 +1,92 @@
+import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
+import { knows, type RequestId, RingtideError } from "@ringtide/common";
+import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
+import {
+  type AlterTimeseriesStatement,
+  type CreateTimeseriesStatement,
+  encodingsFor,
+  type WrittenAlteration,
+  type WrittenProperties,
+} from "@ringtide/sql";
+import { SeriesType, typedAs } from "@ringtide/tsfile";
+
+/** Series of one device are created together or not at all. */
+export async function createSeries(
+  cluster: ClusterFront,
+  request: RequestId | undefined,
+  statements: readonly CreateTimeseriesStatement[],
+  isAligned: boolean,
+): Promise<Written> {
+  const wanted = statements.map(definitionOf);
+  if (wanted.some(({ alias, tags, attributes }) => (alias ?? tags ?? attributes) !== undefined))
+    await requireProperties(cluster);
+  // Earlier releases take these words and forget them. Their programs must go on while such nodes are members.
+  const keepsWords = knows(cluster.metaState, "seriesProperties");
+  const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
+  return cluster.data.write({ kind: "series", series }, request);
+}
+
+/** `aliasesCount`: the path may have an alias in the place of the measurement. */
+export async function alterSeries(
+  cluster: ClusterFront,
+  request: RequestId | undefined,
+  { path, alteration }: AlterTimeseriesStatement,
+  aliasesCount: boolean,
+): Promise<Written> {
+  await requireProperties(cluster);
+  return cluster.data.write({ kind: "alterSeries", path, alteration: alterationOf(alteration), aliasesCount }, request);
+}
+
+function requireProperties(cluster: ClusterFront): Promise<void> {
+  return requireFeature(cluster, "seriesProperties", "series can have aliases, tags and attributes");
+}
+
+function alterationOf(written: WrittenAlteration): Alteration {
+  if (written.kind === "upsert") return { kind: "upsert", ...propertiesOf(written) };
+  return "pairs" in written ? { ...written, pairs: new Map(written.pairs) } : written;
+}
+
+function propertiesOf({ alias, tags, attributes }: WrittenProperties): SeriesProperties {
+  return { alias, tags: tags && new Map(tags), attributes: attributes && new Map(attributes) };
+}
+
+function definitionOf(statement: CreateTimeseriesStatement): SeriesDefinition {
+  const { path, type, encoding = "", compression = "" } = statement;
+  checkEncoding(path, type, encoding);
+  const settings = settingsOf(statement);
+  return { path, ...typedAs(SeriesType[type]), encoding, compression, ...propertiesOf(statement), settings };
+}
+
+/** PROPERTY_INVALID for an encoding that no release of IoTDB takes for the type. An empty one is the default. */
+function checkEncoding(path: string, type: string, encoding: string): void {
+  const fitting = encodingsFor(type);
+  if (encoding === "" || fitting.includes(encoding)) return;
+  const message = `${path}: the encoding ${encoding} does not fit ${type}, which takes ${fitting.join(", ")}`;
+  throw new RingtideError("PROPERTY_INVALID", message, { details: { path } });
+}
+
+function settingsOf({ path, settings: written }: CreateTimeseriesStatement): Pairs | undefined {
+  if (written === undefined) return undefined;
+  // Later releases of IoTDB say DEADBAND for LOSS.
+  const settings = new Map(written.map(([key, value]) => [key.toUpperCase().replace(/^DEADBAND$/, "LOSS"), value]));
+  if (settings.get("LOSS")?.toUpperCase() !== "SDT") return settings;
+  const reason = deadbandFault(settings);
+  if (reason !== undefined) throw new RingtideError("DEADBAND_INVALID", `${path}: ${reason}`, { details: { path } });
+  return settings.set("LOSS", "SDT");
+}
+
+function deadbandFault(settings: Pairs): string | undefined {
+  const deviation = settings.get("COMPDEV");
+  if (deviation === undefined) return "COMPDEV is missing";
+  if (deviation.trim() === "" || Number.isNaN(Number(deviation))) return "COMPDEV is no number";
+  if (Number(deviation) < 0) return "COMPDEV is negative";
+  const times = { COMPMINTIME: 0n, COMPMAXTIME: 2n ** 63n - 1n };
+  for (const key of ["COMPMINTIME", "COMPMAXTIME"] as const) {
+    const text = settings.get(key);
+    if (text === undefined) continue;
+    if (!/^[+-]?\d{1,19}$/.test(text)) return `${key} is no whole number`;
+    times[key] = BigInt(text);
+    if (times[key] < 0n) return `${key} is negative`;
+  }
+  return times.COMPMAXTIME > times.COMPMINTIME ? undefined : "COMPMAXTIME is not above COMPMINTIME";
+}
