@@ -116,3 +116,27 @@ it("does not replace what is no ordinary file", async () => {
   const { isDone, rest } = await write("SELECT int FROM root.t.d", parquetPrinter("/dev/null"));
   expect([isDone, rest]).toEqual([false, expect.stringContaining("/dev/null is there, and is no ordinary file")]);
 });
+
+it("has STRING, DATE, TIMESTAMP and BLOB as such, and so have the other formats", async () => {
+  const columns = [
+    { name: "s", type: "STRING", values: ["a"] },
+    { name: "d", type: "DATE", values: ["2026-12-31"] },
+    { name: "t", type: "TIMESTAMP", values: [7n] },
+    { name: "b", type: "BLOB", values: [Uint8Array.of(0xff, 0)] },
+  ] as const;
+  await node.session.insert({ device: "root.t.later", times: [1], columns });
+  const select = "SELECT s AS s, d AS d, t AS t, b AS b FROM root.t.later";
+  await write(select);
+  const { rows, metadata } = await read();
+  expect(rows).toMatchObject([{ s: "a", d: new Date("2026-12-31"), t: new Date(7) }]);
+  expect(metadata.schema.at(-1)).toMatchObject({ type: "BYTE_ARRAY", converted_type: undefined });
+  const printedAs = async (format: "csv" | "json") => {
+    const printed = new Printed();
+    await runStatement(node.session, select, printed.options(format), new AbortController().signal);
+    return printed.answers;
+  };
+  expect(await printedAs("csv")).toBe(
+    "Time,s,d,t,b\n1970-01-01T00:00:00.001Z,a,2026-12-31,1970-01-01T00:00:00.007Z,0xff00\n",
+  );
+  expect(await printedAs("json")).toBe('{"Time":1,"s":"a","d":"2026-12-31","t":7,"b":"0xff00"}\n');
+});

@@ -38,3 +38,10 @@ export function firstNonDate(column: Column): number | undefined {
   if (column.type !== DataType.INT32) return undefined;
   return column.values.find((value, row) => hasBit(column.present, row) && !isDate(value));
 }
+
+const DAY_MS = 86_400_000;
+
+/** Days since 1970 of a DATE such as 20261231. */
+export function daysOf(date: number): number {
+  return Date.UTC(Math.floor(date / 10_000), (Math.floor(date / 100) % 100) - 1, date % 100) / DAY_MS;
+}

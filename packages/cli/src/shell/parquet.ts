@@ -1,6 +1,6 @@
 import { type Precision, RingtideError } from "@ringtide/common";
-import { type ParquetColumn, RowWriter, timeColumn, valueColumn } from "@ringtide/parquet";
-import { timeAt, valuesIn } from "@ringtide/tsfile";
+import { type ParquetColumn, RowWriter, timeColumn, type Values, valueColumn } from "@ringtide/parquet";
+import { type Column, daysOf, timeAt, valuesIn } from "@ringtide/tsfile";
 import { type Append, writeWhole } from "../whole-file.ts";
 import type { Rows } from "./format.ts";
 import type { Print } from "./statement.ts";
@@ -29,10 +29,18 @@ async function writeRows(result: Rows, precision: Precision, append: Append, sig
   for await (const { rows, times, columns } of result.batches()) {
     signal.throwIfAborted();
     const ticks = times && Array.from({ length: rows }, (_, row) => timeAt(times, row));
-    await writer.add(rows, [...(ticks === undefined ? [] : [ticks]), ...columns.map(valuesIn)]);
+    await writer.add(rows, [
+      ...(ticks === undefined ? [] : [ticks]),
+      ...columns.map((column, at) => valuesOf(column, result.columns[at]?.type)),
+    ]);
   }
   await writer.end();
   return writer.rows;
+}
+
+function valuesOf(column: Column, type: string | undefined): Values {
+  const values = valuesIn(column);
+  return type === "DATE" ? values.map((date) => (date === null ? null : daysOf(Number(date)))) : values;
 }
 
 function columnsOf({ columns, hasTime }: Rows, precision: Precision): readonly ParquetColumn[] {
@@ -41,7 +49,8 @@ function columnsOf({ columns, hasTime }: Rows, precision: Precision): readonly P
   const values = columns.map(({ name, type }) => {
     const unique = uniqueIn(names, name);
     names.add(unique);
-    return valueColumn(unique, type);
+    if (type === "TIMESTAMP") return { ...timeColumn(unique, precision), repetition_type: "OPTIONAL" as const };
+    return valueColumn(unique, type === "STRING" ? "TEXT" : type);
   });
   return [...(hasTime ? [time] : []), ...values];
 }

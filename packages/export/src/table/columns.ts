@@ -5,6 +5,7 @@ import {
   type Column,
   canWiden,
   DataType,
+  daysOf,
   isMeaning,
   type Meaning,
   type SeriesTypeName,
@@ -12,7 +13,7 @@ import {
   valuesIn,
 } from "@ringtide/tsfile";
 import type { Siblings } from "./rows.ts";
-import { daysOf, microsOf } from "./times.ts";
+import { microsOf } from "./times.ts";
 
 /** Readers know no difference between STRING and TEXT. */
 type ColumnType = Exclude<SeriesTypeName, "STRING">;

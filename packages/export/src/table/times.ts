@@ -27,13 +27,6 @@ export function msAbove(micros: bigint): number {
   return Number(floorDivided(micros + MICROS_IN_MS - 1n, MICROS_IN_MS));
 }
 
-const DAY_MS = 86_400_000;
-
-/** Days since 1970 of a DATE such as 20261231. */
-export function daysOf(date: number): number {
-  return Date.UTC(Math.floor(date / 10_000), (Math.floor(date / 100) % 100) - 1, date % 100) / DAY_MS;
-}
-
 function floorDivided(value: bigint, by: bigint): bigint {
   return value >= 0n ? value / by : -((-value + by - 1n) / by);
 }
