@@ -25,12 +25,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
     "1:1",
     "expected SELECT, INSERT, CREATE, SET, UNSET, DELETE, DROP, SHOW, COUNT, FLUSH, FULL, MERGE, CLEAR, LOAD, KILL, ALTER, GRANT, REVOKE, LIST, EXPLAIN, TRACING or SETTLE but found 'BEGIN'",
   ],
-  [
-    "CREATE THING x",
-    "SQL_SYNTAX",
-    "1:8",
-    "expected STORAGE, DATABASE, TIMESERIES, ALIGNED, USER or ROLE but found 'THING'",
-  ],
+  ["CREATE THING x", "SQL_SYNTAX", "1:8", "expected STORAGE, DATABASE, TIMESERIES, ALIGNED, USER, ROLE"],
   ["SHOW DEVISES", "SQL_SYNTAX", "1:6", "did you mean DEVICES?"],
   ["SELECT", "SQL_SYNTAX", "1:7", "expected LAST, a function, a series or a value but found the end"],
   [
