@@ -12,6 +12,8 @@ const SYNC_SEEDS = amount(4, 200);
 const EXPORT_SEEDS = amount(2, 200);
 /** Of a cluster of which backups are made. */
 const BACKUP_SEEDS = amount(2, 200);
+/** Of a cluster that runs continuous queries. */
+const CONTINUOUS_SEEDS = amount(3, 200);
 /** A seed takes about four seconds of one core when the machine is also doing other work. */
 const LIMIT_MS = 20_000;
 
@@ -50,4 +52,10 @@ it(
   `${BACKUP_SEEDS} seeds with backups and tidyings restore all that was acknowledged`,
   () => keepsPromises("--backup", "--seeds", String(BACKUP_SEEDS)),
   BACKUP_SEEDS * 3 * LIMIT_MS,
+);
+
+it(
+  `${CONTINUOUS_SEEDS} seeds with continuous queries write each window as the model has it`,
+  () => keepsPromises("--continuous", "--seeds", String(CONTINUOUS_SEEDS)),
+  CONTINUOUS_SEEDS * LIMIT_MS,
 );

@@ -1,6 +1,7 @@
 import { AGE_MUTATIONS } from "./catalogue/ages.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
+import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
@@ -32,6 +33,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SYNC_MUTATIONS,
   ...EXPORT_MUTATIONS,
   ...BACKUP_MUTATIONS,
+  ...CONTINUOUS_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];

@@ -121,6 +121,17 @@ export const BACKUP_FLOORS: Floors = {
   "program paused": 450,
 };
 
+/** The same for seeds with continuous queries. */
+export const CONTINUOUS_FLOORS: Floors = {
+  "window compared": 60_000,
+  assignment: 800,
+  kill: 100,
+  partition: 50,
+  "leader transfer": 100,
+  "clock jump": 200,
+  "pause before the write of a run": 80,
+};
+
 /** With fewer seeds, chance decides what happens at all. */
 const SEEDS_FOR_FLOORS = 100;
 

@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import { BACKUP_FLOORS, Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
+import { BACKUP_FLOORS, CONTINUOUS_FLOORS, Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
@@ -10,7 +10,13 @@ const DEFAULT_SEEDS = 500;
 /** Exit code for a wrong command line or an error of this program. 1 says that a seed failed. */
 const EXIT_MISTAKE = 2;
 
-const FLOORS_BY_FLAG = { sync: SYNC_FLOORS, export: EXPORT_FLOORS, backup: BACKUP_FLOORS, compare: undefined };
+const FLOORS_BY_FLAG = {
+  sync: SYNC_FLOORS,
+  export: EXPORT_FLOORS,
+  backup: BACKUP_FLOORS,
+  continuous: CONTINUOUS_FLOORS,
+  compare: undefined,
+};
 
 const args = yargs(process.argv.slice(2))
   .scriptName("npm run sim --")
@@ -23,7 +29,9 @@ const args = yargs(process.argv.slice(2))
   .option("compare", { type: "boolean", describe: "replicas are compared all the time, in every seed" })
   .option("export", { type: "boolean", describe: "a cluster a seed, whose rows are exported to tables" })
   .option("backup", { type: "boolean", describe: "a cluster a seed, of which backups are made, tidied and restored" })
+  .option("continuous", { type: "boolean", describe: "a cluster a seed, which runs continuous queries" })
   .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
+  .conflicts("continuous", ["sync", "compare", "export", "backup"])
   .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "plants this bug first; exit code 1 says that it was caught" })
   .option("list-mutations", { type: "boolean", describe: "prints the names of all planted bugs", default: false })
@@ -44,7 +52,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export", "backup"] as const).find((name) => args[name] === true);
+const flagged = (["sync", "compare", "export", "backup", "continuous"] as const).find((name) => args[name] === true);
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);

@@ -6,7 +6,7 @@ import { DifferenceCheck } from "./checks/difference-check.ts";
 import { Violation } from "./checks/violation.ts";
 import type { Coverage } from "./coverage.ts";
 import { FAULT_KINDS, type FaultKind, type Scene } from "./faults/fault.ts";
-import { makeElastic, Nemesis } from "./faults/nemesis.ts";
+import { type FaultPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
 import { Troubles } from "./faults/troubles.ts";
 import { compareReplicas, isSettled, restsEvenly, whatIsMissing } from "./quiet-point.ts";
 import type { SimCluster } from "./sim-cluster.ts";
@@ -29,13 +29,20 @@ export interface PlainFaultsOptions {
   readonly say: (line: string) => void;
   /** Nodes join and leave, so that groups split and move. */
   readonly isElastic: boolean;
+  /** Left out: some kinds of faults, at a random pace. */
+  readonly plan?: FaultPlan;
+}
+
+function drawPlainPlan(random: SeededRandom): FaultPlan {
+  const kinds = FAULT_KINDS.filter((kind) => !NOT_HERE.includes(kind) && random.chance(0.4));
+  return { kinds: kinds.length > 0 ? kinds : ["kill"], meanGapMs: random.between(2000, 8000) };
 }
 
 export function plainNemesis(
   cluster: SimCluster,
   random: SeededRandom,
   join: Scene["join"],
-  { coverage, say, isElastic }: PlainFaultsOptions,
+  { coverage, say, isElastic, plan = drawPlainPlan(random) }: PlainFaultsOptions,
 ): Nemesis {
   const scene: Scene = {
     ...{ cluster, random, say, join },
@@ -50,8 +57,6 @@ export function plainNemesis(
       throw violation;
     },
   };
-  const kinds = FAULT_KINDS.filter((kind) => !NOT_HERE.includes(kind) && random.chance(0.4));
-  const plan = { kinds: kinds.length > 0 ? kinds : ["kill" as const], meanGapMs: random.between(2000, 8000) };
   return new Nemesis(scene, isElastic ? makeElastic(plan) : plan);
 }
 

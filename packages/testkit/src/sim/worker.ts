@@ -1,6 +1,7 @@
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
+import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
@@ -13,6 +14,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   sync: runSyncSeed,
   export: runExportSeed,
   backup: runBackupSeed,
+  continuous: runContinuousSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

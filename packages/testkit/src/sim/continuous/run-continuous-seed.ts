@@ -1,0 +1,145 @@
+import type { Session } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { sleep } from "@ringtide/common";
+import { EPOCH_MS } from "../../ports/sim-clock.ts";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { Violation } from "../checks/violation.ts";
+import { Coverage } from "../coverage.ts";
+import type { FaultKind } from "../faults/fault.ts";
+import {
+  type PlainFaultsOptions,
+  plainNemesis,
+  RECOVERY_LIMIT_MS,
+  settle,
+  splitGroups,
+  supervise,
+  traceWorld,
+} from "../plain-cluster.ts";
+import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { SimCluster } from "../sim-cluster.ts";
+import type { SimNode } from "../sim-node.ts";
+import { RunnerFaults } from "./runner-faults.ts";
+import { DEVICES, SourceModel, WINDOW_MS, windowAt } from "./source-model.ts";
+
+const FAULTS_MS = 60_000;
+const LIMIT_MS = 120_000;
+/** Nodes join and leave in one of this many seeds. */
+const ELASTIC_EVERY = 3;
+const KINDS: readonly FaultKind[] = [
+  ...(["kill", "kill", "kill", "power loss", "power loss of all", "clean restart", "pause"] as const),
+  ...(["partition", "one-way partition", "isolated node", "reset connections", "slow link"] as const),
+  ...(["leader transfer", "leader transfer"] as const),
+];
+
+/** Each writes the sums of `root.SOURCE.*` to `root.NAME.*`, and reads each window in `windows` runs. */
+const QUERIES = [
+  { name: "whole", source: "known", windows: 1, policy: "BLOCKED" },
+  { name: "once", source: "live", windows: 1, policy: "BLOCKED" },
+  { name: "again", source: "live", windows: 4, policy: "BLOCKED" },
+  { name: "longer", source: "live", windows: 6, policy: "BLOCKED" },
+  { name: "newest", source: "live", windows: 1, policy: "DISCARD" },
+] as const;
+
+/** The rows of `root.known` are there before their time: one in each window, with a value that tells which. */
+const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDOW_MS + device.charCodeAt(1) * 1000;
+
+/** Runs a cluster with continuous queries under faults, and compares each window of their targets. Never rejects. */
+export async function runContinuousSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const random = new SeededRandom(seed);
+  const coverage = new Coverage();
+  const cluster = new SimCluster({ seed });
+  for (const node of cluster.nodes) supervise(cluster, node);
+  traceWorld(cluster, options.trace);
+  const say = (line: string) => options.trace?.(`--- ${line}`);
+  const plan = { kinds: KINDS, meanGapMs: random.between(1500, 5000) };
+  let failure: SeedFailure | undefined;
+  try {
+    await story(cluster, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 0 });
+  } catch (error) {
+    failure = failureOf(seed, error);
+  }
+  const { nowMs: virtualMs, eventCount: events, trace } = cluster.world.scheduler;
+  const operations = coverage.get("window compared");
+  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+}
+
+async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
+  const { coverage } = faults;
+  const wallMs = () => EPOCH_MS + cluster.world.nowMs;
+  const state = () => cluster.nodes[0]?.node?.cluster.metaState;
+  const model = new SourceModel(wallMs);
+  await cluster.form();
+  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
+  await cluster.runUntil(() => cluster.nodes.every(isNew), LIMIT_MS, "the newest version is used");
+  const starts = Array.from({ length: FAULTS_MS / WINDOW_MS }, (_, at) => windowAt(wallMs()) + (at + 3) * WINDOW_MS);
+  await cluster.runFor(prepare((await cluster.runFor(cluster.connect(), LIMIT_MS)).session, starts), LIMIT_MS);
+  const stop = new AbortController();
+  const writer = async () => {
+    const [own, { session, process }] = [random.fork(), await cluster.connect()];
+    while (!stop.signal.aborted) {
+      await model.write(session, process.clock, own);
+      await sleep(process.clock, own.between(0, 400));
+    }
+  };
+  const work = Promise.all([writer(), writer()]);
+  work.catch(() => undefined); // its errors are handled below
+  const join = (node: SimNode, how: { readonly replace: boolean }) => {
+    node.renew(how);
+    supervise(cluster, node);
+    node.start();
+  };
+  const nemesis = plainNemesis(cluster, random.fork(), join, faults);
+  const parts = [nemesis, new RunnerFaults(cluster, random.fork(), faults)];
+  await cluster.run(3000);
+  for (const part of parts) part.start();
+  await cluster.run(FAULTS_MS);
+  for (const part of parts) part.stop();
+  stop.abort();
+  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  await settle(cluster);
+  const endMs = (starts.at(-1) ?? 0) + Math.max(...QUERIES.map(({ windows }) => windows)) * WINDOW_MS;
+  const isThrough = () => state()?.continuousQueries.every(({ progress }) => Number(progress.last) >= endMs) === true;
+  if (!(await cluster.world.scheduler.runUntil(isThrough, cluster.world.nowMs + RECOVERY_LIMIT_MS))) {
+    const progress = state()?.continuousQueries.map(({ order, node, progress }) => [order.name, node, progress]);
+    throw new Violation("continuous queries catch up", JSON.stringify(progress));
+  }
+  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  coverage.add("group that has split", splitGroups(cluster));
+  coverage.add("assignment", Math.max(...(state()?.continuousQueries ?? []).map(({ attempt }) => attempt)));
+  const { session } = await cluster.runFor(cluster.connect(), LIMIT_MS);
+  coverage.add("window compared", await cluster.runFor(compare(session, model, starts), LIMIT_MS));
+}
+
+async function prepare(session: Session, starts: readonly number[]): Promise<void> {
+  for (const device of DEVICES) {
+    const rows = starts.map((start) => `(${start}, ${knownValue(start, device)})`);
+    await session.execute(`INSERT INTO root.known.${device}(time, s) VALUES ${rows.join(", ")}`);
+    await session.execute(`CREATE TIMESERIES root.live.${device}.s DOUBLE`);
+    for (const { name } of QUERIES) await session.execute(`CREATE TIMESERIES root.${name}.${device}.s DOUBLE`);
+  }
+  for (const { name, source, windows, policy } of QUERIES)
+    await session.execute(
+      `CREATE CQ ${name} RESAMPLE EVERY ${WINDOW_MS}ms RANGE ${windows * WINDOW_MS}ms TIMEOUT POLICY ${policy}
+       BEGIN SELECT sum(s) INTO root.${name}.\${2}.s FROM root.${source}.* GROUP BY (${WINDOW_MS}ms) END`,
+    );
+}
+
+/** Returns how many windows there were. Each has all rows that were acknowledged when its last run was due. */
+async function compare(session: Session, model: SourceModel, starts: readonly number[]): Promise<number> {
+  let compared = 0;
+  for (const { name, source, windows, policy } of QUERIES)
+    for (const device of DEVICES) {
+      const rows = await (await session.execute(`SELECT s FROM root.${name}.${device}`)).toArray();
+      const sums = new Map(rows.map(({ time, values }) => [Number(time), Number(values[0])]));
+      for (const start of policy === "DISCARD" ? starts.filter((one) => sums.has(one)) : starts) {
+        const sum = sums.get(start) ?? 0;
+        const expected = knownValue(start, device);
+        const differs = sum === expected ? undefined : `${sum} is not ${expected}`;
+        const wrong = source === "known" ? differs : model.judge(device, start, sum, start + windows * WINDOW_MS);
+        if (wrong !== undefined)
+          throw new Violation("each window equals the model's", `root.${name}.${device} at ${start}: ${wrong}`);
+        compared++;
+      }
+    }
+  return compared;
+}
