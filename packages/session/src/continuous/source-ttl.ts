@@ -1,24 +1,25 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import { isPrefixPath, PathPattern } from "@ringtide/common";
+import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import type { SelectStatement } from "@ringtide/sql";
 
-/** After this time all points have expired that the query may read. Undefined: some never do. */
+/** After this time all points have expired that the query may read. Undefined: some may never do. */
 export function longestTtlMs(
   select: SelectStatement,
   { ttls, storageGroups }: Pick<ClusterFront["metaState"], "ttls" | "storageGroups">,
 ): number | undefined {
   if (ttls.length === 0) return undefined;
-  const prefixes = new Set(readPaths(select).map((path) => new PathPattern(path).exactPrefix.join(".") || "root"));
-  let longest: number | undefined;
-  for (const prefix of prefixes)
+  const ttlOf = ttlFinder(ttls);
+  let longest = 0;
+  for (const path of readPaths(select)) {
+    const { exactPrefix, isExact } = new PathPattern(path);
+    const prefix = (isExact ? exactPrefix.slice(0, -1) : exactPrefix).join(".") || "root";
     for (const group of storageGroups) {
       if (!isPrefixPath(group, prefix) && !isPrefixPath(prefix, group)) continue;
       const top = group.length > prefix.length ? group : prefix;
-      const above = ttls.filter(({ path }) => isPrefixPath(path, top));
-      if (above.length === 0) return undefined;
-      const below = ttls.filter(({ path }) => isPrefixPath(top, path));
-      longest = Math.max(longest ?? 0, ...[...above, ...below].map(({ ttlMs }) => ttlMs));
+      for (const device of [top, `${top}.*`]) longest = Math.max(longest, ttlOf(device) ?? FOREVER_MS);
+      for (const { path, ttlMs } of ttls) if (isPrefixPath(top, ttlTopOf(path))) longest = Math.max(longest, ttlMs);
     }
-  return longest;
+  }
+  return longest === 0 || longest === FOREVER_MS ? undefined : longest;
 }
