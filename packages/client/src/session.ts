@@ -34,6 +34,8 @@ export interface ExecuteOptions {
 export interface InsertOptions {
   /** Stops waiting. The insert may take effect nevertheless. */
   readonly signal?: AbortSignal;
+  /** Devices that the insert creates are aligned. */
+  readonly aligned?: boolean;
 }
 
 /** Rows of one device: a tablet, or the input of `tabletFromArrays`. */
@@ -84,6 +86,7 @@ interface Insertion extends Content {
   /** The first device. The insert is sent to the leader of its group. */
   readonly device: string;
   readonly signal: AbortSignal | undefined;
+  readonly aligned: boolean;
 }
 
 /** A session with the cluster. Make it with `connect`. */
@@ -237,7 +240,14 @@ export class Session {
     const window = this.#window;
     await window.enter(sizeBytes);
     const sequence = this.#sequences.next();
-    const insertion = { sequence, sizeBytes, device, signal: options.signal, ...content };
+    const insertion = {
+      sequence,
+      sizeBytes,
+      device,
+      signal: options.signal,
+      aligned: options.aligned === true,
+      ...content,
+    };
     try {
       return await withRetries(policy, {
         preferred: () => this.#hints.get(device),
@@ -255,8 +265,8 @@ export class Session {
 
   async #insert(link: NodeLink, insertion: Insertion, retry: boolean): Promise<{ readonly affected: number }> {
     const { session } = this.#settings;
-    const { sequence, blocks, raw } = insertion;
-    const request = { session, sequence, acknowledged: this.#sequences.acknowledged, retry, blocks, raw };
+    const { sequence, blocks, raw, aligned } = insertion;
+    const request = { session, sequence, acknowledged: this.#sequences.acknowledged, retry, blocks, raw, aligned };
     const response = await this.#answered(link, request, insertion);
     this.#follow(insertion.device, response.redirect, link);
     if (response.error !== null) throw errorFromWire(response.error);

@@ -176,8 +176,8 @@ export class SessionService {
     return execute(statement, { ...this.#executors, session, request, now });
   }
 
-  insert(session: Session, numbering: Numbering | undefined, blocks: readonly DeviceBlock[]) {
-    return this.#insertBlocks(session, session.request(numbering), blocks);
+  insert(session: Session, numbering: Numbering | undefined, blocks: readonly DeviceBlock[], isAligned = false) {
+    return this.#insertBlocks(session, session.request(numbering), blocks, isAligned);
   }
 
   #insertBlocks(

@@ -1741,6 +1741,7 @@ export const ringtide = $root.ringtide = (() => {
             InsertRequest.prototype.retry = false;
             InsertRequest.prototype.blocks = $util.emptyArray;
             InsertRequest.prototype.raw = $util.emptyArray;
+            InsertRequest.prototype.aligned = false;
 
             InsertRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1763,6 +1764,8 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.raw != null && message.raw.length)
                     for (let i = 0; i < message.raw.length; ++i)
                         $root.ringtide.v1.RawTablet.encode(message.raw[i], writer.uint32(50).fork(), _depth + 1).ldelim();
+                if (message.aligned != null && $Object.hasOwnProperty.call(message, "aligned") && message.aligned !== false)
+                    writer.uint32(56).bool(message.aligned);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1846,6 +1849,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.raw && message.raw.length))
                                 message.raw = [];
                             message.raw.push($root.ringtide.v1.RawTablet.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.aligned = value;
+                            else
+                                delete message.aligned;
                             continue;
                         }
                     }

@@ -163,6 +163,8 @@ export interface InsertRequest {
   readonly retry: boolean;
   readonly blocks: readonly DeviceBlock[];
   readonly raw: readonly RawTablet[];
+  /** Devices that the insert creates are aligned. */
+  readonly aligned: boolean;
 }
 export const InsertRequest: MessageType<InsertRequest> = messageType("InsertRequest", ringtide.v1["InsertRequest"] as never);
 

@@ -127,7 +127,7 @@ export class InsertStream {
       const blocks = request.blocks.map((block) => ({ ...block, meanings: meaningsOf(block.device, block.meanings) }));
       const all =
         raw.length === 0 ? blocks : [...blocks, ...(await encodeRaw(raw, clock, cluster.metaState.encoderVersion))];
-      const { affected, redirect } = await sessions.insert(session, request, all);
+      const { affected, redirect } = await sessions.insert(session, request, all, request.aligned);
       calls.inserted(sinceMs, affected);
       return { sequence: request.sequence, affected, redirect: redirectTo(cluster, redirect) };
     } catch (error) {
