@@ -24,6 +24,7 @@ function parsed(type: string, text: string): Value {
   if (type === "BOOLEAN") return text === "true";
   if (type === "INT32" || type === "DATE") return Number(text);
   if (type === "INT64" || type === "TIMESTAMP") return BigInt(text);
+  if (type === "BLOB") return `0x${text}`;
   if (type === "FLOAT") return Buffer.from(text, "hex").readFloatBE();
   return type === "DOUBLE" ? Buffer.from(text, "hex").readDoubleBE() : text;
 }
@@ -38,7 +39,7 @@ export function expectedIn(path: string, database = "db"): Series {
   const lines = zstdDecompressSync(readFileSync(path)).toString().split("\n");
   for (const line of lines.filter((one) => one !== "")) {
     const [named, measurement, type, time, value] = JSON.parse(line) as Line;
-    if (type === "BLOB" || type === "OBJECT") continue;
+    if (type === "OBJECT") continue;
     const device =
       typeof named === "string"
         ? deviceOf([named], undefined, database)

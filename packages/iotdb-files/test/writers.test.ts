@@ -15,7 +15,7 @@ it.each(named(/^(?!0\.11\.|.*-(?:open|edges|misread|times-\w+)$)/))(
   async (name) => {
     const { series, missed } = await read(name);
     expect(differences(series, expected(name))).toEqual([]);
-    expect(missed.filter((one) => !/ (?:BLOB|OBJECT)$/.test(one))).toEqual([]);
+    expect(missed.filter((one) => !one.endsWith(" OBJECT"))).toEqual([]);
   },
 );
 
@@ -29,9 +29,12 @@ it.each(named(/-edges$/))("reads NaN and the least and greatest numbers in %s", 
 it.each(named(/-misread$/))("reads what IoTDB reads in %s, whose writer has changed values", async (name) => {
   const { series, missed } = await read(name, { recovers: true });
   // REGULAR cannot hold values that repeat. What is made of them has more values than times.
-  expect(missed.filter((one) => !/_REGULAR_|BLOB$/.test(one))).toEqual([]);
+  expect(missed.filter((one) => !one.includes("_REGULAR_"))).toEqual([]);
   // Where the writer for Python has made wild values of 64 bits itself, nothing says which form of SPRINTZ they have.
-  const garbled = name.startsWith("python") ? /(?:common|mild)\.(?:DOUBLE|INT64)_SPRINTZ_/ : /_REGULAR_/;
+  // Its reader ends a BLOB at a zero.
+  const garbled = name.startsWith("python")
+    ? /(?:common|mild)\.(?:DOUBLE|INT64)_SPRINTZ_|: 0x00ff00, and/
+    : /_REGULAR_/;
   expect(differences(series, expected(name)).filter((one) => !garbled.test(one))).toEqual([]);
 });
 

@@ -12,14 +12,21 @@ import { HOST, PORTS, RELEASES, type Release, type Settings } from "./releases.t
 export interface Folder {
   readonly name: string;
   readonly release: Release;
-  readonly kind: "" | "merged" | "us";
+  readonly kind: "" | "merged" | "us" | "properties";
 }
 
 export const FOLDERS: readonly Folder[] = RELEASES.flatMap((release) =>
-  (["", "merged", "us"] as const).map((kind) => ({ name: release.name + (kind && `-${kind}`), release, kind })),
-).filter(({ name }) => name !== "1.0.1-us");
+  (["", "merged", "us", "properties"] as const).map((kind) => ({
+    name: release.name + (kind && `-${kind}`),
+    release,
+    kind,
+  })),
+).filter(({ name }) => name !== "1.0.1-us" && name !== "1.0.1-properties");
 
 const KEPT = "data/**/{*.tsfile,*.resource,*.mods,*.mods2,system.properties,*-system.properties}";
+const OF_SCHEMA = "data/**/{mlog.bin,tlog.txt,mtree.snapshot,tlog.txt.snapshot}";
+/** The default for schema regions, which leaves snapshots. */
+const RATIS = "org.apache.iotdb.consensus.ratis.RatisConsensus";
 const OPENED = ["java.lang", "java.nio", "java.io", "java.net", "java.util", "java.util.concurrent", "sun.nio.ch"];
 
 async function freePorts(): Promise<number[]> {
@@ -152,6 +159,10 @@ async function compact(server: Server, release: Release, home: string): Promise<
 }
 
 async function fill(server: Server, { release, kind }: Folder, home: string): Promise<string[]> {
+  if (kind === "properties") {
+    await server.start(false, { schema_region_consensus_protocol_class: RATIS });
+    return server.ask(statementsOf("properties.sql", release));
+  }
   await server.start(false, kind === "us" ? { timestamp_precision: "us" } : {});
   const tree = await server.ask(statementsOf(kind === "us" ? "microseconds.sql" : "tree.sql", release));
   if (kind === "merged") {
@@ -177,6 +188,7 @@ export async function makeFolder(folder: Folder, root: string, work: string): Pr
   const server = new Server(release, work, await compile(["client"], jars, join(work, "classes")), await freePorts());
   const points = await fill(server, folder, work).finally(() => server.stop());
   rmSync(to, { recursive: true, force: true });
-  for (const file of globSync(KEPT, { cwd: work })) cpSync(join(work, file), join(to, file));
+  for (const file of globSync(folder.kind === "properties" ? [KEPT, OF_SCHEMA] : KEPT, { cwd: work }))
+    cpSync(join(work, file), join(to, file));
   writeExpected(join(to, "expected.zst"), points);
 }

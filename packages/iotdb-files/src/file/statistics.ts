@@ -28,7 +28,7 @@ const TYPES: Readonly<Record<number, FileType>> = {
   6: type("VECTOR", undefined, 0),
   8: type("TIMESTAMP", DataType.INT64, 40),
   9: type("DATE", DataType.INT32, 24),
-  10: type("BLOB", undefined, 0),
+  10: type("BLOB", DataType.BLOB, 0),
   11: type("STRING", DataType.TEXT, 0, 4),
   12: type("OBJECT", undefined, 0),
 };

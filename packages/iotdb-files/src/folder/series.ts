@@ -1,5 +1,13 @@
 import { type Disk, RingtideError } from "@ringtide/common";
-import { type Column, type ColumnBatch, DataType, filterRows, presenceBytes } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  DataType,
+  filterRows,
+  isMeaning,
+  type Meaning,
+  presenceBytes,
+} from "@ringtide/tsfile";
 import type { Chunk } from "../file/chunk.ts";
 import { type ReadOptions, TsFile } from "../file/tsfile.ts";
 import { type Deleted, Deletions } from "./deletions.ts";
@@ -13,6 +21,8 @@ export interface Points {
   /** They ascend. Several series may share them. */
   readonly times: BigInt64Array;
   readonly column: Column;
+  readonly meaning: Meaning | undefined;
+  readonly isAligned: boolean;
 }
 
 export type Found =
@@ -59,7 +69,11 @@ export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions
           yield { is: "foreign", path: `${device.path}.${measurement}`, type: chunk.type.name };
         else {
           const left = without(item, last.deleted);
-          if (left.times.length > 0) yield { is: "points", device: device.path, measurement, ...left };
+          const kind = {
+            meaning: isMeaning(chunk.type.name) ? chunk.type.name : undefined,
+            isAligned: chunk.has === "values",
+          };
+          if (left.times.length > 0) yield { is: "points", device: device.path, measurement, ...left, ...kind };
         }
       }
     }

@@ -1,0 +1,108 @@
+import { join } from "node:path";
+import { asRingtideError, type Disk, type DiskFile, hasCode } from "@ringtide/common";
+import type { Input } from "../encodings/input.ts";
+import { Window } from "../file/window.ts";
+import { ownNode } from "../folder/names.ts";
+import { readSchemaLog } from "./log.ts";
+import { type Noted, type NotedSeries, pairsIn } from "./parts.ts";
+import { readSchemaSnapshot } from "./snapshot.ts";
+
+/** What a data folder says of a series, by its name here. */
+export interface FoundProperties {
+  readonly is: "properties";
+  readonly path: string;
+  readonly alias: string | undefined;
+  readonly tags: ReadonlyMap<string, string>;
+  readonly attributes: ReadonlyMap<string, string>;
+}
+
+/** Properties that the folder may have, and that cannot be read. */
+interface Unread {
+  readonly is: "unread";
+  readonly path: string;
+  readonly reason: string;
+}
+
+type Found = FoundProperties | Unread;
+
+/** From a folder that a user names to the one that has `system`. */
+const HOMES = ["", "data", "datanode", "data/datanode"];
+const NONE: ReadonlyMap<string, string> = new Map();
+
+/** The aliases, tags and attributes in these data folders. TsFiles have none. */
+export async function* propertiesIn(disk: Disk, sources: readonly string[]): AsyncGenerator<Found> {
+  for (const source of sources) {
+    if ((await disk.stat(source))?.isDirectory !== true) continue;
+    for (const home of HOMES.map((below) => join(source, below))) {
+      const schema = join(home, "system/schema");
+      const names = await namesIn(disk, schema);
+      if (names.includes("mtree-1.snapshot.bin"))
+        yield { is: "unread", path: schema, reason: "snapshots of the schema are not read before release 1.0" };
+      if (names.includes("mlog.bin"))
+        yield* withTags(disk, join(schema, "mlog.bin"), readSchemaLog, join(schema, "tlog.txt"));
+      for (const database of names.filter((name) => name.startsWith("root.")))
+        for (const region of await namesIn(disk, join(schema, database))) yield* ofRegion(disk, home, database, region);
+    }
+  }
+}
+
+/** None where there is no such folder. */
+async function namesIn(disk: Disk, directory: string): Promise<readonly string[]> {
+  return (await disk.stat(directory))?.isDirectory === true ? await disk.list(directory) : [];
+}
+
+/** The folder of a region's consensus ends with its number, and has snapshots that are named `TERM_INDEX`. */
+async function* ofRegion(disk: Disk, home: string, database: string, region: string): AsyncGenerator<Found> {
+  const all = join(home, "consensus/schema_region");
+  const ending = Number(region).toString(16).padStart(8, "0");
+  const group = (await namesIn(disk, all)).find((name) => name.endsWith(ending));
+  const snapshots = join(all, group ?? ending, "sm");
+  const indexOf = (name: string) => Number(/^\d+_(\d+)$/.exec(name)?.[1] ?? -1);
+  const [newest] = (await namesIn(disk, snapshots))
+    .filter((name) => indexOf(name) >= 0)
+    .sort((a, b) => indexOf(b) - indexOf(a));
+  if (newest === undefined) {
+    const path = join(home, "system/schema", database, region);
+    if (((await disk.stat(join(path, "tlog.txt")))?.sizeBytes ?? 0) > 0)
+      yield { is: "unread", path, reason: "IoTDB has left no snapshot of this schema region" };
+    return;
+  }
+  const read = (window: Window) => readSchemaSnapshot(window, database);
+  yield* withTags(disk, join(snapshots, newest, "mtree.snapshot"), read, join(snapshots, newest, "tlog.txt.snapshot"));
+}
+
+async function* withTags(
+  disk: Disk,
+  path: string,
+  read: (window: Window) => Promise<NotedSeries>,
+  tagsPath: string,
+): AsyncGenerator<Found> {
+  const files: DiskFile[] = [];
+  const open = async (name: string) => {
+    const file = await disk.open(name, "read");
+    files.push(file);
+    return new Window(file, await file.sizeBytes());
+  };
+  try {
+    const all = [...(await read(await open(path)))];
+    const tags = await open(tagsPath);
+    // In this order, the file of tags is read once.
+    for (const [series, noted] of all.sort(([, a], [, b]) => (a.tagsAt ?? 0) - (b.tagsAt ?? 0)))
+      yield await propertiesOf(series, noted, tags).catch((error: unknown) => unread(series, error));
+  } catch (error) {
+    yield unread(path, error);
+  } finally {
+    for (const file of files) await file.close();
+  }
+}
+
+async function propertiesOf(path: string, { alias, tagsAt }: Noted, window: Window): Promise<FoundProperties> {
+  const both = (input: Input) => ({ tags: pairsIn(input), attributes: pairsIn(input) });
+  const pairs = tagsAt === undefined ? { tags: NONE, attributes: NONE } : (await window.parse(tagsAt, both)).value;
+  return { is: "properties", path, alias: alias && ownNode(alias), ...pairs };
+}
+
+function unread(path: string, error: unknown): Unread {
+  if (!hasCode(error, "FRAME_MALFORMED", "FORMAT_UNKNOWN", "DISK_NOT_FOUND", "DISK_DENIED", "DISK_IO")) throw error;
+  return { is: "unread", path, reason: asRingtideError(error).message };
+}

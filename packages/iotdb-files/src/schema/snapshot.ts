@@ -1,0 +1,59 @@
+import { RingtideError } from "@ringtide/common";
+import { type Input, malformed } from "../encodings/input.ts";
+import type { Window } from "../file/window.ts";
+import { ownNode } from "../folder/names.ts";
+import { type Noted, NotedSeries, nameIn, offsetIn, ownPathOf, pairsIn, textOrNone } from "./parts.ts";
+
+/** The kinds of nodes, by IoTDB's numbers. */
+const Kind = { INNER: 0, DATABASE: 1, SERIES: 2, DEVICE: 3, DATABASE_AND_DEVICE: 4, VIEW: 5 } as const;
+const VERSION_BYTES = 1;
+/** The number of a template, and whether it is used. A device then says whether it is aligned. */
+const TEMPLATE_BYTES = 5;
+/** Type, encoding and compression. */
+const TYPE_BYTES = 3;
+
+interface Node {
+  readonly name: string;
+  readonly children: number;
+  readonly noted?: Noted;
+}
+
+/** Reads `mtree.snapshot` of a schema region from release 1.0 on: the tree of a database, each node before its children. */
+export async function readSchemaSnapshot(window: Window, database: string): Promise<NotedSeries> {
+  const series = new NotedSeries();
+  const above: { readonly path: string; left: number }[] = [];
+  let at = VERSION_BYTES;
+  do {
+    const { value: node, end } = await window.parse(at, nodeIn);
+    at = end;
+    const parent = above.at(-1);
+    const path = parent === undefined ? ownPathOf(database) : `${parent.path}.${ownNode(node.name)}`;
+    if (parent !== undefined) parent.left--;
+    if (node.noted !== undefined) series.note(path, node.noted);
+    above.push({ path, left: node.children });
+    while (above.at(-1)?.left === 0) above.pop();
+  } while (above.length > 0);
+  return series;
+}
+
+function nodeIn(input: Input): Node {
+  const kind = input.byte();
+  if (kind === Kind.SERIES) return seriesIn(input);
+  // A view has its expression here, and nothing tells where that ends.
+  if (kind === Kind.VIEW) throw new RingtideError("FORMAT_UNKNOWN", "it has views: delete them in IoTDB first");
+  if (kind > Kind.VIEW) throw malformed(`no node begins with byte ${kind}`);
+  const [children, name] = [input.int32(), nameIn(input)];
+  if (children < 0) throw malformed("a length is negative");
+  input.bytes(TEMPLATE_BYTES + (kind === Kind.DEVICE || kind === Kind.DATABASE_AND_DEVICE ? 1 : 0));
+  return { name, children };
+}
+
+function seriesIn(input: Input): Node {
+  const name = nameIn(input);
+  nameIn(input); // once more
+  input.bytes(TYPE_BYTES);
+  pairsIn(input); // settings of its encoding
+  const noted = { alias: textOrNone(input), tagsAt: offsetIn(input) };
+  const isBeingDeleted = input.byte() === 1;
+  return { name, children: 0, ...(!isBeingDeleted && { noted }) };
+}

@@ -1,0 +1,57 @@
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { createDisk } from "@ringtide/common/node";
+import { expect, it, onTestFinished } from "vitest";
+import { propertiesIn } from "../src/index.ts";
+import { FIXTURES } from "./expected.ts";
+
+const folderOf = (release: string) => `${FIXTURES}/servers/${release}-properties`;
+
+async function linesIn(source: string): Promise<readonly string[]> {
+  const text = (pairs: ReadonlyMap<string, string>) => Array.from(pairs, (pair) => pair.join("=")).join();
+  const found = await Array.fromAsync(propertiesIn(createDisk(), [source]), (one) =>
+    one.is === "unread" ? one.reason : `${one.path} ${one.alias ?? "-"} (${text(one.tags)}) (${text(one.attributes)})`,
+  );
+  return found.sort();
+}
+
+/** What is left after test/compat/tsfiles/statements/properties.sql. */
+const OF_PUMP = [
+  "root.plant.pump.empty never () ()",
+  "root.plant.pump.heat temperature (unit=C) ()",
+  "root.plant.pump.late - () (note=温度)",
+  "root.plant.pump.speed rpm (hall=seven,unit=perMinute) (maker=x)",
+];
+
+function copyOf(release: string): string {
+  const copy = mkdtempSync(`${tmpdir()}/ringtide-test-`);
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  cpSync(folderOf(release), copy, { recursive: true });
+  return copy;
+}
+
+it("finds aliases, tags and attributes as they were last, and none of deleted series", async () => {
+  expect(await linesIn(`${folderOf("0.12.0")}/data`)).toEqual(OF_PUMP);
+  expect(await linesIn(folderOf("2.0.1-beta"))).toEqual([...OF_PUMP, "root.plant.truck.born birthday (kind=day1) ()"]);
+});
+
+it("names a schema region with tags that has no snapshot", async () => {
+  const copy = copyOf("2.0.1-beta");
+  rmSync(`${copy}/data/datanode/consensus`, { recursive: true });
+  expect(await linesIn(copy)).toEqual(["IoTDB has left no snapshot of this schema region"]);
+});
+
+it.each([
+  ["0.12.0", "mlog.bin"],
+  ["2.0.1-beta", "*0/sm/*/mtree.snapshot"],
+])("says so when the schema of %s is cut, and survives any changed byte", async (release, name) => {
+  const copy = copyOf(release);
+  const [path = ""] = globSync(`${copy}/**/${name}`);
+  const bytes = readFileSync(path);
+  writeFileSync(path, bytes.subarray(0, -3));
+  expect(await linesIn(copy)).toEqual(["the bytes end too early"]);
+  for (let at = 0; at < bytes.length; at += 7) {
+    writeFileSync(path, Uint8Array.from(bytes).with(at, 0xfe));
+    expect((await linesIn(copy)).length).toBeGreaterThan(0);
+  }
+});
