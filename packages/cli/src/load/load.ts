@@ -81,8 +81,7 @@ export class Load {
     for await (const found of this.#read(file, from)) {
       signal.throwIfAborted();
       if (found.is === "points") await this.#write(file, gathering.add(found));
-      else if (found.is === "foreign")
-        this.#miss("partly", `left out: ${found.path}: there is no type ${found.type} yet`);
+      else if (found.is === "foreign") this.#miss("partly", `left out: ${found.path}: there is no type ${found.type}`);
       else if (found.is === "damage") this.#miss("partly", `passed over: ${file.path}: ${found.error.message}`);
       else {
         await this.#write(file, gathering.take());

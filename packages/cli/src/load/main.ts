@@ -10,6 +10,7 @@ import { storageGroupsOf } from "../storage-groups.ts";
 import { dispose, shortName } from "./afterwards.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { Load, type Outcome } from "./load.ts";
+import { loadProperties } from "./load-properties.ts";
 import { type Place, Progress } from "./progress.ts";
 
 /* The program that load-tsfile.sh runs. */
@@ -104,7 +105,10 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     const missed = outcomes.filter((outcome) => outcome !== "loaded").length;
     const rest = missed === 0 ? "" : `; incomplete: ${counted(missed, "file")}`;
     process.stdout.write(`loaded ${counted(points, "point")} of ${counted(files.length, "file")}${rest}\n`);
-    if (missed > 0) process.exitCode = 1;
+    const { series, leftOut } = await loadProperties(sourcesOf(flags), { disk, session, signal, say });
+    if (series > 0)
+      process.stdout.write(`loaded aliases, tags or attributes of ${series.toLocaleString("en-US")} series\n`);
+    if (missed + leftOut > 0) process.exitCode = 1;
     await disposeAll(disk, flags, { files, outcomes }, signal);
   } catch (error) {
     throw explainRefusal(error, credentials);

@@ -9,6 +9,7 @@ import {
   decodedBytesOf,
   filterRows,
   MAX_TIME,
+  type Meaning,
   MIN_TIME,
   presenceBytes,
   setBit,
@@ -19,6 +20,10 @@ export interface Rows {
   readonly device: string;
   readonly measurements: readonly string[];
   readonly batch: ColumnBatch;
+  /** For series that the rows create, by measurement. */
+  readonly meanings?: ReadonlyMap<string, Meaning | undefined>;
+  /** For a device that they create. */
+  readonly isAligned?: boolean;
 }
 
 export function timesOf({ batch }: Pick<Rows, "batch">): BigInt64Array {
@@ -63,11 +68,13 @@ const MAX_COLUMNS = 256;
 /** Files have one series after the other. This makes rows of those with the same times, so that these are stored once. */
 export class Gathering {
   #device = "";
+  #isAligned = false;
+  #meanings = new Map<string, Meaning | undefined>();
   readonly #pages = new Map<string, ColumnBatch[]>();
   #sizeBytes = 0;
 
   /** Returns what had to make room for these points. */
-  add({ device, measurement, times, column }: Points): readonly Rows[] {
+  add({ device, measurement, times, column, meaning, isAligned }: Points): readonly Rows[] {
     const last = this.#pages.get(measurement)?.at(-1);
     const goesOn =
       last === undefined ||
@@ -78,6 +85,8 @@ export class Gathering {
     this.#pages.set(measurement, pages);
     pages.push(page);
     this.#device = device;
+    this.#isAligned = isAligned;
+    this.#meanings.set(measurement, meaning);
     this.#sizeBytes += decodedBytesOf(page);
     return before;
   }
@@ -99,13 +108,13 @@ export class Gathering {
       found.measurements.push(measurement);
       found.columns.push(batch.columns[1] as Column);
     }
+    const of = { device: this.#device, isAligned: this.#isAligned, meanings: this.#meanings };
+    this.#meanings = new Map();
     this.#pages.clear();
     this.#sizeBytes = 0;
     return Array.from(alike.values())
       .flat()
-      .map(({ batch, measurements, columns }) =>
-        withColumns({ device: this.#device, measurements, batch }, measurements, columns),
-      );
+      .map(({ batch, measurements, columns }) => withColumns({ ...of, measurements, batch }, measurements, columns));
   }
 }
 

@@ -7,7 +7,9 @@ import {
   countBits,
   type DataType,
   decodedBytesOf,
+  seriesTypeOf,
   sliceBatch,
+  storedType,
   tabletBatches,
   typeName,
   typeOf,
@@ -62,11 +64,18 @@ export class Writer {
       await this.#queue({ ...rows, batch: sliceBatch(batch, batch.rows >>> 1, batch.rows) });
       return;
     }
+    // An insert says for all its devices whether they are aligned.
+    if (this.#next[0]?.isAligned !== rows.isAligned) await this.#sendInTurn();
     this.#next.push(rows);
     this.#nextBytes += sizeBytes;
-    if (this.#nextBytes >= this.#insertBytes || this.#next.length >= MAX_TABLETS) this.#send();
-    while (this.#sent.size >= IN_FLIGHT) await Promise.race(this.#sent);
+    if (this.#nextBytes >= this.#insertBytes || this.#next.length >= MAX_TABLETS) await this.#sendInTurn();
     if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Resolves when there is room for the next insert. */
+  async #sendInTurn(): Promise<void> {
+    this.#send();
+    while (this.#sent.size >= IN_FLIGHT) await Promise.race(this.#sent);
   }
 
   /** Resolves when all that was added is acknowledged or left out. */
@@ -95,7 +104,7 @@ export class Writer {
     const [first] = all;
     if (first === undefined) return;
     try {
-      await this.#session.insert(all.flatMap(tabletsOf));
+      await this.#session.insert(all.flatMap(tabletsOf), { aligned: first.isAligned === true });
       this.points += all.reduce((sum, rows) => sum + pointsOf(rows), 0);
     } catch (cause) {
       const error = asRingtideError(cause);
@@ -137,11 +146,17 @@ export class Writer {
 }
 
 function tabletsOf(rows: Rows): readonly Tablet[] {
-  const { device, measurements, batch } = rows;
+  const { device, measurements, batch, meanings } = rows;
   for (const measurement of measurements) splitSeries(`${device}.${measurement}`);
+  const columns = batch.columns.slice(1);
+  const types = columns.map(({ type }, i) => {
+    const meant = seriesTypeOf({ type, meaning: meanings?.get(measurements[i] ?? "") });
+    // The values may have been widened for their series.
+    return storedType(meant) === type ? meant : type;
+  });
   return Array.from(
-    tabletBatches(timesOf(rows), batch.columns.slice(1)),
-    (one) => new Tablet(device, measurements, [one]),
+    tabletBatches(timesOf(rows), columns),
+    (one) => new Tablet(device, measurements, [one], undefined, types),
   );
 }
 

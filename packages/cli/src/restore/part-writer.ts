@@ -11,10 +11,12 @@ import {
   ttlsFor,
   ttlTopOf,
 } from "@ringtide/common";
-import { blockBatch, type Column, type ColumnBatch, sliceBatch, typeName } from "@ringtide/tsfile";
+import { blockBatch, type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
+import { hasProperties, upsertProperties } from "../load/properties.ts";
 import { batchOf, inPrecision, type Rows, withColumns } from "../load/rows.ts";
 import { Writer } from "../load/writer.ts";
 import { ttlsOf } from "../ttls.ts";
+import { createSeries, type RestoredSeries } from "./create-series.ts";
 
 interface PartWriterOptions {
   readonly session: Session;
@@ -29,7 +31,6 @@ interface PartWriterOptions {
 }
 
 type Of<Kind> = Extract<PartPiece, { readonly kind: Kind }>;
-type Series = Of<"series">["series"][number];
 
 const CREATIONS_AT_ONCE = 32;
 const MAX_WAITING_SERIES = 4096;
@@ -42,7 +43,7 @@ export class PartWriter {
   readonly #writer: Writer;
   readonly #leftOut = new Set<string>();
   /** Series that are still to be created. */
-  readonly #waiting: Series[] = [];
+  readonly #waiting: RestoredSeries[] = [];
   #series = 0;
 
   constructor(options: PartWriterOptions) {
@@ -62,7 +63,13 @@ export class PartWriter {
   async take(piece: Exclude<PartPiece, { kind: "loss" }>): Promise<void> {
     if (piece.kind === "storageGroup") return this.#createStorageGroup(piece);
     if (piece.kind === "ttl") return this.#tellOfTtl(piece);
-    if (piece.kind === "series") for (const one of piece.series) this.#waiting.push(one);
+    if (piece.kind === "series")
+      for (const one of piece.series)
+        this.#waiting.push({
+          ...one,
+          path: this.#renamed(`${one.device}.${one.measurement}`),
+          isAligned: piece.isAligned,
+        });
     if (piece.kind === "rows" || this.#waiting.length >= MAX_WAITING_SERIES) await this.#createWaiting();
     if (piece.kind === "rows") await this.#write(piece);
   }
@@ -117,19 +124,25 @@ export class PartWriter {
     await inLanes(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
   }
 
-  /** So it has its encoding and compression, and is there even without a row. */
-  async #create({ device, measurement, type, encoding, compression }: Series): Promise<void> {
-    const path = this.#renamed(`${device}.${measurement}`);
-    const words = Object.entries({ DATATYPE: typeName(type), ENCODING: encoding, COMPRESSOR: compression });
-    const properties = words.filter(([, word]) => /^\w+$/.test(word)).map(([key, word]) => `${key}=${word}`);
+  /** So it has its encoding and its properties, and is there even without a row. */
+  async #create(series: RestoredSeries): Promise<void> {
+    const { session } = this.#options;
+    const { path } = series;
+    let what = path;
     try {
-      await this.#options.session.execute(`CREATE TIMESERIES ${sql.path(path).text} WITH ${properties.join(", ")}`);
+      await createSeries(session, series).catch((error: unknown) => {
+        if (!hasCode(error, "SERIES_EXISTS") || !hasProperties(series)) throw error;
+        // Inserts may have made it again meanwhile.
+        what = `what the backup says of ${path}`;
+        return upsertProperties(session, path, series);
+      });
     } catch (thrown) {
       // Some names only tablets can say. Their rows create them, as they did the first time.
       if (hasCode(thrown, "SERIES_EXISTS", "PATH_INVALID")) return;
-      const error = asRingtideError(thrown);
-      if (error.spec.judges === undefined) throw error;
-      this.#leaveOut(path, `${error.code}: ${error.message}`);
+      const { code, message, spec } = asRingtideError(thrown);
+      if (spec.judges === undefined && (code !== "NO_PERMISSION" || what === path)) throw thrown;
+      this.#leaveOut(code === "ALIAS_EXISTS" ? `the alias of ${path}` : what, `${code}: ${message}`);
+      if (code === "ALIAS_EXISTS" && series.alias !== undefined) await this.#create({ ...series, alias: undefined });
     }
   }
 

@@ -1,0 +1,32 @@
+import type { PartPiece } from "@ringtide/backup";
+import { type Session, sql } from "@ringtide/client";
+import { splitSeries } from "@ringtide/common";
+import { encodingsFor } from "@ringtide/sql";
+import { seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { pairsClause } from "../load/properties.ts";
+
+/** A series of a backup, with the path that it gets. */
+export type RestoredSeries = Extract<PartPiece, { readonly kind: "series" }>["series"][number] & {
+  readonly path: string;
+  readonly isAligned: boolean;
+};
+
+/** Creates a series with all that the backup says of it, but for its template. */
+export async function createSeries(session: Session, series: RestoredSeries): Promise<void> {
+  const { path, isAligned, encoding, compression, alias, settings = [] } = series;
+  const type = typeName(seriesTypeOf(series));
+  // Earlier releases took any encoding for any type.
+  const fitting = encodingsFor(type).includes(encoding) ? encoding : "";
+  const words = Object.entries({ DATATYPE: type, ENCODING: fitting, COMPRESSOR: compression });
+  const keys = [
+    ...words.filter(([, word]) => /^\w+$/.test(word)).map(([key, word]) => `${key}=${word}`),
+    ...Array.from(settings, ([key]) => `${key} = ?`),
+  ];
+  const pairs = pairsClause(series);
+  const rest = `${alias === undefined ? "" : "(?)"} WITH ${keys.join(", ")} ${pairs.text}`;
+  const { device, measurement } = splitSeries(path);
+  const names = [...(isAligned ? [device, measurement] : [path]), ...(alias === undefined ? [] : [alias])];
+  await session.execute(isAligned ? `CREATE ALIGNED TIMESERIES ?(?${rest})` : `CREATE TIMESERIES ?${rest}`, {
+    parameters: [...names.map(sql.path), ...Array.from(settings, ([, value]) => value), ...pairs.parameters],
+  });
+}
