@@ -25,6 +25,7 @@ export { IndexCache } from "./files/index-cache.ts";
 export { RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { shownFormat } from "./schema/creations.ts";
+export { matchAliases } from "./schema/match-aliases.ts";
 export { checkSnapshot, type FileCheck, type InstallOptions, presentFiles } from "./snapshot/install.ts";
 export { checkManifest, dataFilesOf, STATE_FILE, stateFileOf } from "./snapshot/manifest.ts";
 export { type Extent, RangeReader } from "./snapshot/range-reader.ts";

@@ -84,6 +84,24 @@ const SENTENCES: readonly (readonly [ours: RegExp, theirs: (one?: string, two?: 
   [/WHERE cannot be about time in a continuous/, () => "CQ: Specifying time filters in the query body is prohibited."],
   [/such a continuous query takes one aggregate/, () => "CQ: CQ currently does not support multiple result columns."],
   [/LEVEL \d+ is below the path of FROM/, () => "CQ: Level should not exceed the <from_prefix> length."],
+  [/'(.*)' is no type to search for/, (name) => `unsupported datatype: ${name}`],
+  [/GROUP BY TAGS takes conditions on time only/, () => "Only time filters are supported in GROUP BY TAGS query"],
+  [/GROUP BY TAGS cannot stand with ALIGN BY DEVICE/, () => "GROUP BY TAGS does not support align by device now."],
+  [/GROUP BY TAGS cannot stand with HAVING/, () => "Having clause is not supported yet in GROUP BY TAGS query"],
+  [
+    /GROUP BY TAGS cannot stand with S?(?:LIMIT|OFFSET)/,
+    () => "Limit or slimit are not supported yet in GROUP BY TAGS",
+  ],
+  [/GROUP BY TAGS names the key '(.*)' twice/, (key) => `duplicated key in GROUP BY TAGS: ${key}`],
+  [
+    /GROUP BY TAGS has a column for the key '(.*)' already/,
+    (key) => `Output column is duplicated with the tag key: ${key}`,
+  ],
+  [
+    /GROUP BY TAGS takes aggregates of series/,
+    () => "An expression can't be used in group by tag. It will be supported in the future.",
+  ],
+  [/^no series has a tag (.*)/s, (key) => `The key ${key} is not a tag.`],
 ];
 
 /** Puts IoTDB's sentence, if there is one, in front of a message. */

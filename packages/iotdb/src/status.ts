@@ -97,7 +97,7 @@ const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => strin
   SQL_SEMANTIC: (message) => `Error occurred while parsing SQL to physical plan: ${withSentence(message)}`,
   SERIES_EXISTS: (message) => message.replace(/^(.+) exists(?: as an alias)?$/, "Path [$1] already exist"),
   ALIAS_EXISTS: seriesSentence,
-  PROPERTY_INVALID: seriesSentence,
+  PROPERTY_INVALID: (message) => withSentence(seriesSentence(message)),
   DEADBAND_INVALID: seriesSentence,
   PATH_NOT_FOUND: (message, path) => (typeof path === "string" ? `Path [${path}] does not exist` : message),
   UNAUTHENTICATED: () => "Authentication failed.",

@@ -175,6 +175,9 @@ interface NamedSeries {
 /** Puts series in the order in which clients expect them. */
 export type SeriesOrder = <Series extends NamedSeries>(series: readonly Series[]) => readonly Series[];
 
+/** The values that a series has for the keys of GROUP BY TAGS. */
+export type TagValues = readonly (string | null)[];
+
 /** How answers look, and what statements mean, where clients differ. */
 export interface AnswerStyle {
   /** A path names its own depth only: `*` is one level, also at the end, and a path does not stand for what is below. */
@@ -214,6 +217,16 @@ export interface AnswerStyle {
   readonly lastHasEnd: boolean;
   /** The columns of SELECT LAST: path, value, type. */
   readonly lastColumns: readonly string[];
+  /** SELECT LAST shows a series under its alias where the statement names it so. */
+  readonly lastShowsAliases: boolean;
+  /** A search for a tag that no series has is an error. */
+  readonly requiresTagKey: boolean;
+  /** GROUP BY TAGS takes no condition on values, and no LIMIT. */
+  readonly restrictsTags: boolean;
+  /** Left out: the rows of GROUP BY TAGS come in the order of the values. */
+  readonly tagOrder?: <Group extends { readonly values: TagValues }>(groups: readonly Group[]) => readonly Group[];
+  /** SHOW TIMESERIES and SHOW DEVICES always have the columns of DETAILS. */
+  readonly showsDetails: boolean;
   /** SHOW CHILD PATHS says what each child is. */
   readonly hasChildTypes: boolean;
   /** Gives the result of SHOW or COUNT other columns. Left out: they stay. */
@@ -242,5 +255,9 @@ export const OWN_ANSWERS: AnswerStyle = {
   fillsOtherTypes: false,
   lastHasEnd: false,
   lastColumns: ["timeseries", "value", "dataType"],
+  lastShowsAliases: true,
+  requiresTagKey: false,
+  restrictsTags: false,
+  showsDetails: false,
   hasChildTypes: false,
 };

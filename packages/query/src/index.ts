@@ -12,6 +12,7 @@ export {
   type SeriesOrder,
   type SourcedColumn,
   type StepFigures,
+  type TagValues,
 } from "./api.ts";
 export { FragmentMemory } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";

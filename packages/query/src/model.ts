@@ -1,6 +1,6 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
-import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows } from "@ringtide/sql";
+import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows, SchemaSearch } from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
@@ -18,6 +18,10 @@ export interface ResolvedSeries {
   readonly patterns: readonly number[];
   /** Series that were created later have a higher number. Only where the fragment asks for it. */
   readonly number?: number;
+  /** The path of the series, if `measurement` is its alias. */
+  readonly storedPath?: string;
+  /** GROUP BY TAGS: its values for the keys, as a list in JSON. It takes the place of its name by level. */
+  readonly tags?: string;
 }
 
 /** One function of one series: a column of an aggregate's answer. */
@@ -127,6 +131,8 @@ export interface Source {
   readonly ordersByFrom: boolean;
   /** GROUP BY LEVEL. */
   readonly levels: readonly number[] | undefined;
+  /** GROUP BY TAGS. Series are joined as by level, but by the values of these tags. */
+  readonly tagKeys: readonly string[] | undefined;
 }
 
 /** The part of a query that one data group runs. */
@@ -156,6 +162,17 @@ export interface Fragment {
   readonly numbersSeries: boolean;
   /** The replica says how many blocks it has read. Replicas know it from cluster version 3 on. */
   readonly countsBlocks: boolean;
+  /**
+   * Aliases count, and lists have the properties of series and devices. Replicas know it, and the next three, from cluster
+   * version 3 on.
+   */
+  readonly hasProperties?: boolean;
+  /** SHOW and COUNT: only what this finds. */
+  readonly search?: SchemaSearch;
+  /** SHOW and COUNT: only what has a point in the range, at a time that passes the predicate. */
+  readonly needsPoint?: boolean;
+  /** The replica tells the values that the series have for these tags. */
+  readonly tagKeys?: readonly string[] | undefined;
   readonly operation: Operation;
 }
 
@@ -329,6 +346,8 @@ export type Step =
   | LimitStep
   /** Folds the parts of all groups by level. */
   | { readonly kind: "level" }
+  /** Makes rows of the columns of GROUP BY TAGS. `aliases` are those of the items. */
+  | { readonly kind: "tags"; readonly keys: readonly string[]; readonly aliases: readonly (string | undefined)[] }
   /** Adds remarks on names that found nothing. */
   | { readonly kind: "notes" }
   /** The columns of the result, in the order of the SELECT clause. */

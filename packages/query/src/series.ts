@@ -5,8 +5,8 @@ import type { DeviceSeries, Fragment, ResolvedSeries, Source } from "./model.ts"
 /** Memory counted for a resolved series, besides its name. */
 const SERIES_BYTES = 160;
 
-export function seriesBytes(series: { readonly device: string; readonly measurement: string }): number {
-  return SERIES_BYTES + 2 * (series.device.length + series.measurement.length);
+export function seriesBytes(series: Pick<ResolvedSeries, "device" | "measurement" | "tags">): number {
+  return SERIES_BYTES + 2 * (series.device.length + series.measurement.length + (series.tags?.length ?? 0));
 }
 
 /**

@@ -26,6 +26,7 @@ const STATEMENTS: Readonly<Record<Step["kind"], readonly string[]>> = {
   filter: ["SELECT a FROM root.g.* WHERE a > b"],
   windows: [`SELECT sum(a) FROM root.g.* WHERE a > b ${WINDOWS}`],
   level: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, LEVEL = 1`],
+  tags: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, TAGS(unit)`],
   notes: ["SELECT a, c* FROM root.g.*"],
   columns: ["SELECT a FROM root.g.*"],
   measurements: ["SELECT a FROM root.g.* ALIGN BY DEVICE"],

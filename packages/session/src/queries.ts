@@ -1,4 +1,4 @@
-import type { Served } from "@ringtide/cluster";
+import { requireFeature, type Served } from "@ringtide/cluster";
 import { type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
 import {
   batchBytes,
@@ -199,6 +199,13 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
   readonly askLeaders: <T>(ask: (cluster: QueryCluster) => Promise<T>) => Promise<T>;
 }
 
+/** What replicas of earlier releases do not know of a statement. */
+function newerPartOf(statement: QueryStatement): string | undefined {
+  if (statement.kind === "explain") return newerPartOf(statement.select);
+  if (statement.kind === "select") return statement.groupByTags && "GROUP BY TAGS";
+  return "where" in statement ? "the WHERE of SHOW and COUNT" : undefined;
+}
+
 /** Runs the statements that answer with rows. */
 export class Queries {
   readonly #options: SessionServiceOptions;
@@ -286,6 +293,8 @@ export class Queries {
       const onServed = (place: Served) => {
         if (served === "" || RANK[place] > RANK[served]) served = place;
       };
+      const what = newerPartOf(statement);
+      if (what !== undefined) await requireFeature(this.#options.cluster, "seriesProperties", `${what} works`);
       if (this.#needsMeta(statement)) {
         onServed(await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal));
         await this.#options.cluster.time.known;

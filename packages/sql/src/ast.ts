@@ -1,8 +1,11 @@
 import type { Precision, Privilege } from "@ringtide/common";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
+import type { Search } from "./search.ts";
 import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Syntax } from "./syntax.ts";
+
+export type { SchemaSearch, Search } from "./search.ts";
 
 export type * from "./series-statements.ts";
 
@@ -155,6 +158,8 @@ export interface SelectStatement {
   /** GROUP BY LEVEL = n, m. Ascending, each once. Only with aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
   readonly groupByRows?: GroupByRows;
+  /** GROUP BY TAGS: the keys. Only with aggregates of series. */
+  readonly groupByTags?: readonly string[];
   /** Which rows of aggregates stay. It is true or false. */
   readonly having?: Expression;
   readonly fill: readonly FillItem[];
@@ -305,22 +310,38 @@ export type Statement =
       readonly kind: "showTimeseries";
       /** LATEST: series come in the order of their last points, the latest first. */
       readonly isLatestFirst?: true;
+      /** DETAILS: there are more columns. */
+      readonly isDetailed?: true;
       readonly path: PathText | undefined;
+      readonly where?: Search;
       readonly limit: number | undefined;
       readonly offset: number;
     }
   | {
       readonly kind: "showDevices";
+      readonly isDetailed?: true;
       readonly path: PathText | undefined;
+      readonly where?: Search;
       /** WITH DATABASE: each device has that of its storage group beside it, under this name. */
       readonly groupColumn?: "Database" | "storage group";
       readonly limit: number | undefined;
       readonly offset: number;
     }
-  | { readonly kind: "showChildPaths" | "showChildNodes"; readonly path: PathText | undefined }
-  | { readonly kind: "countTimeseries"; readonly path: PathText | undefined; readonly level: number | undefined }
+  | {
+      readonly kind: "showChildPaths" | "showChildNodes";
+      readonly path: PathText | undefined;
+      readonly limit?: number | undefined;
+      readonly offset?: number;
+    }
+  | {
+      readonly kind: "countTimeseries";
+      readonly path: PathText | undefined;
+      readonly where?: Search;
+      readonly level: number | undefined;
+    }
   | { readonly kind: "countNodes"; readonly path: PathText | undefined; readonly level: number }
-  | { readonly kind: "countDevices" | "countStorageGroups"; readonly path: PathText | undefined }
+  | { readonly kind: "countDevices"; readonly path: PathText | undefined; readonly where?: Search }
+  | { readonly kind: "countStorageGroups"; readonly path: PathText | undefined }
   | { readonly kind: "showVersion" | "showDataNodes" }
   /** What IoTDB can be extended by. Here there are only functions, and no others can be added. */
   | { readonly kind: "showFunctions" | "showTriggers" | "showTemplates" }

@@ -4,6 +4,7 @@ import { FillRules } from "./fill-rules.ts";
 import { type Operand, placeBetween, placeOf } from "./operand.ts";
 import { rowWindowsOf } from "./row-windows.ts";
 import type { Clause, ClauseBody } from "./select.ts";
+import { checkTagKeys } from "./tag-groups.ts";
 import { CloseRound, CloseSquare, Comma, Equal, Fault, K, OpenRound, OpenSquare } from "./tokens.ts";
 
 /** Messages between nodes have a bit for each of several levels. */
@@ -25,6 +26,7 @@ export class GroupingRules extends FillRules {
         },
       },
       { ALT: (): ClauseBody => ({ kind: "groupByLevel", levels: this.SUBRULE(this.levels) }) },
+      { ALT: () => this.SUBRULE(this.groupByTags) },
       { ALT: () => this.SUBRULE(this.groupByTime) },
       { ALT: () => this.SUBRULE(this.groupByRows) },
     ]);
@@ -43,6 +45,17 @@ export class GroupingRules extends FillRules {
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => written.push(this.SUBRULE(this.expression)) });
     this.CONSUME(CloseRound);
     return this.ACTION((): ClauseBody => ({ kind: "groupByRows", groupBy: rowWindowsOf(word, written, this.options) }));
+  });
+
+  private readonly groupByTags: ParserMethod<[], ClauseBody> = this.RULE("groupByTags", () => {
+    const keys: string[] = [];
+    const first = this.CONSUME(K.TAGS);
+    this.CONSUME(OpenRound);
+    this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.tagText)) });
+    const last = this.CONSUME(CloseRound);
+    return this.ACTION(
+      (): ClauseBody => ({ kind: "groupByTags", keys: checkTagKeys(keys, placeBetween(first, last)) }),
+    );
   });
 
   protected readonly having: ParserMethod<[], ClauseBody> = this.RULE("having", (): ClauseBody => {
@@ -94,11 +107,16 @@ export class GroupingRules extends FillRules {
       this.CONSUME3(Comma);
       return this.SUBRULE(this.levels);
     });
+    const tags = this.OPTION5(() => {
+      const comma = this.CONSUME4(Comma);
+      const body = this.SUBRULE(this.groupByTags);
+      return this.ACTION((): Clause => ({ ...body, place: placeBetween(comma, this.LA(0)) }));
+    });
     return this.ACTION((): ClauseBody => {
       if (range === undefined && !this.isContinuous)
         throw new Fault("SQL_SEMANTIC", placeOf(open), "GROUP BY needs a range of time here: ([start, end), 1h)");
       const groupBy = { ...(range ?? RANGE_OF_RUN), interval, step: step ?? interval };
-      return { kind: "groupByTime", groupBy, levels, fill };
+      return { kind: "groupByTime", groupBy, levels, others: [fill, tags].filter((one) => one !== undefined) };
     });
   });
 

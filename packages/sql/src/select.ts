@@ -14,6 +14,7 @@ import type {
 import { isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
+import { checkTagItems } from "./tag-groups.ts";
 import { ticksOf } from "./times.ts";
 import { Fault, quote } from "./tokens.ts";
 import { seriesOutside, withoutAliases, withWindowEnds } from "./window-items.ts";
@@ -28,10 +29,11 @@ export type ClauseBody =
       readonly kind: "groupByTime";
       readonly groupBy: GroupByTime;
       readonly levels: readonly number[] | undefined;
-      /** FILL that stands in its parentheses. */
-      readonly fill: Clause | undefined;
+      /** FILL that stands in its parentheses, and TAGS behind them. */
+      readonly others: readonly Clause[];
     }
   | { readonly kind: "groupByLevel"; readonly levels: readonly number[] }
+  | { readonly kind: "groupByTags"; readonly keys: readonly string[] }
   | { readonly kind: "groupByRows"; readonly groupBy: GroupByRows }
   | { readonly kind: "having"; readonly condition: Expression }
   | { readonly kind: "fill"; readonly items: readonly { readonly item: FillItem; readonly place: Place }[] }
@@ -51,6 +53,7 @@ export type Clause = ClauseBody & { readonly place: Place };
 const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
   groupByTime: "GROUP BY (…)",
   groupByLevel: "GROUP BY LEVEL",
+  groupByTags: "GROUP BY TAGS",
   groupByRows: "GROUP BY of rows",
   having: "HAVING",
   fill: "FILL",
@@ -76,9 +79,7 @@ interface SelectParts {
 /** Builds the statement. Throws when its clauses do not fit together. */
 export function buildSelect(written: SelectParts): SelectStatement {
   const { last, from } = written;
-  const clauses = written.clauses.flatMap((each) =>
-    each.kind === "groupByTime" && each.fill !== undefined ? [each, each.fill] : [each],
-  );
+  const clauses = written.clauses.flatMap((each) => (each.kind === "groupByTime" ? [each, ...each.others] : [each]));
   const clause = <Kind extends Clause["kind"]>(kind: Kind) =>
     clauses.find((each): each is Extract<Clause, { readonly kind: Kind }> => each.kind === kind);
   checkOnce(clauses);
@@ -92,6 +93,8 @@ export function buildSelect(written: SelectParts): SelectStatement {
   const windows = clause("groupByTime");
   if (windows !== undefined) checkWindow(windows.groupBy, windows.place);
   checkGrouping(parts);
+  const tags = clause("groupByTags");
+  if (tags !== undefined) checkTags(parts, tags);
   checkColumns(parts);
   if (alignByDevice) checkAlignByDevice(parts);
   const disableAlign = clause("disableAlign");
@@ -120,6 +123,7 @@ type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { r
 /** What is left out of a statement that does not have it. */
 function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatement> {
   const groupByRows = clause("groupByRows")?.groupBy;
+  const groupByTags = clause("groupByTags")?.keys;
   const having = clause("having");
   const withoutNull = clause("withoutNull");
   const orderBy = clause("orderBy")?.items;
@@ -127,6 +131,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   const columnOffset = clause("columnOffset")?.count;
   return {
     ...(groupByRows !== undefined && { groupByRows }),
+    ...(groupByTags !== undefined && { groupByTags }),
     ...(having !== undefined && { having: checkedHaving(parts, having) }),
     ...(withoutNull !== undefined && {
       withoutNull: { quantifier: withoutNull.quantifier, columns: withoutNull.columns },
@@ -177,7 +182,7 @@ function checkLast({ items, where, clauses }: SelectParts): void {
 function checkGrouping({ items, clauses }: SelectParts): void {
   for (const clause of clauses) {
     const { kind, place } = clause;
-    if (kind !== "groupByTime" && kind !== "groupByLevel" && kind !== "groupByRows") continue;
+    if (!kind.startsWith("groupBy")) continue;
     const decider = clause.kind === "groupByRows" ? clause.groupBy.decider : undefined;
     if (decider !== undefined && isAggregated({ expression: decider }))
       refuse(place, "single rows decide where such windows end, and aggregates are made of whole windows");
@@ -193,6 +198,21 @@ function checkGrouping({ items, clauses }: SelectParts): void {
       refuse(level.place, "the level of a GROUP BY over time stands behind it: GROUP BY ([…), 1d), LEVEL = 1");
     }
   }
+}
+
+/** The rows of tags are made last, so no clause can look at their columns. */
+function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Clause, { kind: "groupByTags" }>): void {
+  const fits = (clause: Clause) => {
+    if (clause.kind === "groupByTime") return clause.levels === undefined;
+    if (clause.kind === "orderBy") return clause.items.every(({ expression }) => expression.kind === "time");
+    return ["groupByTags", "fill", "limit", "offset", "alignByTime"].includes(clause.kind);
+  };
+  const other = clauses.find((clause) => !fits(clause));
+  if (other !== undefined) {
+    const name = other.kind === "groupByTime" ? CLAUSE_NAMES.groupByLevel : CLAUSE_NAMES[other.kind];
+    refuse(other.place, `GROUP BY TAGS cannot stand with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`);
+  }
+  checkTagItems(items, keys, place);
 }
 
 /** ORDER BY and WITHOUT NULL look at rows of the result, also where they name what SELECT does not have. */

@@ -1,10 +1,10 @@
 import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "./ast.ts";
-import { MaintenanceRules } from "./maintenance-rules.ts";
+import { SearchRules } from "./search-rules.ts";
 import { K } from "./tokens.ts";
 
 /** Rules of SHOW and COUNT. */
-export class ShowRules extends MaintenanceRules {
+export class ShowRules extends SearchRules {
   protected readonly show: ParserMethod<[], Statement> = this.RULE("show", () => {
     this.CONSUME(K.SHOW);
     return this.OR([
@@ -17,7 +17,9 @@ export class ShowRules extends MaintenanceRules {
           this.CONSUME(K.CHILD);
           const what = this.OR1([{ ALT: () => this.CONSUME(K.PATHS) }, { ALT: () => this.CONSUME(K.NODES) }]);
           const kind = what.tokenType === K.NODES ? "showChildNodes" : "showChildPaths";
-          return { kind, path: this.SUBRULE1(this.optionalPath) };
+          const path = this.SUBRULE1(this.optionalPath);
+          const part = this.SUBRULE(this.part);
+          return { kind, path, ...((part.limit !== undefined || part.offset > 0) && part) };
         },
       },
       { ALT: () => this.SUBRULE(this.showOfCluster) },
@@ -66,12 +68,22 @@ export class ShowRules extends MaintenanceRules {
   private readonly showTimeseries: ParserMethod<[], Statement> = this.RULE("showTimeseries", (): Statement => {
     const latest = this.OPTION(() => this.CONSUME(K.LATEST));
     this.CONSUME(K.TIMESERIES);
+    const details = this.OPTION1(() => this.CONSUME(K.DETAILS));
     const path = this.SUBRULE(this.optionalPath);
-    return { kind: "showTimeseries", path, ...(latest && { isLatestFirst: true }), ...this.SUBRULE(this.part) };
+    const where = this.OPTION2(() => this.SUBRULE(this.seriesSearch));
+    return {
+      kind: "showTimeseries",
+      path,
+      ...(latest && { isLatestFirst: true }),
+      ...(details && { isDetailed: true }),
+      ...(where && { where }),
+      ...this.SUBRULE(this.part),
+    };
   });
 
   private readonly showDevices: ParserMethod<[], Statement> = this.RULE("showDevices", (): Statement => {
     this.CONSUME(K.DEVICES);
+    const details = this.OPTION1(() => this.CONSUME(K.DETAILS));
     const path = this.SUBRULE(this.optionalPath);
     const groupColumn = this.OPTION(() => {
       this.CONSUME(K.WITH);
@@ -90,7 +102,15 @@ export class ShowRules extends MaintenanceRules {
         },
       ]);
     });
-    return { kind: "showDevices", path, ...(groupColumn && { groupColumn }), ...this.SUBRULE(this.part) };
+    const where = this.OPTION2(() => this.SUBRULE(this.deviceSearch));
+    return {
+      kind: "showDevices",
+      path,
+      ...(details && { isDetailed: true }),
+      ...(groupColumn && { groupColumn }),
+      ...(where && { where }),
+      ...this.SUBRULE(this.part),
+    };
   });
 
   /** LIMIT and OFFSET of a list. */
@@ -121,7 +141,9 @@ export class ShowRules extends MaintenanceRules {
       {
         ALT: (): Statement => {
           this.CONSUME(K.DEVICES);
-          return { kind: "countDevices", path: this.SUBRULE1(this.optionalPath) };
+          const path = this.SUBRULE1(this.optionalPath);
+          const where = this.OPTION(() => this.SUBRULE(this.deviceSearch));
+          return { kind: "countDevices", path, ...(where && { where }) };
         },
       },
       {
@@ -136,11 +158,12 @@ export class ShowRules extends MaintenanceRules {
   private readonly countTimeseries: ParserMethod<[], Statement> = this.RULE("countTimeseries", (): Statement => {
     this.CONSUME(K.TIMESERIES);
     const path = this.SUBRULE(this.optionalPath);
+    const where = this.OPTION1(() => this.SUBRULE(this.seriesSearch));
     const level = this.OPTION(() => {
       this.CONSUME(K.GROUP);
       this.CONSUME(K.BY);
       return this.SUBRULE(this.level);
     });
-    return { kind: "countTimeseries", path, level };
+    return { kind: "countTimeseries", path, ...(where && { where }), level };
   });
 }

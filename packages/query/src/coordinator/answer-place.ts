@@ -84,5 +84,5 @@ export class AnswerPlace {
 }
 
 function areEqual(a: ResolvedSeries, b: ResolvedSeries | undefined): boolean {
-  return a.path === b?.path && a.type === b.type && String(a.patterns) === String(b.patterns);
+  return a.path === b?.path && a.type === b.type && a.tags === b.tags && String(a.patterns) === String(b.patterns);
 }

@@ -19,6 +19,7 @@ import { limitRows } from "../operators/limit.ts";
 import { alignMeasurements } from "../operators/measurements.ts";
 import { nullablePlaces, sortKeys } from "../operators/named-columns.ts";
 import { sortRows } from "../operators/sort-rows.ts";
+import { rowsOfTags } from "../operators/tag-rows.ts";
 import { turnRows } from "../operators/turn.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
@@ -115,6 +116,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     if (missing.length > 0) await noteMissing(query, missing);
     return rows;
   },
+  tags: rowsOfTags,
   columns: arrangeColumns,
   measurements: alignMeasurements,
   compute: computeColumns,
@@ -174,6 +176,7 @@ function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber):
     byDevice: merge === "device",
     descending,
     maxMemoryBytes: options.maxMemoryBytes,
+    tagKeys: source.tagKeys,
     ...operationFor(plan, group),
   };
 }

@@ -9,6 +9,8 @@ import { plainFragment, type QueryRun } from "./reply.ts";
 const SERIES_BYTES = 256;
 /** Series that are put in order at once: other work waits meanwhile. */
 const BATCH_ROWS = 1024;
+/** Up to so many series are asked for by name: a search may have found few of those below its path. */
+const MAX_NAMED = 1024;
 /** The columns in which replicas send the series and the time of a last point. */
 const PATH = 0;
 const TIME = 3;
@@ -21,10 +23,10 @@ export async function* latestFirst<Row extends readonly [path: string, ...rest: 
 ): AsyncGenerator<readonly Row[]> {
   const held: Row[] = [];
   for await (const some of series) {
-    for (const [name] of some) run.budget.reserve(SERIES_BYTES + 4 * name.length);
+    for (const row of some) run.budget.reserve(SERIES_BYTES + 2 * (row[0].length + row.join("").length));
     held.push(...some);
   }
-  const times = await lastTimes(run, path);
+  const times = await lastTimes(run, path, held.length > MAX_NAMED ? undefined : held.map(([name]) => name));
   const { budget, pacer } = run;
   const keys = [{ column: 0, descending: true, nullsFirst: false }];
   for await (const sorted of sortRows(timesOf(held, times), { keys, mostRows: undefined, budget, pacer }))
@@ -50,9 +52,13 @@ async function* timesOf(
   }
 }
 
-async function lastTimes(run: QueryRun, text: string): Promise<ReadonlyMap<string, bigint>> {
+async function lastTimes(
+  run: QueryRun,
+  text: string,
+  named: readonly string[] | undefined,
+): Promise<ReadonlyMap<string, bigint>> {
   const { path, hasFixedDepth } = new PathPattern(text);
-  const patterns = hasFixedDepth ? [path] : [path, `${path}.**`];
+  const patterns = named ?? (hasFixedDepth ? [path] : [path, `${path}.**`]);
   const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "last" });
   const groups = new Set(run.cluster.groupsOf(devicesBelow(path)));
   const times = new Map<string, bigint>();

@@ -1,6 +1,7 @@
 import { PathPattern, splitSeries } from "@ringtide/common";
 import { type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
+import type { ResolvedSeries } from "../model.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -31,11 +32,15 @@ export async function findNamedSeries(
       for (const { series } of await run.openSelect(asked))
         for (const one of series)
           for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
-            if (splitSeries(path).device === one.device)
-              found.set(path, { path: one.path, measurement: one.measurement, ...typedAs(one.type) });
+            if (splitSeries(path).device === one.device) found.set(path, stored(one));
     } finally {
       await run.close();
     }
   }
   return found;
+}
+
+/** The series under its own name, also if it was asked for by its alias. */
+function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {
+  return { path, measurement: splitSeries(path).measurement, ...typedAs(type) };
 }

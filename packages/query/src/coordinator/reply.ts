@@ -62,7 +62,7 @@ const CLOSE_LIMIT_MS = 1000;
 /** A fragment without the fields that depend on the group and on the cluster. */
 export type Asked = Omit<
   Fragment,
-  "compact" | "namesColumns" | "numbersSeries" | "countsBlocks" | "expired" | "visible"
+  "compact" | "namesColumns" | "numbersSeries" | "countsBlocks" | "expired" | "visible" | "hasProperties"
 >;
 
 /** A fragment without a filter, for all series side by side. */
@@ -129,7 +129,17 @@ export class QueryRun {
       const namesColumns = fragment.operation.kind === "aggregate" && knows(this.cluster, "namedColumns");
       const numbersSeries = this.answers.order !== undefined && knows(this.cluster, "numberedSeries");
       const { countsBlocks } = this;
-      const asked = { ...fragment, expired, visible, compact, namesColumns, numbersSeries, countsBlocks };
+      const hasProperties = knows(this.cluster, "seriesProperties");
+      const asked = {
+        ...fragment,
+        expired,
+        visible,
+        compact,
+        namesColumns,
+        numbersSeries,
+        countsBlocks,
+        hasProperties,
+      };
       const bytes = encodeFragment(asked);
       const ask: Ask = (damage) => this.cluster.run(group, bytes, { deadline, signal: this.signal, damage });
       return new GroupReply(group, ask, this, asked);

@@ -1,14 +1,13 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
 import { type Column, type ColumnBatch, columnFromValues, DataType, type Value, valuesIn } from "@ringtide/tsfile";
 import type { QueryStatement, ResultSet, SeriesOrder } from "../api.ts";
-import type { Operation } from "../model.ts";
 import { type KeyedSource, nextOf, refilled } from "../operators/merge.ts";
-import { childPath, devicesBelow, semantic } from "../plan/select.ts";
-import { ALL_TIMES } from "../ranges.ts";
+import { childPath, semantic } from "../plan/select.ts";
 import { comparePaths, isExact } from "../series.ts";
+import { browse } from "./browse.ts";
+import { DEVICE_DETAILS, SERIES_COLUMNS, SERIES_DETAILS, seriesRow } from "./described.ts";
 import { latestFirst } from "./latest.ts";
-import { noteNothing } from "./notes.ts";
-import { closingBatches, type GroupReply, plainFragment, type QueryRun, showResult } from "./reply.ts";
+import { closingBatches, type GroupReply, type QueryRun, showResult } from "./reply.ts";
 
 /** A row of a small result: a key, which is a path, and the values that belong to it. */
 type KeyedRow = readonly [key: string, ...values: (Value | null)[]];
@@ -137,20 +136,15 @@ async function showOwn(run: QueryRun, statement: ShowStatement): Promise<ResultS
       return texts(run, [statement.column], storageGroups(run, statement.path?.text));
     case "showTimeseries":
       return await showTimeseries(run, statement);
-    case "showDevices": {
-      const { offset, limit, groupColumn } = statement;
-      const replies = await browse(run, statement.path?.text, { kind: "listDevices", limit: mostRows(offset, limit) });
-      const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
-      if (groupColumn === undefined) return texts(run, ["devices"], devices);
-      return texts(run, ["devices", groupColumn], withGroups(run, devices));
-    }
+    case "showDevices":
+      return await showDevices(run, statement);
     case "showChildPaths":
     case "showChildNodes":
       return await showChildren(run, statement);
     case "countStorageGroups":
       return oneNumber(run, numberOf(storageGroups(run, statement.path?.text)));
     case "countDevices":
-      return oneNumber(run, numberOf(mergeByKey(await browse(run, statement.path?.text, ALL_DEVICES), below)));
+      return oneNumber(run, numberOf(mergeByKey(await browse(run, statement, ALL_DEVICES), below)));
     case "countNodes":
       return oneNumber(run, countNodes(run, new PathPattern(statement.path?.text ?? "root"), statement.level));
     case "countTimeseries":
@@ -192,14 +186,6 @@ function texts(run: QueryRun, names: readonly string[], rows: Rows): ResultSet {
   return { ...showResult(names.map((name) => ({ name, type: TEXT }))), batches: closingBatches(run, batches) };
 }
 
-async function browse(run: QueryRun, path: string | undefined, operation: Operation): Promise<GroupReply[]> {
-  const text = new PathPattern(path ?? "root").text;
-  const fragment = plainFragment(run, { patterns: [text], range: ALL_TIMES }, operation);
-  const replies = run.openAll([...new Set(run.cluster.groupsOf(devicesBelow(text)))], fragment);
-  await noteNothing(run, text, replies);
-  return replies;
-}
-
 async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGenerator<KeyedRow[]> {
   const { order, partialNamesInSelectOnly } = run.answers;
   const pattern = new PathPattern(path ?? "root");
@@ -212,28 +198,36 @@ async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGen
 /** Memory of a name in a set, besides its text. */
 const NAME_BYTES = 64;
 
-const SERIES_COLUMNS = [
-  "timeseries",
-  "alias",
-  "storage group",
-  "dataType",
-  "encoding",
-  "compression",
-  "tags",
-  "attributes",
-];
+async function showDevices(
+  run: QueryRun,
+  statement: Extract<ShowStatement, { kind: "showDevices" }>,
+): Promise<ResultSet> {
+  const { offset, limit, groupColumn, isDetailed = run.answers.showsDetails } = statement;
+  const replies = await browse(run, statement, { kind: "listDevices", limit: mostRows(offset, limit) });
+  const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
+  const groupOf = storageGroupsOf(run);
+  const names = ["devices", ...(groupColumn === undefined ? [] : [groupColumn]), ...(isDetailed ? DEVICE_DETAILS : [])];
+  const rows = mapped(devices, ([device, isAligned, template = null]) => {
+    const details = [isAligned ?? "false", template];
+    return groupColumn === undefined ? [device, ...details] : [device, groupOf(device), ...details];
+  });
+  return texts(run, names, rows);
+}
 
 async function showTimeseries(
   run: QueryRun,
   statement: Extract<ShowStatement, { kind: "showTimeseries" }>,
 ): Promise<ResultSet> {
-  const { path, offset, limit, isLatestFirst } = statement;
-  const { order } = run.answers;
+  const { path, offset, limit, isLatestFirst, where, isDetailed = run.answers.showsDetails } = statement;
+  // All clients expect what a tag finds in the order of paths.
+  const order = where?.kind === "tag" ? undefined : run.answers.order;
   const most = order !== undefined || isLatestFirst === true ? undefined : mostRows(offset, limit);
-  const listed = mergeByKey(await browse(run, path?.text, { kind: "listSeries", limit: most }));
+  const listed = mergeByKey(await browse(run, statement, { kind: "listSeries", limit: most }));
   const inPlace = order === undefined ? listed : inOrder(listed, order);
   const found = isLatestFirst === true ? latestFirst(run, path?.text ?? "root", listed) : inPlace;
-  return texts(run, SERIES_COLUMNS, describe(run, limitKeys(found, { offset, limit })));
+  const groupOf = storageGroupsOf(run);
+  const rows = mapped(limitKeys(found, { offset, limit }), (row) => seriesRow(row, groupOf(row[0])));
+  return texts(run, isDetailed ? [...SERIES_COLUMNS, ...SERIES_DETAILS] : SERIES_COLUMNS, rows);
 }
 
 /** To put series in another order than that of their paths, they have to be in memory. */
@@ -254,30 +248,27 @@ async function* inOrder(rows: KeyedRows, order: SeriesOrder): AsyncGenerator<rea
   yield order(held.map((row) => ({ path: row[0], number: Number(row[4]), row }))).map(({ row }) => row);
 }
 
-async function* describe(run: QueryRun, rows: KeyedRows): AsyncGenerator<Row[]> {
-  for await (const some of withGroups(run, rows))
-    yield some.map(([path = null, group = null, type = null, encoding = null, compression = null]) => {
-      return [path, null, group, type, encoding, compression, null, null];
-    });
+async function* mapped(rows: KeyedRows, map: (row: KeyedRow) => Row): AsyncGenerator<Row[]> {
+  for await (const some of rows) yield some.map(map);
 }
 
-/** Puts the storage group behind each path. */
-async function* withGroups(run: QueryRun, rows: KeyedRows): AsyncGenerator<Row[]> {
+/** Returns a function that finds the storage group of a path. */
+function storageGroupsOf(run: QueryRun): (path: string) => string | null {
   const groups = new Set(run.cluster.storageGroups());
-  for await (const some of rows)
-    yield some.map(([path, ...others]) => [path, findPrefix(path, (prefix) => groups.has(prefix)) ?? null, ...others]);
+  return (path) => findPrefix(path, (prefix) => groups.has(prefix)) ?? null;
 }
 
 async function showChildren(
   run: QueryRun,
-  { kind, path }: Extract<ShowStatement, { kind: "showChildPaths" | "showChildNodes" }>,
+  { kind, path, offset = 0, limit }: Extract<ShowStatement, { kind: "showChildPaths" | "showChildNodes" }>,
 ): Promise<ResultSet> {
   const pattern = new PathPattern(path?.text ?? "root");
   if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES take *, not **");
-  const paths = childPaths(run, pattern, await browse(run, path?.text, { kind: "listChildren" }));
-  if (kind === "showChildNodes") return texts(run, ["child nodes"], lastNodes(paths));
-  if (!run.answers.hasChildTypes) return texts(run, ["child paths"], paths);
-  return texts(run, ["child paths", "node types"], withNodeTypes(run, `${pattern.path}.*!`, paths));
+  const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
+  const children = limitKeys(kind === "showChildNodes" ? lastNodes(paths) : paths, { offset, limit });
+  if (kind === "showChildNodes") return texts(run, ["child nodes"], children);
+  if (!run.answers.hasChildTypes) return texts(run, ["child paths"], children);
+  return texts(run, ["child paths", "node types"], withNodeTypes(run, `${pattern.path}.*!`, children));
 }
 
 /** Says of each child what it is. */
@@ -287,15 +278,17 @@ async function* withNodeTypes(run: QueryRun, pattern: string, children: KeyedRow
     if (!types.has(name)) run.budget.reserve(NAME_BYTES + 2 * name.length);
     types.set(name, type);
   };
-  for await (const some of mergeByKey(await browse(run, pattern, ALL_DEVICES), below))
+  for await (const some of mergeByKey(await browse(run, { path: { text: pattern } }, ALL_DEVICES), below))
     for (const [device] of some) note(device, "DEVICE");
-  for await (const some of mergeByKey(await browse(run, pattern, { kind: "listSeries", limit: undefined })))
+  for await (const some of mergeByKey(
+    await browse(run, { path: { text: pattern } }, { kind: "listSeries", limit: undefined }),
+  ))
     for (const [series] of some) note(series, "TIMESERIES");
   for (const group of run.cluster.storageGroups()) note(group, "DATABASE");
   for await (const some of children) yield some.map(([child]) => [child, types.get(child) ?? "INTERNAL"]);
 }
 
-async function* lastNodes(paths: KeyedRows): AsyncGenerator<Row[]> {
+async function* lastNodes(paths: KeyedRows): AsyncGenerator<KeyedRow[]> {
   for await (const some of paths)
     yield Array.from(new Set(some.map(([path]) => splitPath(path).at(-1) ?? "")), (node) => [node]);
 }
@@ -343,12 +336,14 @@ async function* nodesWithSeries(
   const { path, nodes, hasFixedDepth } = pattern;
   if (!hasFixedDepth || nodes.at(-1) === "**" || nodes.length > level) {
     // Every match is as deep as the level, or everything below a match is one too. So the groups can count.
-    yield* sumByKey(mergeByKey(await browse(run, path, { kind: "count", level })));
+    yield* sumByKey(mergeByKey(await browse(run, { path: { text: path } }, { kind: "count", level })));
     return;
   }
   if (!nodes.includes("**")) return;
   const seen = new Set<string>();
-  for await (const some of mergeByKey(await browse(run, path, { kind: "listSeries", limit: undefined }))) {
+  for await (const some of mergeByKey(
+    await browse(run, { path: { text: path } }, { kind: "listSeries", limit: undefined }),
+  )) {
     const found = new Set(some.flatMap(([series]) => nodeAt(pattern, splitPath(series), level) ?? []));
     const added = [...found.difference(seen)];
     for (const node of added) {
@@ -364,7 +359,7 @@ async function countTimeseries(
   statement: Extract<ShowStatement, { kind: "countTimeseries" }>,
 ): Promise<ResultSet> {
   const { level } = statement;
-  const sums = sumByKey(mergeByKey(await browse(run, statement.path?.text, { kind: "count", level })));
+  const sums = sumByKey(mergeByKey(await browse(run, statement, { kind: "count", level })));
   if (level !== undefined) {
     return texts(run, ["column", "count"], asTexts(sums));
   }

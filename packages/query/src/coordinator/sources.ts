@@ -28,6 +28,6 @@ export function sourcesOf(
       return { name, ...typedAs(type), isMissing, series: seriesOf(column) };
     }),
     devices: alignByDevice ? aligned.map(({ device }) => device) : undefined,
-    series: [...found, ...aligned.map(({ series }) => series)].flat().map(({ path }) => path),
+    series: [...found, ...aligned.map(({ series }) => series)].flat().map(({ path, storedPath = path }) => storedPath),
   };
 }

@@ -16,10 +16,12 @@ export function levelKey(device: string, measurement: string, levels: readonly n
   return `${levelOfDevice(device, levels)}.${measurement}`;
 }
 
-/** The name of a series in the result: its path, or its name by level. */
+/** The name of a series in the result: its path, or its name by level or by tags. */
 export function seriesKey(series: ResolvedSeries | undefined, levels: readonly number[] | undefined): string {
   if (series === undefined) return "";
-  return levels === undefined ? series.path : levelKey(series.device, series.measurement, levels);
+  if (levels === undefined) return series.path;
+  const { device, measurement, tags } = series;
+  return tags === undefined ? levelKey(device, measurement, levels) : `${tags}.${measurement}`;
 }
 
 export function keyedColumns(

@@ -3,7 +3,7 @@ import type { AggregateName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { projectColumns } from "../columns.ts";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
-import { levelKey } from "./aggregate-columns.ts";
+import { seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { nameAtLevel, orderedLevels } from "./level.ts";
 
@@ -47,9 +47,9 @@ function placesIn({ source, found }: AskedRun, item: number, levels: readonly nu
   const places: Place[] = [];
   const names = new Set<string>();
   for (const [prefix, pattern] of source.items[item]?.patterns.entries() ?? []) {
-    for (const { path, device, measurement } of found[pattern] ?? []) {
-      if (levels === undefined) places.push({ key: path, prefix });
-      else names.add(nameAtLevel(source, item, levelKey(device, measurement, levels)));
+    for (const series of found[pattern] ?? []) {
+      if (levels === undefined) places.push({ key: series.path, prefix });
+      else names.add(nameAtLevel(source, item, seriesKey(series, levels)));
     }
   }
   return levels === undefined ? places : orderedLevels(names, source.answers).map((key) => ({ key, prefix: 0 }));

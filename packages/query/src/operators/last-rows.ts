@@ -13,7 +13,7 @@ import {
   timesFromBigints,
   valuesIn,
 } from "@ringtide/tsfile";
-import { batchBytes } from "../columns.ts";
+import { batchBytes, textColumn } from "../columns.ts";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
@@ -35,10 +35,25 @@ export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>
   const inTime = step.until === undefined ? rows.batches : upTo(step.until, rows.batches);
   const ordered = step.ordersNames ? inOrderOf(inTime, run) : inTime;
   const hasAliases = items.some(({ alias }) => alias !== undefined);
-  const named = hasAliases ? await withAliases(ordered, run) : ordered;
+  const shown = answers.lastShowsAliases ? ordered : withStoredPaths(ordered);
+  const named = hasAliases ? await withAliases(ordered, run) : shown;
   if (!step.numbersValues) return { columns, batches: withTimes(named, []) };
   const numbers = { ...(columns[VALUE] as RowColumn), type: DataType.DOUBLE, isHidden: true };
   return { columns: [...columns, numbers], batches: withTimes(named, [numbersOf]) };
+}
+
+/** A text behind the time is the path of a series that is named by its alias. It takes the place of that name. */
+async function* withStoredPaths(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) {
+    const last = columnAt(batch, batch.columns.length - 1);
+    const stored = last.type === DataType.TEXT ? valuesIn(last) : [];
+    if (stored.every((path) => path === null)) {
+      yield batch;
+      continue;
+    }
+    const paths = valuesIn(columnAt(batch, 0)).map((path, row) => String(stored[row] ?? path));
+    yield { rows: batch.rows, times: batch.times, columns: [textColumn(paths), ...batch.columns.slice(1)] };
+  }
 }
 
 /** The values as numbers. Texts have none. */

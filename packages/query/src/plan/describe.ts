@@ -18,6 +18,8 @@ export function describeStep(step: Step | StepBelow): string | undefined {
       return "find the points around the time";
     case "level":
       return "join the series of a level";
+    case "tags":
+      return `make a row for each value of the tags ${step.keys.join(", ")}`;
     case "compute":
       return step.condition === undefined ? "compute" : "filter and compute";
     case "turn":

@@ -23,6 +23,7 @@ import { isDoneAbove } from "./above.ts";
 import { clauseSteps, limited, needsAllRows, rowClauses } from "./clauses.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { aggregateItems, fillRules, semantic, sourceOf } from "./select.ts";
+import { tagPlan } from "./tags.ts";
 
 /**
  * Where the filter runs. `here`: at the replicas, when there is no filter on values, one group has everything, or each
@@ -45,6 +46,12 @@ function filterPlace({
 /** Decides what the replicas do, and which steps the asked node takes. */
 export function planOf(asked: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
   const statement = withoutWindowEnds(asked);
+  const { groupByTags } = statement;
+  if (groupByTags === undefined) return plainPlan(statement, cluster, options);
+  return tagPlan({ ...statement, groupByTags }, cluster, options, plainPlan);
+}
+
+function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
   if (statement.last) return lastPlan(sourceOf(statement, cluster, options), statement, cluster);
   const items = new PlannedItems(statement.items);
   const clauses = rowClauses(statement, items);

@@ -157,6 +157,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     byDevice: statement.alignByDevice,
     ordersByFrom: statement.alignByDevice && answers.ordersByFrom && statement.from.length > 1,
     levels: statement.groupByLevels,
+    tagKeys: statement.groupByTags,
   };
 }
 

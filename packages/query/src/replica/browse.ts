@@ -6,61 +6,88 @@ import { childPath } from "../plan/select.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/message.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { foundDevices, foundSeries } from "./search.ts";
 
 const ROWS_PER_BATCH = 4096;
 const NAME_BYTES = 64;
 
-/** SHOW TIMESERIES: path, type, encoding, compression, and if asked for the number, in path order. */
-export async function* listSeries(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
-  const { numbersSeries } = context.fragment;
-  const fields = numbersSeries ? [0, 1, 2, 3, 4] : [0, 1, 2, 3];
-  const rows: (readonly string[])[] = [];
-  const flush = function* (): Generator<Uint8Array> {
-    const columns = fields.map((field) => textColumn(rows.map((row) => row[field])));
-    if (rows.length > 0) yield* encodeRows(0, { rows: rows.length, times: undefined, columns });
-    rows.length = 0;
+type Field<Item> = (item: Item) => string | undefined;
+
+const SERIES_FIELDS: readonly Field<Series>[] = [
+  pathOf,
+  (series) => typeName(seriesTypeOf(series)),
+  ({ encoding }) => encoding,
+  ({ compression }) => compression,
+  ({ id }) => String(id),
+  ({ alias }) => alias,
+  ({ tags }) => jsonOf(tags),
+  ({ attributes }) => jsonOf(attributes),
+  ({ settings }) => jsonOf(settings),
+];
+
+/** An object would put keys that look like numbers first. */
+function jsonOf(pairs: ReadonlyMap<string, string> | undefined): string | undefined {
+  return pairs && `{${Array.from(pairs, (pair) => pair.map((text) => JSON.stringify(text)).join(":")).join(",")}}`;
+}
+
+/**
+ * SHOW TIMESERIES in path order: path, type, encoding and compression. If asked for, the number follows, then alias, tags,
+ * attributes and settings.
+ */
+export function listSeries(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
+  const { numbersSeries, hasProperties } = context.fragment;
+  const fields = hasProperties === true ? SERIES_FIELDS : SERIES_FIELDS.slice(0, numbersSeries ? 5 : 4);
+  return listed(foundSeries(context), fields, limit);
+}
+
+/**
+ * SHOW DEVICES: device paths in the order of their series, that is, as if each path ended with a dot. If asked for, a mark
+ * for those that are aligned follows, and the template.
+ */
+export function listDevices(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
+  const { schema } = context.reader;
+  const fields: readonly Field<string>[] = [
+    (device) => device,
+    (device) => (schema.factsOf(device)?.isAligned === true ? "true" : undefined),
+    (device) => schema.factsOf(device)?.template,
+  ];
+  return listed(foundDevices(context), context.fragment.hasProperties === true ? fields : fields.slice(0, 1), limit);
+}
+
+/** Tags may have 64 KiB a series. */
+const MAX_BATCH_LENGTH = 1 << 20;
+
+/** A row for each of the first items, with a column of texts for each field. */
+async function* listed<Item>(
+  items: AsyncIterable<Item>,
+  fields: readonly Field<Item>[],
+  limit = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Uint8Array> {
+  const columns = fields.map((field) => ({ field, texts: [] as (string | undefined)[] }));
+  let [rows, length, left] = [0, 0, limit];
+  const flush = (): Iterable<Uint8Array> => {
+    const batch = { rows, times: undefined, columns: columns.map(({ texts }) => textColumn(texts.splice(0))) };
+    [rows, length] = [0, 0];
+    return batch.rows === 0 ? [] : encodeRows(0, batch);
   };
-  let left = limit ?? Number.POSITIVE_INFINITY;
-  for await (const series of matching(context)) {
-    if (left-- <= 0) break;
-    rows.push([pathOf(series), typeName(seriesTypeOf(series)), series.encoding, series.compression, String(series.id)]);
-    if (rows.length === ROWS_PER_BATCH) yield* flush();
+  if (left === 0) return;
+  for await (const item of items) {
+    for (const { field, texts } of columns) {
+      const text = field(item);
+      texts.push(text);
+      length += text?.length ?? 0;
+    }
+    if (++rows === ROWS_PER_BATCH || length > MAX_BATCH_LENGTH) yield* flush();
+    if (--left === 0) break;
   }
   yield* flush();
-}
-
-async function* matching(context: ReplicaContext, patterns = context.fragment.patterns): AsyncGenerator<Series> {
-  const { pacer, reader } = context;
-  for (const text of patterns) {
-    for (const series of reader.schema.match(new PathPattern(text), { prefix: true })) {
-      if (pacer.isDue) await pacer.pace();
-      yield series;
-    }
-  }
-}
-
-/** SHOW DEVICES: device paths in the order of their series, that is, as if each path ended with a dot. */
-export async function* listDevices(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
-  const { pacer } = context;
-  let left = limit ?? Number.POSITIVE_INFINITY;
-  let held: string[] = [];
-  for (const text of context.fragment.patterns)
-    for (const device of context.reader.schema.matchDevices(new PathPattern(text))) {
-      if (pacer.isDue) await pacer.pace();
-      if (left-- <= 0) break;
-      held.push(device);
-      if (held.length < ROWS_PER_BATCH) continue;
-      yield* names(held);
-      held = [];
-    }
-  yield* names(held);
 }
 
 /** SHOW CHILD PATHS. */
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const patterns = context.fragment.patterns.map((text) => new PathPattern(text));
   const children = new Set<string>();
-  for await (const series of matching(context, ["root"])) {
+  for await (const series of foundSeries(context, ["root"])) {
     const nodes = splitPath(pathOf(series));
     for (const pattern of patterns) {
       const child = childPath(pattern, nodes);
@@ -85,7 +112,7 @@ function* names(found: readonly string[]): Generator<Uint8Array> {
  */
 export async function* countSeries(context: ReplicaContext, level: number | undefined): AsyncGenerator<Uint8Array> {
   const counts = new Map<string, number>();
-  for await (const series of matching(context)) {
+  for await (const series of foundSeries(context)) {
     const nodes = level === undefined ? [] : splitPath(pathOf(series));
     if (level !== undefined && nodes.length <= level) continue;
     const name = level === undefined ? "" : nodes.slice(0, level + 1).join(".");

@@ -18,7 +18,8 @@ interface LastPoint {
 
 /**
  * The last point of each series whose time is in the range and passes the condition, in path order. The columns are path,
- * value and type as TEXT, the time as INT64, and where they are asked for the numbers of the series.
+ * value and type as TEXT, the time as INT64, and where they are asked for the numbers of the series, and the paths
+ * of those that are named by their aliases.
  */
 export async function* runLast(context: ReplicaContext, series: readonly ResolvedSeries[]): AsyncGenerator<Uint8Array> {
   const { reader, fragment, pacer } = context;
@@ -52,7 +53,7 @@ function passes(time: bigint, range: TimeRange, judge: RowMask | undefined): boo
   return judge === undefined || judge({ rows: 1, times: timesFromBigints([time]), columns: [] })[0] === 1;
 }
 
-function columnsOf(rows: readonly LastPoint[], { numbersSeries }: Fragment): Column[] {
+function columnsOf(rows: readonly LastPoint[], { numbersSeries, hasProperties }: Fragment): Column[] {
   const numbers = () =>
     columnFromValues(
       DataType.INT64,
@@ -67,5 +68,6 @@ function columnsOf(rows: readonly LastPoint[], { numbersSeries }: Fragment): Col
       rows.map(({ point }) => point.time),
     ),
     ...(numbersSeries ? [numbers()] : []),
+    ...(hasProperties === true ? [textColumn(rows.map(({ series }) => series.storedPath))] : []),
   ];
 }

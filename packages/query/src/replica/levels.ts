@@ -101,7 +101,7 @@ function foldDevice(
   const place = levelOfDevice(device, levels);
   for (const { item, name, series: at } of aggregateColumns(items, series, true)) {
     const state = states[at];
-    const fold = foldOf.get(columnKey(item, name, `${place}.${series[at]?.measurement}`));
+    const fold = foldOf.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`));
     assert(
       state !== undefined && fold !== undefined,
       "every series of a column was read, and has its name among the columns",

@@ -6,6 +6,7 @@ import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { leafSeries } from "../plan/range.ts";
 import { byDevice, columnBytes, seriesBytes } from "../series.ts";
+import type { NamedSeries } from "./alias-reader.ts";
 
 /** What a running fragment works with. */
 export interface ReplicaContext {
@@ -37,8 +38,9 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
   const found: Matched[] = [];
   for (const series of matching(text, reader)) {
     if (pacer.isDue) await pacer.pace();
-    budget.reserve(resolvedBytes(series, fragment));
-    found.push(resolvedAs(series, [at], fragment));
+    const resolved = resolvedAs(series, [at], fragment);
+    budget.reserve(resolvedBytes(resolved, fragment));
+    found.push(resolved);
   }
   return found;
 }
@@ -47,7 +49,7 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
  * GROUP BY LEVEL folds each series as it reads it, so the series needs no column memory. With a value filter it does:
  * then all series are read side by side.
  */
-function resolvedBytes(series: Pick<Series, "device" | "measurement">, fragment: Fragment): number {
+function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
   const { operation, predicate } = fragment;
   const isFolded = operation.kind === "aggregate" && operation.levels !== undefined && predicate === undefined;
   return seriesBytes(series) + (isFolded ? 0 : columnBytes(fragment));
@@ -69,10 +71,16 @@ async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: rea
   return joined;
 }
 
-function resolvedAs(series: Series, patterns: number[], { numbersSeries }: Fragment): Matched {
-  const { id, device, measurement } = series;
+function resolvedAs(series: NamedSeries, patterns: number[], { numbersSeries, tagKeys }: Fragment): Matched {
+  const { id, device, measurement, storedPath, tags } = series;
   const resolved = { path: `${device}.${measurement}`, device, measurement, type: seriesTypeOf(series), patterns };
-  return numbersSeries ? { ...resolved, number: id } : resolved;
+  if (!numbersSeries && storedPath === undefined && tagKeys === undefined) return resolved;
+  return {
+    ...resolved,
+    ...(numbersSeries && { number: id }),
+    ...(storedPath !== undefined && { storedPath }),
+    ...(tagKeys !== undefined && { tags: JSON.stringify(tagKeys.map((key) => tags?.get(key) ?? null)) }),
+  };
 }
 
 function matching(text: string, reader: EngineReader): Iterable<Series> {

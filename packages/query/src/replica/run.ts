@@ -7,6 +7,7 @@ import { columnBytes, runsOfDevices } from "../series.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts, encodeSeries } from "../wire/message.ts";
 import { runAggregate } from "./aggregate.ts";
+import { AliasReader } from "./alias-reader.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
 import { CountingReader } from "./counting-reader.ts";
 import { ExpiringReader } from "./expiring-reader.ts";
@@ -31,7 +32,7 @@ async function namedSeries(
   const { levels } = operation;
   return await firstOfEach(context, series, (device) => {
     const place = levelOfDevice(device, levels);
-    return (one) => `${place}.${one.measurement} ${one.type} ${patternsOf(one)}`;
+    return (one) => `${one.tags ?? place}.${one.measurement} ${one.type} ${patternsOf(one)}`;
   });
 }
 
@@ -159,9 +160,15 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "aggregate":
     case "last":
     case "fill":
-      yield* selectMessages(context, operation);
+      yield* selectMessages(withAliases(context), operation);
       return;
   }
+}
+
+function withAliases(context: ReplicaContext): ReplicaContext {
+  const { fragment, reader } = context;
+  const count = fragment.hasProperties === true && reader.schema.hasAliases;
+  return count ? { ...context, reader: new AliasReader(reader) } : context;
 }
 
 type SelectOperation = Exclude<

@@ -6,6 +6,7 @@ import type { FillRule, Fragment, Operation, RowsPlan, StepBelow } from "../mode
 import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
+import { readProperties, writeProperties } from "./properties.ts";
 
 const WINDOW_KINDS = ["regular", "listed"] as const;
 const LABELS = ["first", "last"] as const;
@@ -84,6 +85,8 @@ const NUMBERS_SERIES = 2;
 const HIDES_SERIES = 4;
 /** Added when the replica is asked to count blocks. Replicas know it from cluster version 3 on. */
 const COUNTS_BLOCKS = 8;
+/** Added when questions about the properties of series come last. Replicas know it from cluster version 3 on. */
+const HAS_PROPERTIES = 16;
 const KINDS = ["raw", "aggregate", "last", "fill", "listSeries", "listDevices", "listChildren", "count"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /**
@@ -100,6 +103,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
       (fragment.namesColumns ? NAMES_COLUMNS : 0) +
       (fragment.numbersSeries ? NUMBERS_SERIES : 0) +
       (visible === undefined ? 0 : HIDES_SERIES) +
+      (fragment.hasProperties === true ? HAS_PROPERTIES : 0) +
       (fragment.countsBlocks ? COUNTS_BLOCKS : 0),
   );
   writeList(out, fragment.patterns, (text) => out.text(text));
@@ -114,6 +118,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   writeList(out, fragment.expired, ({ path, from }) => out.text(path).i64(from));
   writeOperation(out, fragment.operation);
   if (visible !== undefined) writeList(out, visible, (path) => out.text(path));
+  if (fragment.hasProperties === true) writeProperties(out, fragment);
   return out.view();
 }
 
@@ -126,7 +131,7 @@ function encoderIn(input: ByteReader): EncoderVersion | undefined {
 export function decodeFragment(bytes: Uint8Array): Fragment {
   const input = new ByteReader(bytes, "query fragment");
   const version = input.u8();
-  const newest = PLAIN + NAMES_COLUMNS + NUMBERS_SERIES + HIDES_SERIES + COUNTS_BLOCKS;
+  const newest = PLAIN + NAMES_COLUMNS + NUMBERS_SERIES + HIDES_SERIES + COUNTS_BLOCKS + HAS_PROPERTIES;
   if (version < PLAIN || version > newest) {
     throw new RingtideError(
       "FORMAT_UNKNOWN",
@@ -148,6 +153,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     expired: readList(input, 12, () => ({ path: input.text(), from: input.i64() })),
     operation: readOperation(input),
     visible: ((version - PLAIN) & HIDES_SERIES) === 0 ? undefined : readList(input, 4, () => input.text()),
+    ...(((version - PLAIN) & HAS_PROPERTIES) !== 0 && readProperties(input)),
   };
   input.end();
   const { operation } = fragment;

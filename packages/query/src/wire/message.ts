@@ -25,7 +25,7 @@ import {
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, dataTypeOf, seriesTypeFrom, textBytes } from "../columns.ts";
 import { type AggregateColumn, type ResolvedSeries, type RowsMessage, WHOLE } from "../model.ts";
-import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
+import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 
 /** Which rows of a column have a value: all rows, those whose bit is set, or no row. */
 const ALL = 0;
@@ -164,16 +164,21 @@ const MAX_BATCH_BYTES = 2 << 20;
 /** Flags of a message with series. */
 const IS_LAST = 1;
 const IS_NUMBERED = 2;
+const HAS_TAGS = 4;
+const HAS_ALIASES = 8;
 
 export function* encodeSeries(series: readonly ResolvedSeries[]): Generator<Uint8Array> {
   const isNumbered = series[0]?.number !== undefined;
+  const hasTags = series[0]?.tags !== undefined;
   let at = 0;
   do {
     const part = series.slice(at, at + SERIES_PER_MESSAGE);
     at += SERIES_PER_MESSAGE;
+    const hasAliases = part.some(({ storedPath }) => storedPath !== undefined);
+    const added = (hasTags ? HAS_TAGS : 0) | (hasAliases ? HAS_ALIASES : 0);
     const out = new ByteWriter(part.length * 32 + 16);
     out.u8(VERSION).u8(SERIES);
-    out.u8((at >= series.length ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0));
+    out.u8((at >= series.length ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0) | added);
     let device = "";
     writeList(out, part, (one) => {
       // The device is written only with the first of its series.
@@ -182,6 +187,8 @@ export function* encodeSeries(series: readonly ResolvedSeries[]): Generator<Uint
       out.text(one.measurement).u8(one.type);
       writeList(out, one.patterns, (pattern) => out.u32(pattern));
       if (isNumbered) out.u53(one.number ?? 0);
+      if (hasTags) out.text(one.tags ?? "");
+      if (hasAliases) writeOptional(out, one.storedPath, (path) => out.text(path));
     });
     yield out.view();
   } while (at < series.length);
@@ -287,6 +294,8 @@ function readSeries(input: ByteReader): Message {
       type: seriesTypeFrom(input.u8()),
       patterns: readList(input, 4, () => input.u32()),
       ...(isNumbered && { number: input.u53() }),
+      ...((flags & HAS_TAGS) !== 0 && { tags: input.text() }),
+      ...((flags & HAS_ALIASES) !== 0 && readOptional(input, () => ({ storedPath: input.text() }))),
     };
   });
   return { kind: "series", series, last: (flags & IS_LAST) !== 0 };

@@ -23,8 +23,10 @@ export const IOTDB_0_12: Dialect = {
     findsDeepDevices: true,
     order: inOrderOfNames,
     ordersByFrom: true,
+    requiresTagKey: true,
     lastHasEnd: true,
     show: showAs({
+      showTimeseries: { names: [] },
       countDevices: { names: ["devices"] },
       countStorageGroups: { names: ["storage group"] },
       countByLevel: { names: ["column", "count"], counts: DataType.INT32 },

@@ -22,16 +22,12 @@ export const IOTDB_0_13: Dialect = {
     order: inOrderOfNames,
     ordersLevelsByName: true,
     ordersByFrom: true,
+    requiresTagKey: true,
     fillsFromOutside: "within a distance",
+    showsDetails: true,
     show: showAs({
-      showTimeseries: {
-        names: ["timeseries", "alias", "storage group", "dataType", "encoding", "compression", "tags", "attributes"],
-        added: [
-          ["deadband", null],
-          ["deadband parameters", null],
-        ],
-      },
-      showDevices: { names: ["devices"], added: [["isAligned", "false"]] },
+      showTimeseries: { names: [], renamed: { "max point number": null } },
+      showDevices: { names: [], renamed: { template: null } },
       countDevices: { names: ["devices"] },
       countStorageGroups: { names: ["storage group"] },
       countByLevel: { names: ["column", "count"], counts: DataType.INT32 },

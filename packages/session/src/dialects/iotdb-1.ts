@@ -1,7 +1,7 @@
 import { DataType } from "@ringtide/tsfile";
 import type { Dialect } from "./dialect.ts";
 import { IOTDB_ANSWERS, IOTDB_LISTS, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
-import { inOrderOfNames } from "./name-order.ts";
+import { inOrderOfNames, inOrderOfTags } from "./name-order.ts";
 import { showAs, TTL } from "./shows.ts";
 
 const { INT64 } = DataType;
@@ -30,24 +30,22 @@ export const IOTDB_1: Dialect = {
     mixesDevices: true,
     fillsFromOutside: "never",
     lastColumns: ["Timeseries", "Value", "DataType"],
+    lastShowsAliases: false,
+    restrictsTags: true,
+    tagOrder: inOrderOfTags,
+    showsDetails: true,
     hasChildTypes: true,
     show: showAs({
       showStorageGroup: { names: ["Database"] },
       showTimeseries: {
         names: ["Timeseries", "Alias", "Database", "DataType", "Encoding", "Compression", "Tags", "Attributes"],
-        added: [
-          ["Deadband", null],
-          ["DeadbandParameters", null],
-          ["ViewType", "BASE"],
-        ],
+        renamed: { deadband: "Deadband", "deadband parameters": "DeadbandParameters", "max point number": null },
+        added: [["ViewType", "BASE"]],
       },
       showDevices: {
         names: ["Device"],
-        added: [
-          ["IsAligned", "false"],
-          ["Template", null],
-          ["TTL(ms)", TTL],
-        ],
+        renamed: { "storage group": "Database", isAligned: "IsAligned", template: "Template" },
+        added: [["TTL(ms)", TTL]],
       },
       showChildPaths: { names: ["ChildPaths", "NodeTypes"] },
       showChildNodes: { names: ["ChildNodes"] },

@@ -14,6 +14,7 @@ import {
   emptyColumn,
   valuesIn,
 } from "@ringtide/tsfile";
+import { inOrderOfKeys } from "./name-order.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
 
@@ -24,6 +25,8 @@ export const TTL = Symbol();
 interface Shown {
   /** In the order of our own columns. */
   readonly names: readonly string[];
+  /** Other names for columns behind these, by ours. Null: the release has no such column. */
+  readonly renamed?: Readonly<Record<string, string | null>>;
   /** Columns that we do not have, with their value in every row. */
   readonly added?: readonly (readonly [name: string, value: string | null | typeof TTL])[];
   /** The type of the numbers in the last column. */
@@ -43,18 +46,20 @@ export function showAs(shows: Shows): NonNullable<AnswerStyle["show"]> {
 
 function withColumns(
   result: ResultSet,
-  { names, added = [], counts }: Shown,
+  { names, renamed = {}, added = [], counts }: Shown,
   ttlMsOf: (device: string) => number | undefined,
 ): ResultSet {
-  const isCount = (i: number) => counts !== undefined && i === result.columns.length - 1;
-  const own = result.columns.map(({ name, type }, i): ResultColumn => {
-    return { name: names[i] ?? name, type: counts !== undefined && isCount(i) ? counts : type };
+  const kept = result.columns.flatMap(({ name, type }, at) => {
+    const isCount = counts !== undefined && at === result.columns.length - 1;
+    const column = { name: names[at] ?? renamed[name] ?? name, type: isCount ? counts : type };
+    const rewrite = PAIRS[name] ?? ((values: Column) => retyped(values, column.type));
+    return renamed[name] === null ? [] : [{ at, column, rewrite }];
   });
   return {
     ...result,
-    columns: [...own, ...added.map(([name]) => ({ name, type: TEXT }))],
+    columns: [...kept.map(({ column }): ResultColumn => column), ...added.map(([name]) => ({ name, type: TEXT }))],
     batches: mapped(result.batches, (batch) => {
-      const columns = own.map((_, i) => retyped(columnAt(batch, i), isCount(i) ? counts : undefined));
+      const columns = kept.map(({ at, rewrite }) => rewrite(columnAt(batch, at)));
       const others = added.map(([, value]) =>
         value === TTL ? ttlsOf(columnAt(batch, 0), ttlMsOf) : constant(value, batch.rows),
       );
@@ -62,6 +67,28 @@ function withColumns(
     }),
   };
 }
+
+/** Rewrites a column of objects in JSON. IoTDB has another order, and escapes nothing. */
+function withPairs(separator: string, textOf: (key: string, value: string) => string): (column: Column) => Column {
+  const rewritten = (json: string) => {
+    const pairs = inOrderOfKeys(Object.entries(JSON.parse(json) as Record<string, string>));
+    return `{${pairs.map(([key, value]) => textOf(key, value)).join(separator)}}`;
+  };
+  return (column) =>
+    columnFromValues(
+      TEXT,
+      valuesIn(column).map((json) => (json === null ? null : rewritten(String(json)))),
+    );
+}
+
+const inQuotes = withPairs(",", (key, value) => `"${key}":"${value}"`);
+
+/** By the names of our own columns. */
+const PAIRS: Readonly<Record<string, (column: Column) => Column>> = {
+  tags: inQuotes,
+  attributes: inQuotes,
+  "deadband parameters": withPairs(", ", (key, value) => `${key}=${value}`),
+};
 
 function ttlsOf(devices: Column, ttlMsOf: (device: string) => number | undefined): Column {
   return columnFromValues(
@@ -75,8 +102,8 @@ function constant(value: string | null, rows: number): Column {
 }
 
 /** Our own counts are texts, or of another width. */
-function retyped(column: Column, type: DataType | undefined): Column {
-  if (type === undefined || column.type === type) return column;
+function retyped(column: Column, type: DataType): Column {
+  if (column.type === type) return column;
   return columnFromValues(
     type,
     valuesIn(column).map((count) => Number(count)),

@@ -1,8 +1,8 @@
 import { requireWritable } from "@ringtide/cluster";
-import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath } from "@ringtide/common";
+import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath, splitSeries } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
-import type { SelectIntoStatement } from "@ringtide/sql";
+import { type SelectIntoStatement, seriesIn } from "@ringtide/sql";
 import { canWiden, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -178,6 +178,9 @@ async function readsAny(
   const depth = session.dialect.answers.fixesDepth ? "!" : "";
   const read = readPaths(statement.select);
   if (read.some((path) => paths.has(path)) || sources.series.some((path) => paths.has(path))) return true;
+  // With ALIGN BY DEVICE, nobody tells which series the aliases in a condition stand for.
+  const filtered = new Set(seriesIn(statement.select.where).length > 0 ? sources.devices : []);
+  if (filtered.size > 0 && paths.values().some((path) => filtered.has(splitSeries(path).device))) return true;
   const patterns = read.map((path) => new PathPattern(path + depth)).filter(({ isExact }) => !isExact);
   for (const path of patterns.length === 0 ? [] : paths) {
     if (pacer.isDue) await pacer.pace();

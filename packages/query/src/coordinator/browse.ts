@@ -1,0 +1,56 @@
+import { knows, PathPattern, RingtideError } from "@ringtide/common";
+import type { Search } from "@ringtide/sql";
+import type { Operation } from "../model.ts";
+import { predicateOf, splitByTime } from "../plan/range.ts";
+import { devicesBelow } from "../plan/select.ts";
+import { ALL_TIMES } from "../ranges.ts";
+import { noteNothing } from "./notes.ts";
+import { type Asked, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
+
+/** What SHOW or COUNT is about. */
+export interface Browsed {
+  readonly path: { readonly text: string } | undefined;
+  readonly where?: Search;
+}
+
+/** Starts the operation at all groups that can have something at or below the path. */
+export async function browse(run: QueryRun, { path, where }: Browsed, operation: Operation): Promise<GroupReply[]> {
+  const { text } = new PathPattern(path?.text ?? "root");
+  const fragment = {
+    ...plainFragment(run, { patterns: [text], range: ALL_TIMES }, operation),
+    ...conditionOf(run, where),
+  };
+  const replies = run.openAll([...new Set(run.cluster.groupsOf(devicesBelow(text)))], fragment);
+  if (where === undefined) await noteNothing(run, text, replies);
+  else if (where.kind === "tag") await checkKey(run, where.key, replies);
+  return replies;
+}
+
+function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<Asked> {
+  if (where === undefined) return {};
+  if (!knows(cluster, "seriesProperties"))
+    throw new RingtideError("UNSUPPORTED", "SHOW and COUNT take WHERE once all nodes have this version");
+  if (where.kind !== "time") return { search: where };
+  const { range, rest } = splitByTime(predicateOf(where.condition, { now: options.now, expand: () => [] }));
+  return { range, predicate: rest, needsPoint: true };
+}
+
+/** A search that finds nothing may have a misspelt key. Series that the user may not read do not count. */
+async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply[]): Promise<void> {
+  const { hasNotes, requiresTagKey } = run.answers;
+  if ((!hasNotes && !requiresTagKey) || (await hasRows(replies))) return;
+  const anyValue: Asked = {
+    ...plainFragment(run, { patterns: ["root"], range: ALL_TIMES }, { kind: "listSeries", limit: 1 }),
+    search: { kind: "tag", key, value: "", isPart: true },
+  };
+  const groups = new Set(run.cluster.groupsOf([new PathPattern("root.**")]));
+  if (await hasRows(run.openAll([...groups], anyValue))) return;
+  const message = `no series has a tag ${key}`;
+  if (requiresTagKey) throw new RingtideError("PROPERTY_INVALID", message);
+  run.notes.push(message);
+}
+
+/** The rows stay for the reader. */
+async function hasRows(replies: readonly GroupReply[]): Promise<boolean> {
+  return (await Promise.all(replies.map((reply) => reply.peekRows()))).some((rows) => rows !== undefined);
+}

@@ -1,0 +1,109 @@
+import { RingtideError } from "@ringtide/common";
+import { type ColumnBatch, columnAt, columnFromValues, DataType, takeRows, typeName, valueAt } from "@ringtide/tsfile";
+import type { TagValues } from "../api.ts";
+import { textColumn } from "../columns.ts";
+import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { comparePaths } from "../series.ts";
+import { seriesKey } from "./aggregate-columns.ts";
+import type { AskedRun } from "./asked-run.ts";
+import { checkAlias } from "./columns.ts";
+import { rowsPerBatch } from "./merge.ts";
+
+type TagsStep = Extract<Step, { kind: "tags" }>;
+
+/** The series with the same values of the tags. */
+interface TagGroup {
+  readonly values: TagValues;
+  /** For each column of the result, where the rows have it. Undefined: the group has no such series. */
+  readonly places: (number | undefined)[];
+}
+
+/** A column of the result, and one of those that it is made of. */
+interface TagColumn {
+  readonly column: RowColumn;
+  readonly first: number;
+  readonly at: number;
+}
+
+/**
+ * GROUP BY TAGS. The rows have a column for each aggregate of each measurement in each group of series. Each of them
+ * becomes a row for each group, with the values of its tags in front.
+ */
+export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: AskedRun): Promise<Rows> {
+  const { source, found, pacer } = run;
+  const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
+  const columns = new Map<string, TagColumn>();
+  const groups = new Map<string, TagGroup>();
+  for (const [place, read] of rows.columns.entries()) {
+    if (pacer.isDue) await pacer.pace();
+    const { measurement = "", tags = "[]" } = seriesOf.get(read.key) ?? {};
+    const name = `${source.items[read.item]?.called}(${measurement})`;
+    const id = `${read.item} ${measurement}`;
+    const column = { ...read, name: aliases[read.item] ?? name, key: measurement };
+    const known = columns.get(id) ?? { column, first: place, at: columns.size };
+    if (known.column.type !== read.type) {
+      const types = `${typeName(known.column.type)} and ${typeName(read.type)}`;
+      throw new RingtideError("SQL_SEMANTIC", `${name} would mix ${types} series`);
+    }
+    columns.set(id, known);
+    const group = groups.get(tags) ?? { values: JSON.parse(tags) as TagValues, places: [] };
+    group.places[known.at] = place;
+    groups.set(tags, group);
+  }
+  const results = [...columns.values()];
+  for (const [item, alias] of aliases.entries())
+    checkAlias(alias, results.filter(({ column }) => column.item === item).length);
+  const sorted = [...groups.values()].sort((a, b) => compareValues(a.values, b.values));
+  const ordered = source.answers.tagOrder?.(sorted) ?? sorted;
+  const ofKeys = keys.map((key): RowColumn => {
+    return { name: key, key, type: DataType.TEXT, aggregate: undefined, item: WHOLE };
+  });
+  return {
+    columns: [...ofKeys, ...results.map(({ column }) => column)],
+    batches: turned(rows.batches, { keys, groups: ordered, results }, run),
+  };
+}
+
+/** Series without the tag come last. */
+function compareValues(a: TagValues, b: TagValues): number {
+  const at = a.findIndex((value, key) => value !== b[key]);
+  const [left = null, right = null] = [a[at], b[at]];
+  return left === null || right === null ? Number(left === null) - Number(right === null) : comparePaths(left, right);
+}
+
+interface Shape {
+  readonly keys: readonly string[];
+  readonly groups: readonly TagGroup[];
+  readonly results: readonly TagColumn[];
+}
+
+async function* turned(
+  batches: AsyncIterable<ColumnBatch>,
+  shape: Shape,
+  { pacer }: AskedRun,
+): AsyncGenerator<ColumnBatch> {
+  const most = rowsPerBatch(shape.keys.length + shape.results.length);
+  for await (const batch of batches) {
+    const all = batch.rows * shape.groups.length;
+    for (let from = 0; from < all; from += most) {
+      if (pacer.isDue) await pacer.pace();
+      yield partOf(batch, shape, from, Math.min(most, all - from));
+    }
+  }
+}
+
+/** So many of the rows that the batch becomes, from that one on. */
+function partOf(batch: ColumnBatch, { keys, groups, results }: Shape, from: number, rows: number): ColumnBatch {
+  const windows = Uint32Array.from({ length: rows }, (_, row) => Math.floor((from + row) / groups.length));
+  const ofRows = Array.from(windows, (_, row) => groups[(from + row) % groups.length] as TagGroup);
+  const tags = keys.map((_, key) => textColumn(ofRows.map(({ values }) => values[key] ?? undefined)));
+  const aggregates = results.map(({ first, at }) => {
+    const values = ofRows.map(({ places }, row) => {
+      const place = places[at];
+      return place === undefined ? null : valueAt(columnAt(batch, place), windows[row] as number);
+    });
+    return columnFromValues(columnAt(batch, first).type, values);
+  });
+  const { times } = takeRows({ rows: batch.rows, times: batch.times, columns: [] }, windows);
+  return { rows, times, columns: [...tags, ...aggregates] };
+}

@@ -1,0 +1,158 @@
+import type { PathPattern } from "@ringtide/common";
+import {
+  type DeviceFacts,
+  type EngineReader,
+  matchAliases,
+  type PieceRequest,
+  type ScanRequest,
+  type SchemaView,
+  type Series,
+  type SeriesPiece,
+  type StatisticsRequest,
+  type TagFilter,
+} from "@ringtide/engine";
+import type { ColumnBatch, Point } from "@ringtide/tsfile";
+import { projectColumns } from "../columns.ts";
+import { comparePaths, pathOf } from "../series.ts";
+import { PassingReader } from "./passing-reader.ts";
+
+/** Puts more series among some that are in path order. Each comes once. */
+export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>): Generator<Series> {
+  const left = Array.from(others, (series) => ({ series, path: pathOf(series) }));
+  left.sort((a, b) => comparePaths(b.path, a.path));
+  for (const series of sorted) {
+    for (let next = left.at(-1); next !== undefined && next.path <= pathOf(series); next = left.at(-1)) {
+      left.pop();
+      if (next.series !== series) yield next.series;
+    }
+    yield series;
+  }
+  for (const { series } of left.reverse()) yield series;
+}
+
+/** `storedPath`: the path of the series, if `measurement` is its alias. */
+export type NamedSeries = Series & { readonly storedPath?: string };
+
+/** A schema in which a series that is named by its alias has that as its measurement. */
+class AliasSchema implements SchemaView {
+  readonly #schema: SchemaView;
+  /** By device and alias. An alias stands for the same series as long as the query runs. */
+  readonly #names = new Map<string, Map<string, string>>();
+
+  constructor(schema: SchemaView) {
+    this.#schema = schema;
+  }
+
+  get seriesCount(): number {
+    return this.#schema.seriesCount;
+  }
+
+  get deviceCount(): number {
+    return this.#schema.deviceCount;
+  }
+
+  get hasAliases(): boolean {
+    return this.#schema.hasAliases;
+  }
+
+  /** The names under which the series are stored. The same list if no alias of the device was used. */
+  stored(device: string, measurements: readonly string[]): readonly string[] {
+    const names = this.#names.get(device);
+    return names === undefined ? measurements : measurements.map((name) => names.get(name) ?? name);
+  }
+
+  find(device: string, measurement: string): NamedSeries | undefined {
+    const name = this.#names.get(device)?.get(measurement);
+    const series = this.#schema.find(device, name ?? measurement);
+    if (name !== undefined) return series && { ...series, measurement, storedPath: pathOf(series) };
+    if (series !== undefined) return series;
+    const aliased = this.#schema.findByAlias(device, measurement);
+    return aliased && this.#renamed(aliased);
+  }
+
+  match(pattern: PathPattern, options: { readonly prefix: boolean }): Iterable<Series> {
+    const aliased = Array.from(matchAliases(this.#schema, pattern), (series) => this.#renamed(series));
+    const named = this.#schema.match(pattern, options);
+    return aliased.length === 0 ? named : withOthers(named, aliased);
+  }
+
+  #renamed(series: Series): NamedSeries {
+    const { device, measurement, alias = measurement } = series;
+    const names = this.#names.get(device) ?? new Map<string, string>();
+    this.#names.set(device, names.set(alias, names.get(alias) ?? measurement));
+    return { ...series, measurement: alias, storedPath: pathOf(series) };
+  }
+
+  findByAlias(device: string, alias: string): Series | undefined {
+    return this.#schema.findByAlias(device, alias);
+  }
+
+  ofDevice(device: string): readonly Series[] {
+    return this.#schema.ofDevice(device);
+  }
+
+  factsOf(device: string): DeviceFacts | undefined {
+    return this.#schema.factsOf(device);
+  }
+
+  matchTag(pattern: PathPattern, options: { readonly prefix: boolean }, filter: TagFilter): Iterable<Series> {
+    return this.#schema.matchTag(pattern, options, filter);
+  }
+
+  matchDevices(pattern: PathPattern): Iterable<string> {
+    return this.#schema.matchDevices(pattern);
+  }
+}
+
+/**
+ * Reads a replica as if each alias were a series of its own, which wildcards do not find. So nothing above has to know
+ * of aliases, and columns have the names that the statement uses.
+ */
+export class AliasReader extends PassingReader {
+  readonly #schema: AliasSchema;
+
+  constructor(reader: EngineReader) {
+    super(reader);
+    this.#schema = new AliasSchema(reader.schema);
+  }
+
+  override get schema(): SchemaView {
+    return this.#schema;
+  }
+
+  override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
+    const names = this.#schema.stored(request.device, request.measurements);
+    if (names === request.measurements) return super.scan(request);
+    // A series may be asked for by both of its names.
+    const measurements = [...new Set(names)];
+    const positions = new Map(measurements.map((name, at) => [name, at]));
+    const places = names.map((name) => positions.get(name) as number);
+    const { needsBlock } = request;
+    const test =
+      needsBlock &&
+      ({
+        needsBlock: (statisticsOf) => needsBlock((column) => statisticsOf(places[column] as number)),
+      } satisfies Partial<ScanRequest>);
+    return withColumns(super.scan({ ...request, measurements, ...test }), places);
+  }
+
+  override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
+    const [measurement = ""] = this.#schema.stored(request.device, [request.measurement]);
+    return super.pieces({ ...request, measurement });
+  }
+
+  override statistics(request: StatisticsRequest): ReturnType<EngineReader["statistics"]> {
+    return super.statistics({ ...request, measurements: this.#schema.stored(request.device, request.measurements) });
+  }
+
+  override last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
+    return super.last(device, this.#schema.stored(device, measurements));
+  }
+}
+
+async function* withColumns(
+  batches: AsyncIterable<ColumnBatch>,
+  places: readonly number[],
+): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) yield projectColumns(batch, places);
+}

@@ -1,0 +1,122 @@
+import { type ParserMethod, tokenMatcher } from "chevrotain";
+import { DATA_TYPES } from "./data-types.ts";
+import { seriesIn } from "./expressions.ts";
+import { MaintenanceRules } from "./maintenance-rules.ts";
+import { placeBetween, placeOf } from "./operand.ts";
+import type { Search } from "./search.ts";
+import { CloseRound, Equal, Fault, K, OpenRound, Operator, Prefix, quote } from "./tokens.ts";
+
+/** Rules of the WHERE of SHOW and COUNT. */
+export class SearchRules extends MaintenanceRules {
+  protected readonly seriesSearch: ParserMethod<[], Search> = this.RULE("seriesSearch", () => {
+    this.CONSUME(K.WHERE);
+    return this.OR({
+      IGNORE_AMBIGUITIES: true,
+      DEF: [
+        { GATE: () => this.#isAboutTime(), ALT: () => this.SUBRULE(this.timeSearch) },
+        {
+          ALT: (): Search => {
+            this.CONSUME(K.TIMESERIES);
+            return this.SUBRULE(this.pathSearch);
+          },
+        },
+        { ALT: () => this.SUBRULE(this.typeSearch) },
+        {
+          ALT: (): Search => {
+            this.CONSUME(K.TAGS);
+            this.CONSUME(OpenRound);
+            const key = this.SUBRULE(this.tagText);
+            this.CONSUME(CloseRound);
+            return this.SUBRULE(this.tagSearch, { ARGS: [key] });
+          },
+        },
+        { ALT: () => this.SUBRULE1(this.tagSearch, { ARGS: [this.SUBRULE1(this.tagText)] }) },
+      ],
+    });
+  });
+
+  protected readonly deviceSearch: ParserMethod<[], Search> = this.RULE("deviceSearch", () => {
+    this.CONSUME(K.WHERE);
+    return this.OR({
+      IGNORE_AMBIGUITIES: true,
+      DEF: [
+        {
+          ALT: (): Search => {
+            this.CONSUME(K.DEVICE);
+            return this.SUBRULE(this.pathSearch);
+          },
+        },
+        { ALT: () => this.SUBRULE(this.templateSearch) },
+        { ALT: () => this.SUBRULE(this.timeSearch) },
+      ],
+    });
+  });
+
+  private readonly pathSearch: ParserMethod<[], Search> = this.RULE("pathSearch", (): Search => {
+    this.CONSUME(K.CONTAINS);
+    return { kind: "path", part: this.SUBRULE(this.tagText) };
+  });
+
+  private readonly tagSearch: ParserMethod<[string], Search> = this.RULE("tagSearch", (key: string): Search => {
+    const sign = this.OR([{ ALT: () => this.CONSUME(Equal) }, { ALT: () => this.CONSUME(K.CONTAINS) }]);
+    return { kind: "tag", key, value: this.SUBRULE(this.tagText), isPart: sign.tokenType === K.CONTAINS };
+  });
+
+  private readonly typeSearch: ParserMethod<[], Search> = this.RULE("typeSearch", () => {
+    this.CONSUME(K.DATATYPE);
+    this.CONSUME(Equal);
+    const name = this.SUBRULE(this.tagText);
+    return this.ACTION((): Search => {
+      const type = DATA_TYPES.find((one) => one === name.toUpperCase());
+      if (type !== undefined) return { kind: "type", type };
+      const message = `${quote(name)} is no type to search for: there are ${DATA_TYPES.join(", ")}`;
+      throw new Fault("SQL_SEMANTIC", placeOf(this.LA(0)), message);
+    });
+  });
+
+  private readonly templateSearch: ParserMethod<[], Search> = this.RULE("templateSearch", () => {
+    this.CONSUME(K.TEMPLATE);
+    return this.OR([
+      {
+        ALT: (): Search => {
+          this.CONSUME(K.IS);
+          const not = this.OPTION(() => this.CONSUME(K.NOT));
+          this.CONSUME(K.NULL);
+          return { kind: "template", name: undefined, negated: not !== undefined };
+        },
+      },
+      {
+        ALT: (): Search => {
+          const sign = this.CONSUME(Operator);
+          const name = this.SUBRULE(this.tagText);
+          const negated = sign.tokenType !== Equal;
+          this.ACTION(() => {
+            if (negated && sign.image !== "!=" && sign.image !== "<>")
+              throw new Fault("SQL_SYNTAX", placeOf(sign), "TEMPLATE takes =, !=, IS NULL or IS NOT NULL");
+          });
+          return { kind: "template", name, negated };
+        },
+      },
+    ]);
+  });
+
+  private readonly timeSearch: ParserMethod<[], Search> = this.RULE("timeSearch", () => {
+    const first = this.LA(1);
+    const condition = this.SUBRULE(this.condition);
+    return this.ACTION((): Search => {
+      if (seriesIn(condition).length === 0) return { kind: "time", condition };
+      const message = "SHOW and COUNT look at the schema, or at the times of points, not at their values";
+      throw new Fault("SQL_SEMANTIC", placeBetween(first, this.LA(0)), message);
+    });
+  });
+
+  /** False for what begins like the key of a tag. A tag that is called `time` needs TAGS(time). */
+  #isAboutTime(): boolean {
+    const [first, second, third] = [this.LA(1), this.LA(2), this.LA(3)];
+    const isTime = ({ tokenType }: typeof first) => tokenType === K.TIME || tokenType === K.TIMESTAMP;
+    if (isTime(first) || first.tokenType === OpenRound || tokenMatcher(first, Prefix)) return true;
+    return first.tokenType === K.NOW
+      ? second.tokenType === OpenRound
+      : second.tokenType !== Equal && isTime(third) && tokenMatcher(second, Operator);
+  }
+}

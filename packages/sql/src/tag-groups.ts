@@ -1,0 +1,27 @@
+import type { Place, SelectItem } from "./ast.ts";
+import { isAggregate } from "./functions.ts";
+import { Fault, quote } from "./tokens.ts";
+
+/** GROUP BY TAGS: the keys, each once. */
+export function checkTagKeys(keys: readonly string[], place: Place): readonly string[] {
+  const seen = new Set<string>();
+  for (const key of keys) {
+    if (seen.has(key)) throw new Fault("SQL_SEMANTIC", place, `GROUP BY TAGS names the key ${quote(key)} twice`);
+    seen.add(key);
+  }
+  return keys;
+}
+
+/** GROUP BY TAGS has a column for each key, and one for each aggregate of a measurement. */
+export function checkTagItems(items: readonly SelectItem[], keys: readonly string[], place: Place): void {
+  for (const { expression, alias } of items) {
+    const isPlain =
+      expression.kind === "call" &&
+      isAggregate(expression.function) &&
+      (expression.typed === "__endTime" || expression.inputs.every(({ kind }) => kind === "series"));
+    if (!isPlain)
+      throw new Fault("SQL_SEMANTIC", place, "GROUP BY TAGS takes aggregates of series, not what is computed");
+    if (alias !== undefined && keys.includes(alias))
+      throw new Fault("SQL_SEMANTIC", place, `GROUP BY TAGS has a column for the key ${quote(alias)} already`);
+  }
+}
