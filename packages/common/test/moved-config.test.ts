@@ -169,6 +169,8 @@ describe("iotdb-engine.properties", () => {
       unseq_tsfile_size: 1073741824,
       query_timeout_threshold: 90000,
       slow_query_threshold: 5000,
+      concurrent_query_thread: 3,
+      memtable_size_threshold: 16777216,
     });
     const error = (() => {
       try {
@@ -189,6 +191,8 @@ describe("iotdb-engine.properties", () => {
       "timestamp_precision=us",
       "query_timeout_ms=90000",
       "slow_query_ms=5000",
+      "max_query_concurrency=3",
+      "memtable_close_bytes=16777216",
     ])
       expect(error.message).toContain(kept);
     expect(error.message).not.toContain("tsfile_size");

@@ -172,15 +172,4 @@ export class ValueRules extends EmbeddedActionsParser {
   private wordOperand(token: IToken): Operand {
     return { kind: "word", token, place: this.ACTION(() => placeOf(token)) };
   }
-
-  /** Refuses a part of IoTDB's language by name. */
-  protected refuse(token: IToken, name?: string): never {
-    return this.ACTION(() => {
-      throw new Fault(
-        "UNSUPPORTED",
-        placeOf(token),
-        `${name ?? token.image.toUpperCase()} is not supported in this version`,
-      );
-    }) as never;
-  }
 }

@@ -1,5 +1,5 @@
-import type { RunningCluster } from "@ringtide/cluster";
-import { knows, RingtideError, randomId, VERSION } from "@ringtide/common";
+import { type RunningCluster, requireFeature } from "@ringtide/cluster";
+import { RingtideError, randomId } from "@ringtide/common";
 import {
   type CreatedExport,
   destinationUrl,
@@ -13,7 +13,7 @@ import { parseTimestamp } from "@ringtide/sql";
 import { runningTools } from "../exports/programs.ts";
 import { type Fields, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
-import { collectFacts, type Statuses } from "./facts.ts";
+import { collectFacts } from "./facts.ts";
 import { copyReport, forgetLosses } from "./sync.ts";
 
 /* Creates, deletes and retries the tasks of exports. The caller has checked the rights on the path. */
@@ -26,7 +26,7 @@ export async function createExport(serving: Serving, fields: Fields, user: strin
   const destination = destinationUrl(textOf(fields, "destination"));
   const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user };
   const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
-  if (!knows(metaState, "exports")) throw tooOld(statuses);
+  await requireFeature(cluster, "exports", "rows can be exported");
   const [tool] = runningTools(statuses);
   if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
   const id = randomId(random);
@@ -49,15 +49,6 @@ function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder,
   if (mode !== "INCREMENTAL_BY_TIMESTAMP")
     throw new RingtideError("CONFIG_INVALID_VALUE", `-ts belongs to mode 1: ${mode} exports rows of all times`);
   return { mode, from: String(parseTimestamp(from, { precision: cluster.record.precision, zone: config.timeZone })) };
-}
-
-function tooOld(statuses: Statuses): RingtideError {
-  const others = Array.from(statuses).flatMap(([node, status]) => {
-    if (status === undefined) return [`node ${node} does not answer`];
-    return status.version === VERSION ? [] : [`node ${node} runs ${status.version ?? "0.1.0"}`];
-  });
-  const reason = others.length > 0 ? others.join(", ") : "they have, and agree on that in a moment";
-  return new RingtideError("UNSUPPORTED", `rows can be exported once all nodes have version ${VERSION}: ${reason}`);
 }
 
 export async function deleteExport({ cluster }: Serving, fields: Fields): Promise<ExportOrder> {
