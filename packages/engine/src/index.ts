@@ -1,5 +1,5 @@
 export type * from "./api.ts";
-export { withoutAliases } from "./commands/aliases.ts";
+export { withAliases, withoutAliases } from "./commands/aliases.ts";
 export { checkPayload, LAST_TICKS, recoded } from "./commands/check.ts";
 export {
   addsRows,
@@ -26,6 +26,7 @@ export { RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { shownFormat } from "./schema/creations.ts";
 export { matchAliases } from "./schema/match-aliases.ts";
+export { Schema } from "./schema/schema.ts";
 export { checkSnapshot, type FileCheck, type InstallOptions, presentFiles } from "./snapshot/install.ts";
 export { checkManifest, dataFilesOf, STATE_FILE, stateFileOf } from "./snapshot/manifest.ts";
 export { type Extent, RangeReader } from "./snapshot/range-reader.ts";

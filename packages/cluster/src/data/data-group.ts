@@ -17,6 +17,7 @@ import {
   type SplitPart,
   takeAliasesMark,
   type WriteRules,
+  withAliases,
   withoutAliases,
 } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
@@ -205,7 +206,7 @@ export class DataGroup implements GroupReplica {
 
   /** Checks a write completely, then replicates and applies it. */
   async #write(request: GroupRequest, timeoutMs: number): Promise<Applied> {
-    const { shares, clock, agreed } = this.#parts;
+    const { shares, agreed } = this.#parts;
     if (this.storage.memtableBytes > shares.memtableLimitBytes) {
       throw new RingtideError(
         "OVERLOADED",
@@ -222,11 +223,22 @@ export class DataGroup implements GroupReplica {
     // The node that sends the write may have been away when the cluster became read-only.
     requireWritable(agreed);
     this.#requireRoom(request.payload);
-    const { encoderVersion } = agreed;
     const { schema } = this.storage;
     const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
+    if (named === request.payload) return this.#checkAndPropose(request, leaderReady, timeoutMs);
+    return this.#checkAndPropose({ ...request, payload: named }, leaderReady, timeoutMs).catch((error: unknown) => {
+      throw withAliases(error, request.payload, schema);
+    });
+  }
+
+  async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
+    const { clock, agreed } = this.#parts;
+    const { encoderVersion } = agreed;
     // During a rolling upgrade a client may use a newer encoder than some nodes know.
-    const payload = encoderVersion === NEWEST_ENCODER_VERSION ? named : await recoded(named, encoderVersion, clock);
+    const payload =
+      encoderVersion === NEWEST_ENCODER_VERSION
+        ? request.payload
+        : await recoded(request.payload, encoderVersion, clock);
     const write = await inTurns(clock, this.storage.check(payload, leaderReady, agreed.writeRules));
     // Nodes of earlier releases pass blocks on without looking into them.
     if (write.hasBlobs === true && !knows(agreed, "laterTypes"))

@@ -1,4 +1,4 @@
-import { splitSeries } from "@ringtide/common";
+import { hasCode, RingtideError, splitSeries } from "@ringtide/common";
 import type { SchemaView } from "../api.ts";
 import { decodeWrite, encodeCommand, encodeWrittenRows } from "./commands.ts";
 
@@ -39,4 +39,27 @@ function renamed<T extends Named>(items: readonly T[], schema: Aliases): readonl
     ...item,
     measurements: item.measurements.map((name) => schema.findByAlias(item.device, name)?.measurement ?? name),
   }));
+}
+
+/**
+ * The error of a write that had aliases, with the names that its writer has used. He finds the values that were refused by
+ * them, and sends the rest again.
+ */
+export function withAliases(error: unknown, payload: Uint8Array, schema: Aliases): unknown {
+  if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return error;
+  const { write } = decodeWrite(payload);
+  const items: readonly Named[] =
+    write.kind === "insertBlocks" ? write.blocks : write.kind === "insertRows" ? write.rows : [];
+  /** How each series was written, by its path. */
+  const written = new Map<unknown, Set<string>>();
+  for (const { device, measurements } of items)
+    for (const name of measurements) {
+      const path = `${device}.${schema.findByAlias(device, name)?.measurement ?? name}`;
+      written.set(path, (written.get(path) ?? new Set<string>()).add(`${device}.${name}`));
+    }
+  const { code, message, details } = error;
+  const listed = details["refused"];
+  const all: readonly Record<string, unknown>[] = Array.isArray(listed) ? listed : [{ ...details, message }];
+  const refused = all.flatMap((one) => Array.from(written.get(one["path"]) ?? [], (path) => ({ ...one, path })));
+  return refused.length === 0 ? error : new RingtideError(code, message, { details: { ...details, refused } });
 }
