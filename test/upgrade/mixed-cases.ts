@@ -231,6 +231,15 @@ export const MIXED_CASES: readonly MixedCase[] = [
     onceAllAreNew: true,
   },
   {
+    name: "SELECT INTO",
+    write: [
+      "INSERT INTO $d(time, a, t) VALUES (1, 1, 'one'), (2, 2, NULL)",
+      "SELECT a * 2, t INTO ALIGNED $g.e(twice, t) FROM $d",
+    ],
+    read: ["SELECT * FROM $g.e", "SHOW TIMESERIES $g.e"],
+    onceAllAreNew: true,
+  },
+  {
     name: "texts that read as times",
     write: ["INSERT INTO $d(time, t) VALUES (1, '2026-12-31'), (2, '2027-01-01T08:00:00+08:00')"],
     read: [...SERIES, "SELECT t FROM $d WHERE t > '2026-12-31'", "SELECT count(t) FROM $d WHERE t IN ('2026-12-31')"],
