@@ -16,6 +16,7 @@ import { Load } from "./support/load.ts";
 import { compareNodes } from "./support/mixed-state.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
 import { SyncPartner } from "./support/sync-partner.ts";
+import { tagsAreFound, tagsAreRefused, tagsWork } from "./support/tags.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "./support/upkeep.ts";
 import { VERSIONS } from "./support/versions.ts";
@@ -187,6 +188,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       const loss = { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false } as const;
       const refused = today.operate(today.parseAddress(first.address), loss);
       await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
+      await tagsAreRefused(first.address);
       const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
       cleanups.push(() => partner.end());
       await partner.isRefused();
@@ -205,6 +207,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
         nodes.some((node) => node.log.includes("newer version of the cluster")),
       );
       await caughtUp(addresses);
+      await tagsWork(addresses);
       await compare("all");
       expect(await verifiedFrom(second)).toEqual(["done", "done", "done"]);
       const agree = async () => (await comparedFrom(second)) === "agrees";
@@ -236,6 +239,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       addresses.push(joining.address);
       say("a node has joined");
       await compare("joined");
+      await tagsAreFound(addresses);
       await eventually("all replicas agree after splits and moves", VERSION_MS, agree);
       for (const load of loads) await load.stop();
       await becomesReadOnly(first, joining);

@@ -33,6 +33,7 @@ class Inserts:
         self.strings()
         self.tablets("insert_{}", "", "")
         self.tablets("insert_aligned_{}", "aligned ", "a")
+        self.properties()
 
     def writes(self, name, method, *args):
         self.steps.passes(f"insert {name}", getattr(self.session, method), *args)
@@ -56,6 +57,21 @@ class Inserts:
         exists = session.check_time_series_exists
         self.steps.same("a series that exists", True, lambda: exists(f"{made}.one"))
         self.steps.same("a series that does not exist", False, lambda: exists(f"{made}.four"))
+
+    def properties(self):
+        session, device = self.session, f"{self.group}.labelled"
+        kind = (TSDataType.INT32, TSEncoding.RLE, Compressor.SNAPPY)
+        labels = (None, {"unit": "C"}, {"maker": "x"}, "heat")
+        self.steps.passes("create a series with properties", session.create_time_series, f"{device}.s", *kind, *labels)
+        self.writes("by an alias", "insert_record", device, 1, ["heat"], [TSDataType.INT32], [7])
+        self.steps.same("read what an alias got", "1 | 7", lambda: tables.rows(session, f"SELECT s FROM {device}"))
+        for name, sql, part in (
+            ("an alias", f"SHOW TIMESERIES {device}.s", "| heat |"),
+            ("tags and attributes", f"SHOW TIMESERIES {device}.s", '{"unit":"C"} | {"maker":"x"}'),
+            ("that records are aligned", f"SHOW DEVICES {self.group}.arecord1", "| true"),
+            ("that tablets are aligned", f"SHOW DEVICES {self.group}.atablet2", "| true"),
+        ):
+            self.steps.same(f"show {name}", True, lambda: part in tables.rows(session, sql))
 
     def records(self, method, kind, prefix):
         one, two, many = (f"{self.group}.{prefix}{name}" for name in ("record1", "record2", "rows"))

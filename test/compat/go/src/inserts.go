@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 var (
 	names  = []string{"b", "i", "l", "f", "d", "t"}
@@ -24,6 +27,7 @@ type Inserts struct {
 
 func (inserts Inserts) run() {
 	inserts.series()
+	inserts.properties()
 	for _, isAligned := range []bool{false, true} {
 		inserts.records(isAligned)
 		inserts.tablets(isAligned)
@@ -46,6 +50,21 @@ func (inserts Inserts) series() {
 	steps.passes("create aligned series", done(session.CreateAlignedTimeseries(
 		aligned, []string{"x", "y"}, []DataType{INT32, DOUBLE}, encodings, compressions, nil)))
 	steps.same("the aligned series exist", "2", rows(session, fmt.Sprintf("COUNT TIMESERIES %s.*", aligned)))
+}
+
+func (inserts Inserts) properties() {
+	session, steps := inserts.session, inserts.steps
+	device, aligned := inserts.group+".labelled", inserts.group+".aliased"
+	tags := map[string]string{"unit": "C"}
+	steps.passes("create a series with tags", done(session.CreateTimeseries(device+".s", INT32, RLE, SNAPPY, nil, tags)))
+	shows := func(sql, part string) string { return fmt.Sprint(strings.Contains(rows(session, sql), part)) }
+	steps.same("show its tags", "true", shows("SHOW TIMESERIES "+device+".s", `{"unit":"C"}`))
+	steps.passes("create an aligned series with an alias", done(session.CreateAlignedTimeseries(
+		aligned, []string{"s"}, []DataType{INT32}, []Encoding{PLAIN}, []Compression{SNAPPY}, []string{"heat"})))
+	steps.passes("insert by an alias",
+		done(session.InsertAlignedRecord(aligned, []string{"heat"}, []DataType{INT32}, []any{int32(7)}, 1)))
+	steps.same("read what was inserted by an alias", "1 | 7", rows(session, "SELECT s FROM "+aligned))
+	steps.same("show that it is aligned", "true", shows("SHOW DEVICES "+aligned, "| true"))
 }
 
 func (inserts Inserts) records(isAligned bool) {

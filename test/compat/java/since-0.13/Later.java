@@ -101,6 +101,11 @@ final class Later {
             session.insertAlignedTablets(
                 Map.of(device, Api.tablet(device, TIMES, GAPS, OTHER_GAPS))));
     holds("read aligned tablets", "aligned3", GAPS_TEXT);
+    for (String name : List.of("aligned", "aligned1", "aligned2", "aligned3"))
+      steps.same(
+          "the device " + name + " is aligned",
+          "true",
+          () -> "" + Tables.rows(session, "SHOW DEVICES " + group + "." + name).contains("| true"));
   }
 
   private void lastPoints() {

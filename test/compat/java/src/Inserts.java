@@ -27,6 +27,7 @@ final class Inserts {
 
   void run() {
     series();
+    properties();
     records();
     strings();
     tablets();
@@ -61,6 +62,35 @@ final class Inserts {
         "a series that does not exist",
         "false",
         () -> "" + session.checkTimeseriesExists(group + ".made.four"));
+  }
+
+  private void properties() {
+    String device = group + ".labelled";
+    steps.passes(
+        "create a series with an alias, tags and attributes",
+        () ->
+            session.createTimeseries(
+                device + ".s",
+                Api.type("INT32"),
+                Api.RLE,
+                Api.SNAPPY,
+                null,
+                Map.of("unit", "C"),
+                Map.of("maker", "x"),
+                "heat"));
+    steps.passes(
+        "insert by an alias", () -> session.insertRecord(device, 1, List.of("heat"), List.of("7")));
+    steps.same(
+        "read what was inserted by an alias",
+        "1 | 7",
+        () -> Tables.rows(session, "SELECT s FROM " + device));
+    steps.same(
+        "show an alias, tags and attributes",
+        "true",
+        () -> {
+          String row = Tables.rows(session, "SHOW TIMESERIES " + device + ".s");
+          return "" + (row.contains("| heat |") && row.contains("{\"unit\":\"C\"} | {\"maker\":\"x\"}"));
+        });
   }
 
   private void records() {

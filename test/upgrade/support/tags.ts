@@ -1,0 +1,56 @@
+import type { Session } from "@ringtide/client";
+import { asRingtideError } from "@ringtide/common";
+import { expect } from "vitest";
+import { connectPinned } from "../../robustness/support/pinned-session.ts";
+import { eventually } from "../../support/cluster.ts";
+
+const DEVICE = "root.tagged.d";
+const ALTER = `ALTER TIMESERIES ${DEVICE}.s UPSERT ALIAS=heat TAGS(hall=7)`;
+const PATIENCE_MS = 60_000;
+
+async function at<T>(address: string, use: (session: Session) => Promise<T>): Promise<T> {
+  const session = await connectPinned(address, PATIENCE_MS);
+  try {
+    return await use(session);
+  } finally {
+    await session.close();
+  }
+}
+
+/** Ask a node of today while node 2 is older. What the older ones accept goes on. */
+export function tagsAreRefused(address: string): Promise<void> {
+  return at(address, async (session) => {
+    await session.execute(`CREATE ALIGNED TIMESERIES ${DEVICE}(s DOUBLE MAX_POINT_NUMBER=2)`);
+    await session.execute(`INSERT INTO ${DEVICE}(time, s) ALIGNED VALUES (1, 1)`);
+    for (const sql of [ALTER, `CREATE TIMESERIES ${DEVICE}.t DOUBLE TAGS(hall=8)`])
+      await expect(session.execute(sql)).rejects.toMatchObject({
+        code: "UNSUPPORTED",
+        message: expect.stringMatching(/node 2 (runs 0\.[12]\.0|does not answer)/),
+      });
+  });
+}
+
+/** Once all nodes are new: the series from before gets its tag and alias, and each node writes and finds it by them. */
+export async function tagsWork(addresses: readonly string[]): Promise<void> {
+  for (const address of addresses)
+    await at(address, async (session) => {
+      await eventually("the node knows tags", PATIENCE_MS, () =>
+        session.execute(ALTER).then(
+          () => true,
+          (error: unknown) => (asRingtideError(error).code === "UNSUPPORTED" ? false : Promise.reject(error)),
+        ),
+      );
+      await session.execute(`INSERT INTO ${DEVICE}(time, heat) VALUES (2, 2)`);
+    });
+  await tagsAreFound(addresses);
+}
+
+export async function tagsAreFound(addresses: readonly string[]): Promise<void> {
+  for (const address of addresses)
+    await at(address, async (session) => {
+      const found: unknown[] = [];
+      for (const sql of [`SHOW TIMESERIES root.tagged WHERE TAGS(hall) = '7'`, `SELECT sum(s) FROM ${DEVICE}`])
+        for await (const { values } of await session.execute(sql, { consistency: "strong" })) found.push(values[0]);
+      expect(found).toEqual([`${DEVICE}.s`, 3]);
+    });
+}
