@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { type Ask, throughDoor } from "./manuals/answers.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { IotdbClient } from "./support/iotdb-client.ts";
+import { ReleasedPrograms } from "./upgrade/support/released-programs.ts";
 
 let state: LocalClusterState;
 let session: Session;
@@ -224,6 +225,22 @@ describe("the client library", () => {
       "1 2026-12-31 2024-02-29 5 <80>",
     ]);
   });
+});
+
+it.each(["7a5a97a", "c8c11993"])("the client library of %s sees and learns the stored types", async (version) => {
+  const programs = new ReleasedPrograms(version);
+  onTestFinished(() => programs.remove());
+  const released = await (await programs.client()).connect({ addresses: rpcAddresses(state) });
+  onTestFinished(() => released.close());
+  const result = await released.execute("SELECT due, date, blob, string FROM root.a.d2");
+  expect(result.columns.map(({ type }) => type)).toEqual(["INT64", "INT32", "TEXT", "TEXT"]);
+  expect(await result.toArray()).toEqual([{ time: 1, values: [7n, 19990102, "0xcafe", "A"] }]);
+  if (!("writer" in released)) return;
+  await session.execute(`CREATE TIMESERIES root.b.v${version}.due TIMESTAMP`);
+  const writer = released.writer({ onFailure: () => undefined });
+  await writer.write(`root.b.v${version}`, 1, { due: 5 });
+  await writer.close();
+  expect(await lines(`SELECT due FROM root.b.v${version}`)).toEqual(["TIMESTAMP", "1 5"]);
 });
 
 describe("clients of IoTDB", () => {

@@ -88,9 +88,7 @@ class Misfits {
       if (series === undefined) return column;
       isSame = false;
       this.wereFound = true;
-      const cast = this.#castsNumbers
-        ? castColumn(column, series.want === "TIMESTAMP" ? "INT64" : series.want)
-        : undefined;
+      const cast = this.#castsNumbers ? castColumn(column, series.want) : undefined;
       if (cast === undefined) for (const part of parts) series.parts.add(part);
       return cast;
     });

@@ -295,7 +295,7 @@ async function deliverRest({ queue, rows }: Shipment, error: RingtideError, port
 /** Remembers the type that the cluster names for a series, unless the caller has given a type. */
 function learn(queue: DeviceQueue, rows: DeviceRows, { code, details }: RingtideError): boolean {
   const column = rows.columns.find(({ name }) => details["path"] === `${queue.device}.${name}`);
-  const want = String(details["want"]);
+  const want = String(details["meaning"] ?? details["want"]);
   if (code !== "TYPE_MISMATCH" || column === undefined || !Object.hasOwn(SeriesType, want)) return false;
   const type = SeriesType[want as SeriesTypeName];
   if (type === column.type || queue.declaredType(column.name) !== undefined) return false;

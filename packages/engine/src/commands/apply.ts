@@ -161,7 +161,7 @@ function judgeBlock(
     const want = creations.typeOf(device, measurement);
     if (want === have) continue;
     const path = `${device}.${measurement}`;
-    if (want !== undefined) throw typeMismatch(path, typeName(have), typeName(want));
+    if (want !== undefined) throw typeMismatch(path, typeName(have), want);
     if (!autoCreate) throw notFound(path);
     creations.plan(device, measurement, { type: have, meaning: meanings?.[i], isAligned });
   }

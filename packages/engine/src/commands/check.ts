@@ -279,9 +279,7 @@ function checkDeviceBlock(
     const path = `${device}.${measurements[i]}`;
     const want = series?.type ?? found.types.get(path) ?? have;
     if (want !== have)
-      found.misfits.push(
-        typeMismatch(path, typeName(have), typeName(series === undefined ? want : seriesTypeOf(series))),
-      );
+      found.misfits.push(typeMismatch(path, typeName(have), series === undefined ? want : seriesTypeOf(series)));
     else found.types.set(path, have);
   });
   return view;

@@ -1,5 +1,5 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
-import { DataType, type SeriesType, seriesTypeOf, storedType, typeName, type Value } from "@ringtide/tsfile";
+import { DataType, type SeriesType, seriesTypeOf, storedType, typedAs, typeName, type Value } from "@ringtide/tsfile";
 import type { LooseValue, NumberRules, SchemaView, WrittenRow } from "../api.ts";
 import { asMeant, isWrittenAsTime } from "./meanings.ts";
 
@@ -187,12 +187,14 @@ export function castLoose(value: LooseValue, seriesType: SeriesType, path: strin
       if (type === DataType.INT32) return toInt32(value.value, path);
       break;
   }
-  throw typeMismatch(path, value.kind, typeName(seriesType));
+  throw typeMismatch(path, value.kind, seriesType);
 }
 
-export function typeMismatch(path: string, have: string, want: string): RingtideError {
-  return new RingtideError("TYPE_MISMATCH", `${path} is ${want}, the value is ${have}`, {
-    details: { path, have, want },
+/** Writers change their values to the type in `want`. It is the stored one, because released clients know no others. */
+export function typeMismatch(path: string, have: string, want: SeriesType): RingtideError {
+  const { type, meaning } = typedAs(want);
+  return new RingtideError("TYPE_MISMATCH", `${path} is ${typeName(want)}, the value is ${have}`, {
+    details: { path, have, want: typeName(type), ...(meaning !== undefined && { meaning }) },
   });
 }
 

@@ -1,4 +1,4 @@
-import { type Column, DataType, hasBytes, type TextVector, valueAt } from "@ringtide/tsfile";
+import { blobText, bytesAt, type Column, DataType, hasBytes, type TextVector, textAt } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
 /** INT64 that a double holds exactly are numbers: bigints would cost an object for each row. A BOOLEAN is 0 or 1. */
@@ -19,12 +19,13 @@ export function keysOf(column: Column): (row: number) => Key {
 /** Neighbours are often the same, and then need no new string. */
 function textsOf(column: Column & { readonly values: TextVector }): (row: number) => string {
   const { offsets, bytes } = column.values;
+  const textOf = (row: number) =>
+    column.type === DataType.BLOB ? blobText(bytesAt(column.values, row)) : textAt(column.values, row);
   let known: { readonly start: number; readonly end: number; readonly text: string } | undefined;
   return (row) => {
     const start = offsets[row] as number;
     const end = offsets[row + 1] as number;
-    if (known === undefined || !areSame(bytes, start, end, known))
-      known = { start, end, text: String(valueAt(column, row) ?? "") };
+    if (known === undefined || !areSame(bytes, start, end, known)) known = { start, end, text: textOf(row) };
     return known.text;
   };
 }
