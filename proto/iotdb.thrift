@@ -303,6 +303,60 @@ struct CreateAlignedSeriesRequest {
   9: optional list<map<string, string>> attributes
 }
 
+struct CreateTemplateRequest {
+  2: required string name
+  // From 0.13 on. Release 0.12 has a list of names under this number, and the other fields.
+  3: optional binary bytes
+  4: optional list<list<string>> measurements
+  5: optional list<list<i32>> types
+  6: optional list<list<i32>> encodings
+  7: optional list<i32> compressions
+}
+
+struct AppendTemplateRequest {
+  2: required string name
+  4: required list<string> measurements
+  5: required list<i32> types
+  6: required list<i32> encodings
+  7: required list<i32> compressions
+}
+
+struct TemplatePathRequest {
+  2: required string name
+  3: required string path
+}
+
+struct UnsetTemplateRequest {
+  2: required string path
+  3: required string name
+}
+
+struct DropTemplateRequest {
+  2: required string name
+}
+
+struct UseTemplateRequest {
+  2: required string device
+}
+
+struct UseTemplatesRequest {
+  2: required list<string> devices
+}
+
+struct QueryTemplateRequest {
+  2: required string name
+  3: required i32 question
+  4: optional string measurement
+}
+
+struct QueryTemplateResponse {
+  1: required Status status
+  2: required i32 question
+  3: optional bool result
+  4: optional i32 count
+  5: optional list<string> names
+}
+
 service Clients {
   OpenSessionResponse openSession(1: OpenSessionRequest request)
   Status closeSession()
@@ -361,14 +415,14 @@ service Clients {
   Status deleteTimeseries(2: list<string> paths)
   Status deleteData(1: DeleteDataRequest request)
 
-  // There are no templates here. Clients take an unknown method for a broken connection.
-  Status createSchemaTemplate()
-  Status appendSchemaTemplate()
-  Status pruneSchemaTemplate()
-  Status dropSchemaTemplate()
-  Status setSchemaTemplate()
-  Status unsetSchemaTemplate()
-  Status setUsingTemplate()
-  Status unsetUsingTemplate()
-  Status createTimeseriesUsingSchemaTemplate()
+  Status createSchemaTemplate(1: CreateTemplateRequest request)
+  Status appendSchemaTemplate(1: AppendTemplateRequest request)
+  Status pruneSchemaTemplate(1: TemplatePathRequest request)
+  Status dropSchemaTemplate(1: DropTemplateRequest request)
+  Status setSchemaTemplate(1: TemplatePathRequest request)
+  Status unsetSchemaTemplate(1: UnsetTemplateRequest request)
+  Status setUsingTemplate(1: UseTemplateRequest request)
+  Status unsetUsingTemplate(2: string name, 3: string path)
+  Status createTimeseriesUsingSchemaTemplate(1: UseTemplatesRequest request)
+  QueryTemplateResponse querySchemaTemplate(1: QueryTemplateRequest request)
 }

@@ -301,12 +301,6 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("is told that there are no schema templates", async () => {
-    await withClient("V_0_13", async (client) => {
-      expect(await client.call("setSchemaTemplate", {})).toMatchObject({ code: 703 });
-    });
-  });
-
   it("that vanishes leaves neither session nor query behind", async () => {
     const [address = ""] = rpcAddresses(state as LocalClusterState);
     const before = (await statusOf([address])).sessions;

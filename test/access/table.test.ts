@@ -75,7 +75,9 @@ async function isAllowed(act: Try): Promise<boolean> {
       "NODE_UNKNOWN",
       "DISK_NOT_FOUND",
       "PATH_NOT_FOUND",
-    ]).toContain(code.replace(/^(STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/, "PATH_NOT_FOUND"));
+    ]).toContain(
+      code.replace(/^(TEMPLATE|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/, "PATH_NOT_FOUND"),
+    );
     return true;
   }
 }

@@ -7,6 +7,7 @@ import {
   METHODS,
   MetadataResponse,
   OpenSessionResponse,
+  QueryTemplateResponse,
   Status,
   TimeZoneResponse,
 } from "./generated/messages.ts";
@@ -36,6 +37,7 @@ const FAILURES = new Map<unknown, (status: Status) => unknown>([
   [ExecuteResponse, (status) => ({ status })],
   [FetchResponse, (status) => ({ status, hasRows: false, isAligned: true })],
   [MetadataResponse, (status) => ({ status })],
+  [QueryTemplateResponse, (status) => ({ status, question: 0 })],
   [TimeZoneResponse, (status) => ({ status, zone: "" })],
   [OpenSessionResponse, (status) => ({ status, protocol: 2, session: -1n })],
 ]);

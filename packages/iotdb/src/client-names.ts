@@ -3,7 +3,7 @@ import { type Statement, type Syntax, spelledName } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnFromValues, DataType, valuesIn } from "@ringtide/tsfile";
 
 /** Columns with paths or names in their cells, whatever the release calls them. */
-const PATH_COLUMNS = /^(?:time ?series|devices?|storage group|database|child ?(?:paths|nodes)|column)$/i;
+const PATH_COLUMNS = /^(?:time ?series|devices?|storage group|database|child ?(?:paths|nodes)|paths|column)$/i;
 
 function pathColumnsOf(statement: Statement, { columns }: ResultSet): readonly number[] {
   if (statement.kind === "select") return statement.last || statement.alignByDevice ? [0] : [];

@@ -3,6 +3,7 @@ import { type DialectName, refusedIn } from "@ringtide/session";
 import type { Address, Status } from "./generated/messages.ts";
 import { withSentence } from "./sentences.ts";
 import { seriesSentence } from "./series-sentences.ts";
+import { templateStatus } from "./template-statuses.ts";
 
 const SUCCESS_CODE = 200;
 export const SUCCESS: Status = { code: SUCCESS_CODE, message: "" };
@@ -33,6 +34,7 @@ const LATER_CODES: Partial<Record<ErrorCode, number>> = {
   PATH_NOT_FOUND: 508,
   PATH_INVALID: 509,
   READ_ONLY: 600,
+  TEMPLATE_LIMIT: 510,
   SQL_SYNTAX: 700,
   SQL_SEMANTIC: 701,
   CONFIG_INVALID_VALUE: 703,
@@ -133,6 +135,8 @@ export class Statuses {
   of(error: unknown): Status {
     const known = asIotdbHasIt(asRingtideError(error));
     const { code, message, details, spec } = known;
+    const ofTemplate = templateStatus(known, this.#codes === LATER);
+    if (ofTemplate !== undefined) return ofTemplate;
     return {
       code: refusedIn(error) === undefined ? this.#codes.ofError(known) : this.#codes.partlyRefused,
       message: WORDS[code]?.(message, details["path"]) ?? message,

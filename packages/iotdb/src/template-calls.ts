@@ -1,19 +1,151 @@
-import { RingtideError } from "@ringtide/common";
+import { isNode, nameOfNode, RingtideError, splitPath } from "@ringtide/common";
+import {
+  COMPRESSIONS,
+  ENCODINGS,
+  spelledName,
+  type TemplateChange,
+  type TemplateColumn,
+  type TemplateListing,
+} from "@ringtide/sql";
+import { typeName, valuesIn } from "@ringtide/tsfile";
 import type { Calls } from "./calls.ts";
+import type { ClientSession } from "./client-session.ts";
+import type {
+  CreateTemplateRequest,
+  QueryTemplateRequest,
+  QueryTemplateResponse,
+  Status,
+} from "./generated/messages.ts";
+import { SUCCESS } from "./status.ts";
+import { typeOfCode } from "./tablets.ts";
+import { readTemplate, type SentColumn, type SentTemplate, treeRefused } from "./template-bytes.ts";
 
-function refuse(): never {
-  throw new RingtideError("UNSUPPORTED", "schema templates are not supported: create the series themselves");
+/** What querySchemaTemplate can ask, by its number. */
+const QUESTIONS = ["count", "is series", "exists", "series", "templates", "paths", "devices"] as const;
+
+/** The answer is one message. */
+const MAX_NAMES = 1_000_000;
+
+/** Clients may put the name in back quotes. */
+function nameOf(session: ClientSession, name: string): string {
+  const own = name.startsWith("`") ? session.ownPath(name) : undefined;
+  if (name === "") throw new RingtideError("PATH_INVALID", "a template needs a name");
+  return own !== undefined && isNode(own) ? nameOfNode(own) : name;
 }
 
-/** Templates of series. There are none here. */
+function pathOf(session: ClientSession, path: string): string {
+  const own = session.ownPath(path);
+  if (splitPath(own).length < 2) throw new RingtideError("PATH_INVALID", "'root' alone is no place for a template");
+  return own;
+}
+
+function measurementOf(session: ClientSession, name: string): string {
+  const own = session.ownPath(name);
+  if (splitPath(`root.${own}`).length > 2) throw treeRefused(name);
+  return own;
+}
+
+function columnsOf(session: ClientSession, series: readonly SentColumn[]): readonly TemplateColumn[] {
+  return series.map(({ measurement, type, encoding, compression }) => ({
+    measurement: measurementOf(session, measurement),
+    type: typeName(typeOfCode(type)),
+    encoding: ENCODINGS[encoding],
+    compression: COMPRESSIONS[compression],
+  }));
+}
+
+/** Release 0.12 sends lists: one for each series, or for each group of aligned series. */
+function templateIn({ bytes, measurements = [], ...lists }: CreateTemplateRequest): SentTemplate {
+  if (bytes !== undefined) return readTemplate(bytes);
+  const series = measurements.map(([measurement = "", ...others], i) => {
+    if (others.length > 0) throw treeRefused([measurement, ...others].join(", "));
+    const [type = -1] = lists.types?.[i] ?? [];
+    const [encoding = 0] = lists.encodings?.[i] ?? [];
+    return { measurement, type, encoding, compression: lists.compressions?.[i] ?? 0 };
+  });
+  return { isAligned: false, series };
+}
+
+async function change(session: ClientSession, statement: TemplateChange): Promise<Status> {
+  const template = "template" in statement ? [statement.template] : [];
+  const paths = "path" in statement ? [statement.path] : "devices" in statement ? statement.devices : [];
+  await session.perform(statement, [statement.kind, ...template, ...paths].join(" "));
+  return SUCCESS;
+}
+
+/** The first column of a listing. */
+function list(session: ClientSession, listing: TemplateListing): Promise<string[]> {
+  return session.ask(0, async () => {
+    const result = await session.perform(listing, listing.kind);
+    const names: string[] = [];
+    if (result.kind !== "rows") return names;
+    for await (const { columns } of result.rows.batches) {
+      for (const name of columns[0] === undefined ? [] : valuesIn(columns[0])) names.push(String(name));
+      if (names.length > MAX_NAMES)
+        throw new RingtideError("QUERY_TOO_LARGE", `more than ${MAX_NAMES} devices: ask with SHOW PATHS USING`);
+    }
+    return names;
+  });
+}
+
+async function answerTo(
+  session: ClientSession,
+  request: QueryTemplateRequest,
+): Promise<Partial<QueryTemplateResponse>> {
+  const question = QUESTIONS[request.question];
+  if (question === undefined)
+    throw new RingtideError("UNSUPPORTED", `question ${request.question} about templates is not supported`);
+  if (question === "templates") return { names: await list(session, { kind: "showTemplates" }) };
+  const template = nameOf(session, request.name);
+  const spelled = (names: readonly string[]) => names.map((name) => spelledName(name, session.dialect.syntax));
+  const orAll = request.name === "*" ? undefined : template;
+  if (question === "paths")
+    return { names: spelled(await list(session, { kind: "showTemplatePaths", template: orAll })) };
+  if (question === "devices")
+    return {
+      names: spelled(await list(session, { kind: "showTemplateDevices", template: orAll, devices: undefined })),
+    };
+  const all = await list(session, { kind: "showTemplateSeries", template });
+  const asked = session.ownPath(request.measurement ?? "");
+  if (question === "count") return { count: all.length };
+  if (question === "series") return { names: spelled(all.filter((name) => asked === "" || name === asked)) };
+  return { result: all.includes(asked) };
+}
+
+/** Templates of series. */
 export const templateCalls = {
-  createSchemaTemplate: refuse,
-  appendSchemaTemplate: refuse,
-  pruneSchemaTemplate: refuse,
-  dropSchemaTemplate: refuse,
-  setSchemaTemplate: refuse,
-  unsetSchemaTemplate: refuse,
-  setUsingTemplate: refuse,
-  unsetUsingTemplate: refuse,
-  createTimeseriesUsingSchemaTemplate: refuse,
+  createSchemaTemplate: ({ request }, { session }) => {
+    const { isAligned, series } = templateIn(request);
+    const template = nameOf(session, request.name);
+    return change(session, { kind: "createTemplate", template, isAligned, series: columnsOf(session, series) });
+  },
+  appendSchemaTemplate: ({ request: { name, measurements, types, encodings, compressions } }, { session }) => {
+    const series = measurements.map((measurement, i) => {
+      return { measurement, type: types[i] ?? -1, encoding: encodings[i] ?? 0, compression: compressions[i] ?? 0 };
+    });
+    return change(session, {
+      kind: "alterTemplate",
+      template: nameOf(session, name),
+      added: columnsOf(session, series),
+    });
+  },
+  pruneSchemaTemplate: ({ request: { name, path } }, { session }) =>
+    change(session, { kind: "alterTemplate", template: nameOf(session, name), removed: measurementOf(session, path) }),
+  dropSchemaTemplate: ({ request: { name } }, { session }) =>
+    change(session, { kind: "dropTemplate", template: nameOf(session, name) }),
+  setSchemaTemplate: ({ request: { name, path } }, { session }) =>
+    change(session, { kind: "setTemplate", template: nameOf(session, name), path: pathOf(session, path) }),
+  unsetSchemaTemplate: ({ request: { name, path } }, { session }) =>
+    change(session, { kind: "unsetTemplate", template: nameOf(session, name), path: pathOf(session, path) }),
+  setUsingTemplate: ({ request: { device } }, { session }) =>
+    change(session, { kind: "activateTemplate", devices: [pathOf(session, device)] }),
+  createTimeseriesUsingSchemaTemplate: ({ request: { devices } }, { session }) =>
+    change(session, { kind: "activateTemplate", devices: devices.map((device) => pathOf(session, device)) }),
+  unsetUsingTemplate: ({ name, path }, { session }) =>
+    change(session, { kind: "deactivateTemplate", template: nameOf(session, name), devices: [session.ownPath(path)] }),
+  querySchemaTemplate: async ({ request }, { session }) => ({
+    ...(await answerTo(session, request)),
+    status: SUCCESS,
+    question: request.question,
+  }),
 } satisfies Partial<Calls>;

@@ -4,7 +4,7 @@ import { DataType } from "@ringtide/tsfile";
 import type { ListStyle } from "./dialects/dialect.ts";
 import { showRows } from "./show-rows.ts";
 
-export type Extension = Extract<Statement["kind"], "showFunctions" | "showTriggers" | "showTemplates">;
+export type Extension = Extract<Statement["kind"], "showFunctions" | "showTriggers">;
 
 /** The names of the columns until release 0.13, and from 1.0 on. */
 const COLUMNS: Readonly<Record<Extension, readonly [earlier: readonly string[], later: readonly string[]]>> = {
@@ -16,10 +16,9 @@ const COLUMNS: Readonly<Record<Extension, readonly [earlier: readonly string[], 
     ["trigger name", "status", "event", "path", "class name", "attributes"],
     ["TriggerName", "Event", "Type", "State", "PathPattern", "ClassName", "NodeID"],
   ],
-  showTemplates: [["template name"], ["TemplateName"]],
 };
 
-/** What IoTDB can be extended by. Here there are functions, and no triggers and templates. */
+/** What IoTDB can be extended by. Here there are functions, and no triggers. */
 export function showExtensions(kind: Extension, { isLater, functions }: ListStyle): ResultSet {
   const [earlier, later] = COLUMNS[kind];
   const known = kind === "showFunctions" ? CALLED.filter((name) => functions?.has(name) !== false) : [];

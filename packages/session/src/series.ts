@@ -58,7 +58,7 @@ function definitionOf(statement: CreateTimeseriesStatement): SeriesDefinition {
 }
 
 /** PROPERTY_INVALID for an encoding that no release of IoTDB takes for the type. An empty one is the default. */
-function checkEncoding(path: string, type: string, encoding: string): void {
+export function checkEncoding(path: string, type: string, encoding: string): void {
   const fitting = encodingsFor(type);
   if (encoding === "" || fitting.includes(encoding)) return;
   const message = `${path}: the encoding ${encoding} does not fit ${type}, which takes ${fitting.join(", ")}`;

@@ -20,6 +20,7 @@ import type { Numbering, StatementRequest, StatementResult } from "./requests.ts
 import { type OpenRequest, Session } from "./session.ts";
 import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
+import { TemplateChanges } from "./templates/changes.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
@@ -66,6 +67,7 @@ export class SessionService {
       continuous: new ContinuousQueries(options, { guard: this.#guard, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options.cluster, options.clock),
+      templates: new TemplateChanges(options),
       access: new AccessStatements(options),
       defaultConsistency: () => options.defaultConsistency,
       loadConfiguration: () => options.loadConfiguration(),

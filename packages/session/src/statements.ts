@@ -1,7 +1,7 @@
 import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
 import { type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
-import type { AccessStatement, Statement } from "@ringtide/sql";
+import type { AccessStatement, Statement, TemplateChange, TemplateListing } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
@@ -16,6 +16,9 @@ import { alterSeries, createSeries } from "./series.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
+import type { TemplateChanges } from "./templates/changes.ts";
+import { catchUpFor, onlyPaths, showTemplates } from "./templates/listings.ts";
+import { devicesUsing } from "./templates/search.ts";
 import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
 import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cluster-shows.ts";
 import { setMode } from "./upkeep/mode.ts";
@@ -30,6 +33,7 @@ export interface Executors {
   readonly continuous: ContinuousQueries;
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
+  readonly templates: TemplateChanges;
   readonly access: AccessStatements;
   readonly defaultConsistency: () => Consistency;
   readonly loadConfiguration: () => readonly ReloadedKey[];
@@ -107,6 +111,28 @@ const access = numbered<AccessChange>(
   IN_ANY_MODE,
 );
 
+const template = numbered<TemplateChange>(async (statement, request, { session, templates }) => ({
+  affected: await templates.change(statement, { session, request }),
+}));
+
+async function listTemplates(listing: TemplateListing, execution: Execution): Promise<StatementResult> {
+  const { session, cluster, guard } = execution;
+  await catchUpFor(listing, cluster);
+  if (listing.kind !== "showTemplateDevices")
+    return shown(showTemplates(listing, cluster, session.dialect, guard.viewOf(session.principal, listing)));
+  const result = await query(devicesUsing(listing.template, listing.devices), execution);
+  return result.kind === "rows" ? { ...result, rows: onlyPaths(result.rows, session.dialect) } : result;
+}
+
+const create = numbered<StatementOf<"createTimeseries" | "createAlignedTimeseries">>(
+  (statement, request, { cluster, templates, session }) => {
+    const isAligned = statement.kind === "createAlignedTimeseries";
+    const series = isAligned ? statement.series : [statement];
+    templates.requireFree(series, session.dialect);
+    return createSeries(cluster, request, series, isAligned);
+  },
+);
+
 /** Which function carries out which kind of statement. */
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
   select: query,
@@ -136,7 +162,10 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     shown(showDataNodes(await cluster.clusterStatus(), session.dialect.lists)),
   showFunctions: extensions,
   showTriggers: extensions,
-  showTemplates: extensions,
+  showTemplates: listTemplates,
+  showTemplateSeries: listTemplates,
+  showTemplatePaths: listTemplates,
+  showTemplateDevices: listTemplates,
 
   insert: change((statement, execution) => {
     const { session, writes, now, guard } = execution;
@@ -146,14 +175,21 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     if (session.dialect.writes.takesParts) return writes.insertWhatFits(session, rows, how);
     return writes.insert(requestOf(execution), rows, how);
   }),
-  createTimeseries: numbered((statement, request, { cluster }) => createSeries(cluster, request, [statement], false)),
-  createAlignedTimeseries: numbered(({ series }, request, { cluster }) => createSeries(cluster, request, series, true)),
+  createTimeseries: create,
+  createAlignedTimeseries: create,
   alterTimeseries: numbered((statement, request, { cluster, guard, session }) => {
     const byAlias = guard.rights.aliasesCount(session.principal.name, "ALTER_TIMESERIES", [
       splitSeries(statement.path),
     ]);
     return alterSeries(cluster, request, statement, byAlias);
   }),
+  createTemplate: template,
+  alterTemplate: template,
+  dropTemplate: template,
+  setTemplate: template,
+  unsetTemplate: template,
+  activateTemplate: template,
+  deactivateTemplate: template,
   deleteTimeseries: numbered(({ paths }, request, { session, writes }) =>
     writes.deleteTimeseries(request, paths, session.dialect),
   ),

@@ -81,7 +81,7 @@ export class Writes {
 }
 
 /** What the paths of a deletion stand for. */
-export function patternsOf(paths: readonly PathText[], { answers }: Dialect): readonly PathPattern[] {
+export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }: Dialect): readonly PathPattern[] {
   const { fixesDepth, partialNamesInSelectOnly } = answers;
   const patterns = paths.map(({ text }) => new PathPattern(fixesDepth ? `${text}!` : text));
   const partial = partialNamesInSelectOnly ? patterns.find(({ hasPartialNames }) => hasPartialNames) : undefined;

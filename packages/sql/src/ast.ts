@@ -4,10 +4,12 @@ import type { Comparison, FunctionName } from "./functions.ts";
 import type { Search } from "./search.ts";
 import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Syntax } from "./syntax.ts";
+import type { TemplateChange, TemplateListing } from "./template-statements.ts";
 
 export type { SchemaSearch, Search } from "./search.ts";
 
 export type * from "./series-statements.ts";
+export type * from "./template-statements.ts";
 
 /** Where a piece of the statement stands, for messages that point at it: UTF-16 offset from the start, and length. */
 export interface Place {
@@ -284,6 +286,8 @@ export type Statement =
   | InsertStatement
   | CreateTimeseriesStatement
   | AlterTimeseriesStatement
+  | TemplateChange
+  | TemplateListing
   | DeleteDataStatement
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
@@ -344,7 +348,7 @@ export type Statement =
   | { readonly kind: "countStorageGroups"; readonly path: PathText | undefined }
   | { readonly kind: "showVersion" | "showDataNodes" }
   /** What IoTDB can be extended by. Here there are only functions, and no others can be added. */
-  | { readonly kind: "showFunctions" | "showTriggers" | "showTemplates" }
+  | { readonly kind: "showFunctions" | "showTriggers" }
   /** `ttlMs` undefined: UNSET. `path` is without its `.**`, which `below` stands for. */
   | {
       readonly kind: "setTtl";

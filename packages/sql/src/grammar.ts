@@ -3,14 +3,14 @@ import type { ParseOptions, Statement } from "./ast.ts";
 import { buildInsert, type Row, timeRangeOf } from "./create.ts";
 import { withoutInto } from "./into.ts";
 import { placeBetween } from "./operand.ts";
-import { ShowRules } from "./show-rules.ts";
+import { TemplateRules } from "./template-rules.ts";
 import { CloseRound, Comma, K, OpenRound, RootPath, Semicolon } from "./tokens.ts";
 
 /**
  * The whole grammar: adds the rules of the statements. Built once and used for every parse, because it keeps nothing
  * between them.
  */
-export class Grammar extends ShowRules {
+export class Grammar extends TemplateRules {
   constructor(skipValidations?: boolean) {
     super(skipValidations);
     this.performSelfAnalysis();
@@ -37,6 +37,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.alterUser) },
       { ALT: () => this.SUBRULE(this.alterTimeseries) },
       { ALT: () => this.SUBRULE(this.alterStorageGroup) },
+      { ALT: () => this.SUBRULE(this.templateStatement) },
       { ALT: () => this.SUBRULE(this.grant) },
       { ALT: () => this.SUBRULE(this.revoke) },
       { ALT: () => this.SUBRULE(this.list) },
@@ -116,6 +117,7 @@ export class Grammar extends ShowRules {
       { ALT: () => this.SUBRULE(this.newDatabase) },
       { ALT: () => this.SUBRULE(this.newTimeseries) },
       { ALT: () => this.SUBRULE(this.newAlignedTimeseries) },
+      { ALT: () => this.SUBRULE(this.newSeriesOfTemplate) },
       { ALT: () => this.SUBRULE(this.newUser) },
       { ALT: () => this.SUBRULE(this.newRole) },
       { ALT: () => this.SUBRULE(this.schemaSnapshot) },
@@ -138,6 +140,7 @@ export class Grammar extends ShowRules {
     return this.OR([
       { ALT: () => this.SUBRULE(this.oldStorageGroup) },
       { ALT: () => this.SUBRULE(this.oldTimeseries) },
+      { ALT: () => this.SUBRULE(this.oldSeriesOfTemplate) },
       { ALT: () => this.SUBRULE(this.deleteData) },
     ]);
   });
@@ -147,6 +150,7 @@ export class Grammar extends ShowRules {
     return this.OR([
       { ALT: () => this.SUBRULE(this.oldStorageGroup) },
       { ALT: () => this.SUBRULE(this.oldTimeseries) },
+      { ALT: () => this.SUBRULE(this.oldSeriesOfTemplate) },
       { ALT: () => this.SUBRULE(this.oldUser) },
       { ALT: () => this.SUBRULE(this.oldRole) },
       { ALT: () => this.SUBRULE(this.oldContinuousQuery) },

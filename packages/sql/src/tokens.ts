@@ -248,6 +248,8 @@ const MAINTENANCE = [
   "BEGIN",
   "SCHEMA",
   "TEMPLATES",
+  "USING",
+  "DEACTIVATE",
 ] as const;
 
 type KeywordName =

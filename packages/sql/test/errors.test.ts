@@ -12,7 +12,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
     "SELECT s1 form root.sg",
     "SQL_SYNTAX",
     "1:11",
-    "expected an operator, AS, ',' or FROM but found 'form'; did you mean FROM?",
+    "expected an operator, AS, ',', INTO or FROM but found 'form'; did you mean FROM?",
   ],
   ["", "SQL_SYNTAX", "1:1", "the statement is empty: expected SELECT, INSERT, CREATE"],
   ["\n\n", "SQL_SYNTAX", "1:1", "the statement is empty"],
@@ -23,7 +23,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
     "BEGIN x",
     "SQL_SYNTAX",
     "1:1",
-    "expected SELECT, INSERT, CREATE, SET, UNSET, DELETE, DROP, SHOW, COUNT, FLUSH, FULL, MERGE, CLEAR, LOAD, KILL, ALTER, GRANT, REVOKE, LIST, EXPLAIN, TRACING or SETTLE but found 'BEGIN'",
+    "expected SELECT, INSERT, CREATE, SET, UNSET, DELETE, DROP, SHOW, COUNT, FLUSH, FULL, MERGE, CLEAR, LOAD, KILL, ALTER, DEACTIVATE, GRANT, REVOKE, LIST, EXPLAIN, TRACING or SETTLE but found 'BEGIN'",
   ],
   ["CREATE THING x", "SQL_SYNTAX", "1:8", "expected STORAGE, DATABASE, TIMESERIES, ALIGNED, USER, ROLE"],
   ["SHOW DEVISES", "SQL_SYNTAX", "1:6", "did you mean DEVICES?"],
@@ -66,7 +66,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["CREATE TIMESERIES root.s WITH DATATYPE=TEXT", "PATH_INVALID", "1:19", "'root.s' is no series"],
 
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
-  ["CREATE TIMESERIES root.a.b.c(t) WITH DATATYPE=TEXT", "UNSUPPORTED", "1:29", "alias"],
 
   ["SELECT unheard_of(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SHOW FUNCTIONS lists all"],
   ["SELECT last(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SELECT LAST"],
@@ -152,7 +151,7 @@ describe("statements that are refused", () => {
       column: 2,
       offset: 11,
       length: 4,
-      expected: ["an operator", "AS", "','", "FROM"],
+      expected: ["an operator", "AS", "','", "INTO", "FROM"],
     });
   });
 

@@ -54,6 +54,7 @@ describe("complete", () => {
           "CLEAR",
           "COUNT",
           "CREATE",
+          "DEACTIVATE",
           "DELETE",
           "DROP",
           "EXPLAIN",

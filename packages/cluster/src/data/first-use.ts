@@ -1,4 +1,3 @@
-import { splitSeries } from "@ringtide/common";
 import type { CheckedWrite, SchemaView, SeriesDefinition } from "@ringtide/engine";
 import { definitionsOf, type Template } from "../base/template.ts";
 
@@ -26,17 +25,27 @@ export function templatesOf({ rows, spans }: CheckedWrite, templates: KnownTempl
   return found;
 }
 
+/** The devices of an insert at which it names a series that does not exist. */
+export function growingDevices({ rows, creates }: CheckedWrite, schema: SchemaView): ReadonlySet<string> {
+  // The check of blocks has found them.
+  if (rows === undefined) return creates;
+  const growing = new Set<string>();
+  for (const { device, measurements } of rows)
+    if (measurements.some((measurement) => schema.find(device, measurement) === undefined)) growing.add(device);
+  return growing;
+}
+
 /**
  * Series of templates that have to be created before an insert, or the first of them. A device that uses its template
  * is looked at only when the insert would create a series there. Where inserts create no series, they begin no use.
  */
 export function missingSeries(
   devices: ReadonlyMap<string, Template>,
-  { creates }: CheckedWrite,
+  write: CheckedWrite,
   schema: SchemaView,
   createsSeries: boolean,
 ): readonly SeriesDefinition[] {
-  const growing = new Set(Array.from(creates, (path) => splitSeries(path).device));
+  const growing = growingDevices(write, schema);
   const missing: SeriesDefinition[] = [];
   for (const [device, template] of devices) {
     const used = schema.factsOf(device)?.template;

@@ -33,7 +33,7 @@ import { type ColumnBatch, DataType, MAX_TIME, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import { type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
+import { growingDevices, type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
 
 interface LeaderWritesParts {
@@ -98,7 +98,7 @@ export class LeaderWrites {
     // be past or taken.
     const now = this.#parts.time.nowTicks();
     // A template may have been set a moment ago, or while this node was away.
-    if (heedsTemplates && write.creates.size > 0) await this.#parts.catchUpMeta();
+    if (heedsTemplates && growingDevices(write, storage().schema).size > 0) await this.#parts.catchUpMeta();
     for (;;) {
       const forTemplate = heedsTemplates ? this.#templateWait(write) : undefined;
       const wait = forTemplate ?? (write.rows && this.#nextWait(write, earlier, now));

@@ -545,6 +545,103 @@ export const CreateAlignedSeriesRequest: Type<CreateAlignedSeriesRequest> = stru
   field(9, "attributes", list(map(string)), "optional"),
 ]);
 
+export interface CreateTemplateRequest {
+  readonly name: string;
+  readonly bytes?: Uint8Array | undefined;
+  readonly measurements?: readonly (readonly string[])[] | undefined;
+  readonly types?: readonly (readonly number[])[] | undefined;
+  readonly encodings?: readonly (readonly number[])[] | undefined;
+  readonly compressions?: readonly number[] | undefined;
+}
+export const CreateTemplateRequest: Type<CreateTemplateRequest> = struct("CreateTemplateRequest", () => [
+  field(2, "name", string, "required"),
+  field(3, "bytes", binary, "optional"),
+  field(4, "measurements", list(list(string)), "optional"),
+  field(5, "types", list(list(i32)), "optional"),
+  field(6, "encodings", list(list(i32)), "optional"),
+  field(7, "compressions", list(i32), "optional"),
+]);
+
+export interface AppendTemplateRequest {
+  readonly name: string;
+  readonly measurements: readonly string[];
+  readonly types: readonly number[];
+  readonly encodings: readonly number[];
+  readonly compressions: readonly number[];
+}
+export const AppendTemplateRequest: Type<AppendTemplateRequest> = struct("AppendTemplateRequest", () => [
+  field(2, "name", string, "required"),
+  field(4, "measurements", list(string), "required"),
+  field(5, "types", list(i32), "required"),
+  field(6, "encodings", list(i32), "required"),
+  field(7, "compressions", list(i32), "required"),
+]);
+
+export interface TemplatePathRequest {
+  readonly name: string;
+  readonly path: string;
+}
+export const TemplatePathRequest: Type<TemplatePathRequest> = struct("TemplatePathRequest", () => [
+  field(2, "name", string, "required"),
+  field(3, "path", string, "required"),
+]);
+
+export interface UnsetTemplateRequest {
+  readonly path: string;
+  readonly name: string;
+}
+export const UnsetTemplateRequest: Type<UnsetTemplateRequest> = struct("UnsetTemplateRequest", () => [
+  field(2, "path", string, "required"),
+  field(3, "name", string, "required"),
+]);
+
+export interface DropTemplateRequest {
+  readonly name: string;
+}
+export const DropTemplateRequest: Type<DropTemplateRequest> = struct("DropTemplateRequest", () => [
+  field(2, "name", string, "required"),
+]);
+
+export interface UseTemplateRequest {
+  readonly device: string;
+}
+export const UseTemplateRequest: Type<UseTemplateRequest> = struct("UseTemplateRequest", () => [
+  field(2, "device", string, "required"),
+]);
+
+export interface UseTemplatesRequest {
+  readonly devices: readonly string[];
+}
+export const UseTemplatesRequest: Type<UseTemplatesRequest> = struct("UseTemplatesRequest", () => [
+  field(2, "devices", list(string), "required"),
+]);
+
+export interface QueryTemplateRequest {
+  readonly name: string;
+  readonly question: number;
+  readonly measurement?: string | undefined;
+}
+export const QueryTemplateRequest: Type<QueryTemplateRequest> = struct("QueryTemplateRequest", () => [
+  field(2, "name", string, "required"),
+  field(3, "question", i32, "required"),
+  field(4, "measurement", string, "optional"),
+]);
+
+export interface QueryTemplateResponse {
+  readonly status: Status;
+  readonly question: number;
+  readonly result?: boolean | undefined;
+  readonly count?: number | undefined;
+  readonly names?: readonly string[] | undefined;
+}
+export const QueryTemplateResponse: Type<QueryTemplateResponse> = struct("QueryTemplateResponse", () => [
+  field(1, "status", Status, "required"),
+  field(2, "question", i32, "required"),
+  field(3, "result", bool, "optional"),
+  field(4, "count", i32, "optional"),
+  field(5, "names", list(string), "optional"),
+]);
+
 export const METHODS = {
   openSession: method(struct<{ readonly request: OpenSessionRequest }>("openSession", () => [
   field(1, "request", OpenSessionRequest, "required"),
@@ -681,22 +778,35 @@ export const METHODS = {
   deleteData: method(struct<{ readonly request: DeleteDataRequest }>("deleteData", () => [
   field(1, "request", DeleteDataRequest, "required"),
 ]), Status),
-  createSchemaTemplate: method(struct<{  }>("createSchemaTemplate", () => [
+  createSchemaTemplate: method(struct<{ readonly request: CreateTemplateRequest }>("createSchemaTemplate", () => [
+  field(1, "request", CreateTemplateRequest, "required"),
 ]), Status),
-  appendSchemaTemplate: method(struct<{  }>("appendSchemaTemplate", () => [
+  appendSchemaTemplate: method(struct<{ readonly request: AppendTemplateRequest }>("appendSchemaTemplate", () => [
+  field(1, "request", AppendTemplateRequest, "required"),
 ]), Status),
-  pruneSchemaTemplate: method(struct<{  }>("pruneSchemaTemplate", () => [
+  pruneSchemaTemplate: method(struct<{ readonly request: TemplatePathRequest }>("pruneSchemaTemplate", () => [
+  field(1, "request", TemplatePathRequest, "required"),
 ]), Status),
-  dropSchemaTemplate: method(struct<{  }>("dropSchemaTemplate", () => [
+  dropSchemaTemplate: method(struct<{ readonly request: DropTemplateRequest }>("dropSchemaTemplate", () => [
+  field(1, "request", DropTemplateRequest, "required"),
 ]), Status),
-  setSchemaTemplate: method(struct<{  }>("setSchemaTemplate", () => [
+  setSchemaTemplate: method(struct<{ readonly request: TemplatePathRequest }>("setSchemaTemplate", () => [
+  field(1, "request", TemplatePathRequest, "required"),
 ]), Status),
-  unsetSchemaTemplate: method(struct<{  }>("unsetSchemaTemplate", () => [
+  unsetSchemaTemplate: method(struct<{ readonly request: UnsetTemplateRequest }>("unsetSchemaTemplate", () => [
+  field(1, "request", UnsetTemplateRequest, "required"),
 ]), Status),
-  setUsingTemplate: method(struct<{  }>("setUsingTemplate", () => [
+  setUsingTemplate: method(struct<{ readonly request: UseTemplateRequest }>("setUsingTemplate", () => [
+  field(1, "request", UseTemplateRequest, "required"),
 ]), Status),
-  unsetUsingTemplate: method(struct<{  }>("unsetUsingTemplate", () => [
+  unsetUsingTemplate: method(struct<{ readonly name: string; readonly path: string }>("unsetUsingTemplate", () => [
+  field(2, "name", string, "required"),
+  field(3, "path", string, "required"),
 ]), Status),
-  createTimeseriesUsingSchemaTemplate: method(struct<{  }>("createTimeseriesUsingSchemaTemplate", () => [
+  createTimeseriesUsingSchemaTemplate: method(struct<{ readonly request: UseTemplatesRequest }>("createTimeseriesUsingSchemaTemplate", () => [
+  field(1, "request", UseTemplatesRequest, "required"),
 ]), Status),
+  querySchemaTemplate: method(struct<{ readonly request: QueryTemplateRequest }>("querySchemaTemplate", () => [
+  field(1, "request", QueryTemplateRequest, "required"),
+]), QueryTemplateResponse),
 };

@@ -13,6 +13,7 @@ import type { View } from "./view.ts";
 const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "order">> = {
   deleteData: "deletes",
   deleteTimeseries: "deletes",
+  deactivateTemplate: "deletes",
   deleteStorageGroup: "deletes",
   setTtl: "deletes",
   alterStorageGroup: "deletes",

@@ -89,6 +89,9 @@ export const NEEDS: Needs = {
   showFunctions: () => [],
   showTriggers: () => [],
   showTemplates: () => [],
+  showTemplateSeries: () => [],
+  showTemplatePaths: () => lists([EVERYTHING]),
+  showTemplateDevices: ({ devices }) => lists([devices ?? EVERYTHING]),
 
   insert: ({ device, measurements }) =>
     on(
@@ -103,6 +106,13 @@ export const NEEDS: Needs = {
     ),
   alterTimeseries: ({ path, alteration }) =>
     on("ALTER_TIMESERIES", [reachOf(path, alteration.kind === "upsert" ? alteration.alias : undefined)]),
+  createTemplate: needs("UPDATE_TEMPLATE"),
+  alterTemplate: needs("UPDATE_TEMPLATE"),
+  dropTemplate: needs("UPDATE_TEMPLATE"),
+  setTemplate: ({ path }) => on("APPLY_TEMPLATE", [path]),
+  unsetTemplate: ({ path }) => on("APPLY_TEMPLATE", [path]),
+  activateTemplate: ({ devices }) => on("CREATE_TIMESERIES", devices),
+  deactivateTemplate: ({ devices }) => on("DELETE_TIMESERIES", devices),
   deleteTimeseries: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
   deleteData: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
   createStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),

@@ -31,6 +31,8 @@ export interface WriteStyle {
   readonly deletionNeeds: { readonly series: NeededPaths; readonly data: NeededPaths };
   /** There are calls of their own for queries, for other statements, and for batches without queries. */
   readonly separatesQueries: boolean;
+  /** A template is set only within a storage group and above no series, and only it creates series there, once. */
+  readonly templatesAreStrict: boolean;
 }
 
 /** The columns of what the session shows itself, such as SHOW VERSION and LIST USER. */

@@ -20,7 +20,13 @@ export const IOTDB_1: Dialect = {
     ttlReach: "device",
     schedules: "later",
   },
-  writes: { ...IOTDB_WRITES, newNumbers: "double", castsNumbers: true, separatesQueries: false },
+  writes: {
+    ...IOTDB_WRITES,
+    newNumbers: "double",
+    castsNumbers: true,
+    separatesQueries: false,
+    templatesAreStrict: true,
+  },
   answers: {
     ...IOTDB_ANSWERS,
     fixesDepth: true,

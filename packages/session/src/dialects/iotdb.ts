@@ -21,6 +21,7 @@ export const IOTDB_WRITES: WriteStyle = {
   castsNumbers: false,
   deletionNeeds: { series: "all paths", data: "none" },
   separatesQueries: true,
+  templatesAreStrict: false,
 };
 
 export const IOTDB_ANSWERS: AnswerStyle = {

@@ -15,6 +15,7 @@ export const RINGTIDE: Dialect = {
     castsNumbers: false,
     deletionNeeds: { series: "exact paths", data: "exact paths" },
     separatesQueries: false,
+    templatesAreStrict: false,
   },
   answers: OWN_ANSWERS,
   lists: { isLater: false, version: "version", ttl: "ttl", hasReloadedKeys: true, hasAllNodes: true },

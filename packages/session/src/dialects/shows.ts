@@ -111,7 +111,7 @@ function retyped(column: Column, type: DataType): Column {
 }
 
 /** `return()` reaches the original batches, also before the first was read. */
-function mapped(batches: AsyncIterable<ColumnBatch>, map: (batch: ColumnBatch) => ColumnBatch) {
+export function mapped(batches: AsyncIterable<ColumnBatch>, map: (batch: ColumnBatch) => ColumnBatch) {
   const source = batches[Symbol.asyncIterator]();
   const iterator: AsyncIterator<ColumnBatch> = {
     next: async () => {

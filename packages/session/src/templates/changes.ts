@@ -1,0 +1,238 @@
+import { definitionsOf, ROOT_USER, requireFeature, type Template, type TemplateSeries } from "@ringtide/cluster";
+import {
+  hasCode,
+  isPrefixPath,
+  type PathPattern,
+  type Privilege,
+  type RequestId,
+  RingtideError,
+  splitPath,
+  splitSeries,
+} from "@ringtide/common";
+import { shownFormat } from "@ringtide/engine";
+import type { TemplateChange, TemplateColumn } from "@ringtide/sql";
+import { SeriesType, storedType } from "@ringtide/tsfile";
+import type { StatementOf } from "../access/needs.ts";
+import type { Dialect } from "../dialects/dialect.ts";
+import { checkEncoding } from "../series.ts";
+import type { Session } from "../session.ts";
+import { knownEverywhere } from "../upkeep/known-everywhere.ts";
+import { patternsOf } from "../writes.ts";
+import { devicesUsing, firstFound, pathsFound, type SearchOptions, seriesBelow } from "./search.ts";
+
+/** So many series go into one write at most, unless one device has more. */
+const SERIES_A_WRITE = 2000;
+
+/** Who asks, and the number of his request. */
+interface Asked {
+  readonly session: Session;
+  readonly request: RequestId | undefined;
+}
+
+/** Carries out the statements that change templates and their use. Each returns how many things it has changed. */
+export class TemplateChanges {
+  readonly #options: SearchOptions;
+
+  constructor(options: SearchOptions) {
+    this.#options = options;
+  }
+
+  async change(statement: TemplateChange, asked: Asked): Promise<number> {
+    const { cluster } = this.#options;
+    const { coordinator } = cluster;
+    await coordinator.catchUpMetaForWrite();
+    await requireFeature(cluster, "templates", "templates can be used");
+    switch (statement.kind) {
+      case "createTemplate": {
+        const { kind, template: name, isAligned } = statement;
+        const series = statement.series.map(seriesOf);
+        return (await coordinator.writeMeta(asked.request, { kind, name, isAligned, series })).affected;
+      }
+      case "alterTemplate": {
+        if ("added" in statement) return this.#extend(statement.template, statement.added.map(seriesOf), asked);
+        const command = { kind: "pruneTemplate", name: statement.template, measurement: statement.removed } as const;
+        return (await coordinator.writeMeta(asked.request, command)).affected;
+      }
+      case "dropTemplate":
+        return this.#drop(statement.template, asked);
+      case "setTemplate":
+        return this.#set(statement, asked);
+      case "unsetTemplate":
+        return this.#unset(statement, asked);
+      case "activateTemplate":
+        return this.#activate(statement.devices, asked.session);
+      case "deactivateTemplate":
+        return this.#deactivate(statement, asked);
+    }
+  }
+
+  /** TEMPLATE_CONFLICT for a series that only a template may create. */
+  requireFree(series: readonly { readonly path: string }[], { writes }: Dialect): void {
+    const { templates } = this.#options.cluster.metaState;
+    if (templates.isEmpty) return;
+    for (const { path } of series) {
+      const { device, measurement } = splitSeries(path);
+      const set = templates.setOn(device);
+      if (set === undefined) continue;
+      if (writes.templatesAreStrict || set.template.series.some((one) => one.measurement === measurement))
+        throw new RingtideError(
+          "TEMPLATE_CONFLICT",
+          `${path} cannot be created: template ${set.template.name} is set on ${set.path}`,
+        );
+    }
+  }
+
+  /** Devices on which the user may not create series get the new ones with their next use. */
+  async #extend(name: string, series: readonly TemplateSeries[], { session, request }: Asked): Promise<number> {
+    const { cluster } = this.#options;
+    const { index, affected } = await cluster.coordinator.writeMeta(request, { kind: "extendTemplate", name, series });
+    const template = cluster.metaState.templates.named(name);
+    if (template === undefined || cluster.metaState.templates.pathsOf(name).length === 0) return affected;
+    await knownEverywhere(cluster, index, `template ${name} has the series`);
+    for await (const devices of pathsFound(this.#options, devicesUsing(name, undefined))) {
+      const allowed = devices.filter((device) => this.#may(session, "CREATE_TIMESERIES", device));
+      await this.#create(allowed.map((device) => [device, { ...template, series }]));
+    }
+    return affected;
+  }
+
+  async #drop(name: string, { session, request }: Asked): Promise<number> {
+    // The meta group refuses it while it is set. Clients of IoTDB expect that error first.
+    const isSet = this.#options.cluster.metaState.templates.pathsOf(name).length > 0;
+    if (!isSet || session.dialect.name === "ringtide") await this.#requireUnused(name, undefined, session);
+    return (await this.#options.cluster.coordinator.writeMeta(request, { kind: "dropTemplate", name })).affected;
+  }
+
+  async #set({ template: name, path }: StatementOf<"setTemplate">, { session, request }: Asked): Promise<number> {
+    const { cluster } = this.#options;
+    const { metaState, coordinator, data } = cluster;
+    const template = metaState.templates.named(name);
+    const isTaken = metaState.templates.pathsOf(undefined).some((set) => overlap(set, path));
+    // All other cases are refused by the meta group, or are repeats.
+    if (template !== undefined && !isTaken) {
+      const { templatesAreStrict } = session.dialect.writes;
+      if (metaState.storageGroupOf(path) !== undefined) await this.#requireRoom(template, path, session);
+      else if (!templatesAreStrict) await data.createStorageGroupFor(path);
+    }
+    const { index, affected } = await coordinator.writeMeta(request, { kind: "setTemplate", name, path });
+    await knownEverywhere(cluster, index, `template ${name} is set`);
+    return affected;
+  }
+
+  async #requireRoom({ name, series }: Template, path: string, session: Session): Promise<void> {
+    const names = new Set(series.map(({ measurement }) => measurement));
+    const { templatesAreStrict } = session.dialect.writes;
+    const isInTheWay = (found: string) => templatesAreStrict || names.has(splitSeries(found).measurement);
+    const found = await firstFound(this.#options, seriesBelow(path), isInTheWay);
+    if (found === undefined) return;
+    const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "of one of its names";
+    throw new RingtideError(
+      "TEMPLATE_CONFLICT",
+      `template ${name} cannot be set on ${path}: the series ${shown} exists`,
+    );
+  }
+
+  /**
+   * A device may begin to use the template between the search and the command. So there is a second search when no
+   * leader can begin a use any more. If that finds a device, the template is set again.
+   */
+  async #unset({ template: name, path }: StatementOf<"unsetTemplate">, { session, request }: Asked): Promise<number> {
+    const { cluster } = this.#options;
+    const { metaState, coordinator, data } = cluster;
+    if (metaState.templates.pathsOf(name).includes(path)) await this.#requireUnused(name, path, session);
+    const { index, affected } = await coordinator.writeMeta(request, { kind: "unsetTemplate", name, path });
+    await knownEverywhere(cluster, index, `template ${name} is unset`);
+    // It deletes nothing. Once it is applied, so is all that the leaders had in their logs.
+    await data.delete({ kind: "template", template: name, patterns: [] }, undefined);
+    try {
+      await this.#requireUnused(name, path, session);
+    } catch (error) {
+      if (hasCode(error, "TEMPLATE_IN_USE") && metaState.templates.setOn(path) === undefined) {
+        const again = await coordinator.writeMeta(undefined, { kind: "setTemplate", name, path });
+        await knownEverywhere(cluster, again.index, `template ${name} is in use and stays set`);
+      }
+      throw error;
+    }
+    return affected;
+  }
+
+  async #requireUnused(name: string, path: string | undefined, session: Session): Promise<void> {
+    const device = await firstFound(this.#options, devicesUsing(name, path, 1));
+    if (device === undefined) return;
+    const shown = this.#may(session, "READ_TIMESERIES", device) ? device : "a device that you may not read";
+    throw new RingtideError("TEMPLATE_IN_USE", `${shown} uses template ${name}: DEACTIVATE it first`);
+  }
+
+  /** A repeat creates nothing, so it needs no number. Counts series. */
+  async #activate(devices: readonly string[], { dialect }: Session): Promise<number> {
+    const { templates } = this.#options.cluster.metaState;
+    const uses = devices.map((device) => {
+      const template = templates.setOn(device)?.template;
+      if (template !== undefined) return [device, template] as const;
+      throw new RingtideError("TEMPLATE_NOT_SET", `no template is set on ${device} or above it`);
+    });
+    const created = await this.#create(uses);
+    const used = uses.find(([, { series }]) => series.length > 0);
+    if (created === 0 && used !== undefined && dialect.writes.templatesAreStrict)
+      throw new RingtideError("TEMPLATE_IN_USE", `${used[0]} uses template ${used[1].name} already`);
+    return created;
+  }
+
+  async #create(uses: readonly (readonly [device: string, template: Template])[]): Promise<number> {
+    const { data } = this.#options.cluster;
+    let created = 0;
+    for (let from = 0, count = 0, to = 0; to < uses.length; ) {
+      count += uses[to++]?.[1].series.length ?? 0;
+      if (to < uses.length && count + (uses[to]?.[1].series.length ?? 0) <= SERIES_A_WRITE) continue;
+      const series = uses.slice(from, to).flatMap(([device, template]) => definitionsOf(template, device));
+      if (count > 0)
+        created += (await data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined)).affected;
+      [from, count] = [to, 0];
+    }
+    return created;
+  }
+
+  /** Asks the groups first: a device may have series of a template that is not set, such as those of a copy. */
+  async #deactivate({ template, devices }: StatementOf<"deactivateTemplate">, asked: Asked): Promise<number> {
+    const { data, metaState } = this.#options.cluster;
+    const patterns = patternsOf(
+      devices.map((text) => ({ text })),
+      asked.session.dialect,
+    );
+    const { affected } = await data.delete({ kind: "template", template, patterns }, asked.request);
+    if (affected > 0) return affected;
+    const named = devices.join(", ");
+    if (template !== undefined) {
+      const paths = metaState.templates.pathsOf(requireTemplate(metaState.templates.named(template), template).name);
+      if (!paths.some((path) => patterns.some((pattern) => mayMeet(pattern, path))))
+        throw new RingtideError("TEMPLATE_NOT_SET", `template ${template} is set neither on, above nor below ${named}`);
+    }
+    throw new RingtideError("TEMPLATE_NOT_SET", `no device of ${named} uses the template`);
+  }
+
+  #may({ principal: { name } }: Session, privilege: Privilege, path: string): boolean {
+    return name === ROOT_USER || this.#options.cluster.metaState.access.may(name, privilege, path);
+  }
+}
+
+export function requireTemplate(template: Template | undefined, name: string): Template {
+  if (template === undefined) throw new RingtideError("TEMPLATE_NOT_FOUND", `there is no template ${name}`);
+  return template;
+}
+
+function seriesOf({ measurement, type: name, ...given }: TemplateColumn): TemplateSeries {
+  checkEncoding(measurement, name, given.encoding ?? "");
+  const type = SeriesType[name];
+  return { measurement, type, ...shownFormat({ ...given, type: storedType(type) }) };
+}
+
+function overlap(a: string, b: string): boolean {
+  return isPrefixPath(a, b) || isPrefixPath(b, a);
+}
+
+/** False when the pattern stands for nothing at or below the path. */
+function mayMeet(pattern: PathPattern, path: string): boolean {
+  const deep = pattern.nodes.indexOf("**");
+  const nodes = splitPath(path).slice(0, deep < 0 ? pattern.nodes.length : deep);
+  return nodes.every((node, depth) => pattern.matchesNode(depth, node));
+}

@@ -1,0 +1,55 @@
+import type { ClusterFront } from "@ringtide/cluster";
+import type { ResultSet } from "@ringtide/query";
+import type { TemplateListing } from "@ringtide/sql";
+import { DataType, typeName } from "@ringtide/tsfile";
+import type { View } from "../access/view.ts";
+import type { Dialect } from "../dialects/dialect.ts";
+import { mapped } from "../dialects/shows.ts";
+import { showRows } from "../show-rows.ts";
+import { requireTemplate } from "./changes.ts";
+
+const { TEXT } = DataType;
+
+/** Brings this node's copy of the templates up to date. TEMPLATE_NOT_FOUND when the listing names none of them. */
+export async function catchUpFor(listing: TemplateListing, { coordinator, metaState }: ClusterFront): Promise<void> {
+  await coordinator.catchUpMetaForWrite();
+  if ("template" in listing && listing.template !== undefined)
+    requireTemplate(metaState.templates.named(listing.template), listing.template);
+}
+
+/** What the meta state knows of templates, in the columns of the client's release. */
+export function showTemplates(
+  listing: Exclude<TemplateListing, { kind: "showTemplateDevices" }>,
+  { metaState: { templates } }: ClusterFront,
+  dialect: Dialect,
+  view: View | undefined,
+): ResultSet {
+  const { isLater } = dialect.lists;
+  switch (listing.kind) {
+    case "showTemplates":
+      return showRows([isLater ? "TemplateName" : "template name", TEXT, templates.all.map(({ name }) => name)]);
+    case "showTemplateSeries": {
+      const { series } = requireTemplate(templates.named(listing.template), listing.template);
+      return showRows(
+        [isLater ? "ChildNodes" : "child nodes", TEXT, series.map(({ measurement }) => measurement)],
+        [isLater ? "DataType" : "dataType", TEXT, series.map(({ type }) => typeName(type))],
+        [isLater ? "Encoding" : "encoding", TEXT, series.map(({ encoding }) => encoding)],
+        [isLater ? "Compression" : "compression", TEXT, series.map(({ compression }) => compression)],
+      );
+    }
+    case "showTemplatePaths": {
+      const paths = templates.pathsOf(listing.template).filter((path) => view?.hasStorageGroup(path) ?? true);
+      return showRows([pathsColumn(dialect), TEXT, paths]);
+    }
+  }
+}
+
+/** Makes the result of SHOW PATHS USING of that of SHOW DEVICES. */
+export function onlyPaths(devices: ResultSet, dialect: Dialect): ResultSet {
+  const batches = mapped(devices.batches, (batch) => ({ ...batch, columns: batch.columns.slice(0, 1) }));
+  return { ...devices, columns: [{ name: pathsColumn(dialect), type: TEXT }], batches };
+}
+
+function pathsColumn({ lists }: Dialect): string {
+  return lists.isLater ? "Paths" : "child paths";
+}
