@@ -1,8 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: INTO has such placeholders
-import type { LocalClusterState } from "@ringtide/cli";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Ask, throughDoor, throughSession } from "./manuals/answers.ts";
+import { RawClient } from "./support/bad-input/raw-client.ts";
 import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { IotdbClient } from "./support/iotdb-client.ts";
 
@@ -104,6 +105,7 @@ describe("SELECT INTO", () => {
     ["i INTO root.no.*(i) FROM root.a.d1", "is no path"],
     ["i, t INTO root.no.d(i), root.no.d.t FROM root.a.d1", "not both"],
     ["LAST i INTO root.no.d(i) FROM root.a.d1", "cannot stand with LAST"],
+    ["count(i) INTO root.no.d(i) FROM root.a.* GROUP BY TAGS(k)", "cannot stand with GROUP BY TAGS"],
     ["i INTO root.no.d(i) FROM root.a.d1 SLIMIT 1", "cannot stand with SLIMIT"],
   ])("refuses before it writes anything: SELECT %s", async (rest, words) => {
     expect(await lines(`SELECT ${rest}`)).toContain(words);
@@ -115,6 +117,19 @@ describe("SELECT INTO", () => {
     await session.execute("SELECT v + 1 INTO root.same.d(v) FROM root.same.d");
     await session.execute("SELECT v INTO root.same.d(before) FROM root.long.d WHERE time < 100000");
     expect(await lines("SELECT count(v) FROM root.same.d WHERE v = before + 1")).toEqual(["100000"]);
+  });
+
+  it("is repeated for a client only where that changes nothing", async () => {
+    const client = await RawClient.open(addressOf(rpcAddresses(state)[0] ?? ""), 4711);
+    onTestFinished(() => client.close());
+    const again = (sql: string) => client.execute(sql, { retry: true });
+    expect(await again("SELECT i INTO root.again.d(i) FROM root.a.d2")).toEqual([
+      ["root.a.d2.i", "root.again.d.i", 2n],
+    ]);
+    await expect(again("SELECT -i INTO root.again.d(i) FROM root.again.d")).rejects.toMatchObject({
+      code: "OUTCOME_UNKNOWN",
+    });
+    expect(await lines("SELECT i FROM root.again.d")).toEqual(["2 20", "14 40"]);
   });
 
   it("holds its result only where it may read its targets, and then within the memory of a query", async () => {

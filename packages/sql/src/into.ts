@@ -38,6 +38,7 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
 
 function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: Syntax): string | undefined {
   if (select.last) return "LAST";
+  if (select.groupByTags !== undefined) return "GROUP BY TAGS";
   if (select.disableAlign === true) return "DISABLE ALIGN";
   if (select.columnLimit !== undefined) return "SLIMIT";
   if ((select.columnOffset ?? 0) > 0) return "SOFFSET";

@@ -1,9 +1,9 @@
-import { requireWritable } from "@ringtide/cluster";
+import { type ClusterFront, requireWritable } from "@ringtide/cluster";
 import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath, splitSeries } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
 import { type SelectIntoStatement, seriesIn } from "@ringtide/sql";
-import { canWiden, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
+import { canWiden, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
@@ -14,6 +14,8 @@ import { showWritten } from "./report.ts";
 import { bytesOf, TargetWriter } from "./target-writer.ts";
 import { TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
 import { WriteNumbers } from "./write-numbers.ts";
+
+type Templates = ClusterFront["metaState"]["templates"];
 
 /** One run of a statement. */
 interface Run {
@@ -100,7 +102,7 @@ export class SelectInto {
     const targets = await targetsOf(statement, sources, pacer);
     const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
     await this.#requireRights(session, named, request.sql);
-    const existing = await fitToSeries(targets, run, this.#guard);
+    const existing = await fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
     const blocks = this.#blocksOf(targets, run);
     const isRead = await readsAny(existing, sources, run);
     // The first attempt has perhaps changed what the second would read.
@@ -134,13 +136,14 @@ async function fitToSeries(
   targets: readonly Target[],
   { session, query }: Run,
   { rights }: Guard,
+  templates: Templates,
 ): Promise<ReadonlySet<string>> {
   const paths = targets.map(({ path }) => path);
   const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
   const written = new Set<string>();
   for (const target of targets) {
     const { path, column } = target;
-    const series = existing.get(path) ?? { ...target, meaning: column.meaning };
+    const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
     const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
     // Without rights on the whole device, aliases do not count.
     if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
@@ -160,6 +163,12 @@ async function fitToSeries(
     target.type = series.type;
   }
   return written;
+}
+
+/** The type that a missing target will get: that of a template, or else that of its column. */
+function newTypeOf({ device, measurement, column }: Target, templates: Templates): Typed {
+  const series = templates.setOn(device)?.template.series.find((one) => one.measurement === measurement);
+  return typedAs(series?.type ?? seriesTypeOf(column));
 }
 
 /** Types that are stored alike take each other's values, but not every number is a day. */
