@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
+import { blobText, parseDate } from "@ringtide/tsfile";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { amount } from "./support/amount.ts";
 import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
@@ -47,8 +48,11 @@ async function stored(): Promise<Series> {
   const result = await session.execute("SELECT ** FROM root");
   for await (const { time, values } of result)
     for (const [i, value] of values.entries()) {
-      const path = result.columns[i]?.name ?? "";
-      if (value !== null) series.set(path, (series.get(path) ?? new Map()).set(BigInt(time ?? 0), value));
+      const { name: path = "", type } = result.columns[i] ?? {};
+      if (value === null) continue;
+      const day = type === "DATE" ? parseDate(String(value)) : undefined;
+      const asInFile = value instanceof Uint8Array ? blobText(value) : (day ?? value);
+      series.set(path, (series.get(path) ?? new Map()).set(BigInt(time ?? 0), asInFile));
     }
   return series;
 }
@@ -64,13 +68,29 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
   "gives the answers of IoTDB %s after a load of its data folder",
   async (release) => {
     const { code, out, err } = await load(`${SERVERS}/${release}/data`);
-    const missed = err.split("\n").filter((line) => /^(?:left out|not loaded)/.test(line));
-    expect(missed.filter((line) => !line.endsWith("there is no type BLOB yet"))).toEqual([]);
-    expect(code, out + err).toBe(missed.length === 0 ? 0 : 1);
+    expect(code, out + err).toBe(0);
     expect(differences(await stored(), expectedIn(`${SERVERS}/${release}/expected.zst`))).toEqual([]);
     expect(readdirSync(cwd)).toEqual([]);
   },
 );
+
+it("brings the types, aliases, tags and attributes of a data folder, and which devices are aligned", async () => {
+  const { out } = await load(`${SERVERS}/2.0.1-beta-properties/data`);
+  expect(out).toContain("aliases, tags or attributes of 4 series");
+  const rows = await (await session.execute("SHOW TIMESERIES root.plant")).toArray();
+  expect(
+    rows.map(({ values: [path, alias, , type, , , tags, attributes] }) => [path, alias, type, tags, attributes]),
+  ).toEqual([
+    ["root.plant.again.v", null, "DOUBLE", null, null],
+    ["root.plant.pump.heat", "temperature", "DOUBLE", '{"unit":"C"}', null],
+    ["root.plant.pump.late", null, "TEXT", null, '{"note":"温度"}'],
+    ["root.plant.pump.plain", null, "BOOLEAN", null, null],
+    ["root.plant.pump.speed", "rpm", "INT32", '{"hall":"seven","unit":"perMinute"}', '{"maker":"x"}'],
+    ["root.plant.truck.born", "birthday", "DATE", '{"kind":"day1"}', null],
+    ["root.plant.truck.raw", null, "BLOB", null, null],
+  ]);
+  expect(await column("SHOW DEVICES DETAILS root.plant", 1)).toEqual(["false", "false", "true"]);
+});
 
 it.each(["0.13.4-encodings", "2.5.0-aligned", "2.5.0-names", "2.5.0-table"])(
   "stores the points of %s",
