@@ -26,7 +26,7 @@ runCommand(async () => {
     },
   });
   if (values.help === true) return console.log(USAGE);
-  const clients = chosen(values.only, values.address);
+  const clients = chosen(values.only, values.address, values.secured);
   await needTools();
   const commands = new Map<Client, readonly string[]>();
   for (const client of clients) {
@@ -46,8 +46,10 @@ runCommand(async () => {
   report(results);
 });
 
-function chosen(only: string | undefined, address: string | undefined): readonly Client[] {
-  const clients = CLIENTS.filter(({ name, kills }) => (only ?? name) === name && !(kills && address !== undefined));
+function chosen(only: string | undefined, address: string | undefined, isSecured: boolean): readonly Client[] {
+  const canRun = ({ kills, needsRpc }: Client) =>
+    address === undefined ? !(needsRpc && isSecured) : !kills && !needsRpc;
+  const clients = CLIENTS.filter((client) => (only ?? client.name) === client.name && canRun(client));
   if (clients.length === 0) throw new Error(`There is no client '${only}' that could run so.\n${USAGE}`);
   return clients;
 }

@@ -1,11 +1,13 @@
 import { join } from "node:path";
 import { GO_CLIENTS } from "./go-kit.ts";
-import { cliKit, HERE, javaKit, pythonKit } from "./kits.ts";
+import { cliKit, csvKit, HERE, javaKit, pythonKit } from "./kits.ts";
 
 /** Where a client finds the nodes. */
 export interface Target {
   /** HOST:PORT of each node. */
   readonly addresses: readonly string[];
+  /** HOST:PORT of the first node's own port for clients. */
+  readonly rpc?: string;
   /** Process of the first node, if the run may kill it. */
   readonly pid?: number;
 }
@@ -17,6 +19,8 @@ export interface Client {
   readonly argumentsFor: (target: Target, group: string) => readonly string[];
   /** It kills the first node. */
   readonly kills?: true;
+  /** It runs Ringtide's own programs too. */
+  readonly needsRpc?: true;
 }
 
 /** HOST PORT GROUP */
@@ -63,6 +67,12 @@ export const CLIENTS: readonly Client[] = [
     argumentsFor: withStatements(release),
   })),
   { name: "cli-2", build: cliKit, argumentsFor: place },
+  {
+    name: "csv-2",
+    build: csvKit,
+    argumentsFor: (target, group) => [...place(target, group), target.rpc ?? ""],
+    needsRpc: true,
+  },
   ...GO_CLIENTS,
   { name: "node-loss-java", build: java("0.13", "NodeLoss"), argumentsFor: withNodes, kills: true },
   { name: "node-loss-python", build: python("2", "node_loss.py"), argumentsFor: withNodes, kills: true },

@@ -32,8 +32,8 @@ export class LocalCluster {
   }
 
   target(): Target {
-    const pid = this.#nodes[0]?.pid;
-    return { addresses: this.#nodes.map(({ iotdb }) => iotdb), ...(pid === undefined ? {} : { pid }) };
+    const [first] = this.#nodes;
+    return { addresses: this.#nodes.map(({ iotdb }) => iotdb), ...(first && { pid: first.pid, rpc: first.rpc }) };
   }
 
   /** Starts the first node again after a client has killed it. */

@@ -46,6 +46,11 @@ export async function cliKit(): Promise<readonly string[]> {
   return [process.execPath, join(HERE, "cli/main.ts"), "java", "-cp", lib, "org.apache.iotdb.cli.Cli"];
 }
 
+/** Fetches IoTDB's tools for CSV. Returns the command that exchanges files with them. */
+export async function csvKit(): Promise<readonly string[]> {
+  return [process.execPath, join(HERE, "cli/csv.ts"), await libraries("cli/pom.xml", "cli")];
+}
+
 /** Installs a release of the Python client into an environment of its own. Returns the command that runs a script. */
 export async function pythonKit(release: string): Promise<readonly string[]> {
   const environment = join(CACHE, `python-${release}`);
