@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { amount } from "./support/amount.ts";
@@ -63,6 +63,10 @@ async function insertAllKinds(): Promise<void> {
     { name: "f", type: "FLOAT", values: cycle(0.1, -0, 123_456_792, 3.4028234e38, 1e-45, NaN, null) },
     { name: "d", type: "DOUBLE", values: cycle(1.234, -0, 5e-324, Number.MAX_VALUE, -Infinity, NaN, null) },
     { name: '"a, ""b"" (c)"', type: "TEXT", values: TEXTS },
+    { name: "s", type: "STRING", values: TEXTS },
+    { name: "day", type: "DATE", values: cycle("1000-01-01", "9999-12-31", null) },
+    { name: "at", type: "TIMESTAMP", values: cycle(-(2n ** 63n), 2n ** 63n - 1n, 1_775_210_400_123n, -1n, null) },
+    { name: "raw", type: "BLOB", values: cycle(Uint8Array.of(0, 0xff, 0x22), new Uint8Array(), null) },
   ] as const;
   await session.insert(["root.a.d1", 'root.a."d, 2"'].map((device) => ({ device, times, columns })));
 }
@@ -104,18 +108,23 @@ it("exports with the flags of IoTDB, and runs nothing but queries", async () => 
   await succeeds("export-csv.sh", ...words, "-tf", "dd.MM.yyyy HH:mm:ss.SSS", "-tz", "+08:00");
   expect(readdirSync(`${cwd}/out`)).toEqual(["part0_0.csv", "part0_1.csv", "part1_0.csv"]);
   expect(textOf("out/part0_1.csv")).toBe("Time,root.a.d.v\n01.01.1970 08:00:00.003,3.5\n");
-  const refused = await run("export-csv.sh", "-td", "out", "-q", "DELETE STORAGE GROUP root.a");
-  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("is no query") });
+  for (const sql of ["DELETE STORAGE GROUP root.a", "SELECT v INTO w FROM root.a.d"]) {
+    const refused = await run("export-csv.sh", "-td", "out", "-q", sql);
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("is no query") });
+  }
 });
 
 it("takes types from the title, then from the series, then from the rows", async () => {
-  await session.execute("CREATE TIMESERIES root.a.d1.n WITH DATATYPE=INT32");
-  const titles = "Time,Device,n,s(STRING),day(DATE),at(TIMESTAMP),raw(BLOB)";
-  put("new.csv", `${titles}\n1,root.a.d1,7,"a\\,b",2026-01-31,5,0xff\n1,root.a.\`d 2\`,8,,,,\n`);
+  await session.execute("CREATE TIMESERIES root.a.d1.number(n) WITH DATATYPE=INT32");
+  const titles = "Time,Device,n,s(STRING),day(DATE),at(TIMESTAMP),raw(BLOB),film(OBJECT)";
+  put("new.csv", `${titles}\n1,root.a.d1,7,"a\\,b",2026-01-31,5,0xff,x\n1,root.a.\`d 2\`,8,,,,,\n`);
   const words = ["-ft", "csv", "-s", "new.csv", "-aligned", "true", "-batch", "1", "-typeInfer", "int=long"];
   const { code, err } = await run("import-csv.sh", ...words);
-  expect([code, err]).toEqual([1, expect.stringContaining("left out: raw: there is no type BLOB yet")]);
-  expect(await rowsOf("SELECT n, s, day, at FROM root.a.d1")).toEqual([[1, 7, "a,b", 20260131, 5n]]);
+  expect([code, err]).toEqual([1, expect.stringContaining("left out: film: there is no type OBJECT")]);
+  expect(await rowsOf("SELECT number, s, day, at, raw FROM root.a.d1")).toEqual([
+    [1, 7, "a,b", "2026-01-31", 5n, Uint8Array.of(0xff)],
+  ]);
+  expect((await rowsOf("SHOW DEVICES DETAILS")).map(([, isAligned]) => String(isAligned))).toEqual(["true", "false"]);
   expect(await rowsOf('SELECT * FROM root.a."d 2"')).toEqual([[1, 8n]]);
 });
 
@@ -157,6 +166,28 @@ it("writes nothing of a file whose dates could be two days, and goes on with the
   const { code, err } = await run("import-csv.sh", "in");
   expect([code, err]).toEqual([1, expect.stringMatching(/CSV_AMBIGUOUS: in\/1.csv: .* --dates dmy or --dates mdy/)]);
   expect((await rowsOf("SHOW TIMESERIES")).map(([path]) => path)).toEqual(["root.a.d.second"]);
+});
+
+it("says how to go on when the disk of rejected rows is full, and loses none of them", async () => {
+  put("in.csv", "Time,root.a.d.v(INT32)\n1,1\n2,two\n");
+  symlinkSync("/dev/full", `${cwd}/in.csv.failed.csv`);
+  const { code, err } = await run("import-csv.sh", "in.csv");
+  expect([code, err]).toEqual([1, expect.stringMatching(/Start it again with the same arguments.*DISK_FULL/s)]);
+  rmSync(`${cwd}/in.csv.failed.csv`);
+  expect((await run("import-csv.sh", "in.csv")).out).toContain("imported 1 row of in.csv; rejected: 1 row");
+  expect(textOf("in.csv.failed.csv")).toContain("2,two");
+});
+
+it("waits for a node that is killed and comes back", async () => {
+  const rows = Array.from({ length: 20_000 }, (_, i) => `${i},${i}\n`);
+  put("long.csv", `Time,root.a.d.v(INT32)\n${rows.join("")}`);
+  const script = new Script("import-csv.sh", flags("-batch", "20", "long.csv"), { cwd });
+  onTestFinished(() => void script.child.kill("SIGKILL"));
+  while (!existsSync(`${cwd}/long.csv.progress`) && script.child.exitCode === null) await sleep(5);
+  await killNode(state.directory, 1);
+  state = await restartNode(state.directory, 1);
+  expect(await script.finished()).toMatchObject({ code: 0, out: "imported 20,000 rows of long.csv\n" });
+  expect(await rowsOf("SELECT count(v) FROM root.a.d")).toEqual([expect.arrayContaining([20_000n])]);
 });
 
 it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected row once", async (signal) => {

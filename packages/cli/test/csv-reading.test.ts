@@ -94,7 +94,7 @@ it.each<[string, ReadOptions, string]>([
 });
 
 it("keeps all digits of a time in a cluster of nanoseconds", () => {
-  const times = new TimeReader({ order: "dmy", hasDates: true }, {}, "ns");
+  const times = new TimeReader({ order: "dmy", isOrderKnown: false, hasDates: true }, {}, "ns");
   expect(times.ticksOf("1677-09-21T00:12:43.145224192Z")).toBe(-(2n ** 63n));
   expect(times.ticksOf("1970-01-01T00:00:59.9Z")).toBe(59_900_000_000n);
   expect(times.ticksOf("2262-04-11T23:47:16.854775808Z")).toBeInstanceOf(Refusal);
@@ -173,4 +173,15 @@ it("reads short decimals to the bit as JavaScript does, and leaves other fields 
   }
   for (const text of ["", "-", ".", "-.", "1.", "1.2.3", "1e3", " 1", "1-", "0.1234567890123456"])
     expect(shortDecimal(text), text).toBeUndefined();
+});
+
+it("reads days and timestamps in the order of the file's times, and never guesses it row by row", async () => {
+  const file = (time: string) => `Time,day(DATE),at(TIMESTAMP)\n${time},03/04/2026,\n${time},,13/04/2026 10:00\n`;
+  const rowsAt = (time: bigint) => [
+    [time, 20260403, null],
+    [time, null, at("2026-04-13T10:00Z")],
+  ];
+  expect(await read(file("31/01/2026"))).toEqual(rowsAt(at("2026-01-31")));
+  expect(await read(file("1"), { into: "root.a.d", dates: "dmy" })).toEqual(rowsAt(1n));
+  expect(await read(file("1"))).toEqual(Array(2).fill(expect.stringContaining("say --dates dmy or --dates mdy")));
 });

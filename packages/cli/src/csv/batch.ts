@@ -1,6 +1,6 @@
 import type { Session } from "@ringtide/client";
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
-import { columnFromValues, typeOf, type Value } from "@ringtide/tsfile";
+import { columnFromValues, SeriesType, typedAs, typeOf, type Value } from "@ringtide/tsfile";
 import { batchOf } from "../load/rows.ts";
 import { Writer } from "../load/writer.ts";
 import { Refusal } from "./options.ts";
@@ -12,6 +12,13 @@ const YEAR_10000_MS = 253_402_300_800_000n;
 export interface Rejected {
   readonly record: CsvRecord;
   readonly reason: string;
+}
+
+export interface WriteParts {
+  readonly session: Session;
+  readonly signal: AbortSignal;
+  /** Devices that the import creates are aligned. */
+  readonly isAligned?: boolean;
 }
 
 /** The rows of one device, by column. */
@@ -97,24 +104,27 @@ export class Batch {
   }
 
   /** Returns the rejected rows in their order. Rejects when the cluster cannot take rows. */
-  async write(session: Session, signal: AbortSignal): Promise<readonly Rejected[]> {
-    const usual = await writeAll([...this.#devices.values()], session, signal);
-    const late = await writeAll([...this.#lateDevices.values()], session, signal);
+  async write(how: WriteParts): Promise<readonly Rejected[]> {
+    const usual = await writeAll([...this.#devices.values()], how);
+    const late = await writeAll([...this.#lateDevices.values()], how);
     return [...this.#rejected, ...usual, ...late].sort((a, b) => a.record.line - b.record.line);
   }
 }
 
 /** Returns the rows that have a value of a series that the cluster has refused. */
-async function writeAll(all: readonly Gathered[], session: Session, signal: AbortSignal): Promise<readonly Rejected[]> {
+async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<readonly Rejected[]> {
+  const { session, signal, isAligned = false } = how;
   const refused = new Map<string, string>();
   const writer = new Writer(
-    { cluster: session.cluster, insert: (tablets) => session.insert(tablets, { signal }) },
+    { cluster: session.cluster, insert: (tablets, options) => session.insert(tablets, { ...options, signal }) },
     (path, reason) => refused.set(path, reason),
   );
   for (const { target, times, columns } of all) {
     const typed = target.columns.map(({ type }, i) => columnFromValues(typeOf(type), columns[i] ?? []));
     const measurements = target.columns.map(({ measurement }) => measurement);
-    await writer.add({ device: target.device, measurements, batch: batchOf(BigInt64Array.from(times), typed) });
+    const meanings = new Map(target.columns.map((one) => [one.measurement, typedAs(SeriesType[one.type]).meaning]));
+    const batch = batchOf(BigInt64Array.from(times), typed);
+    await writer.add({ device: target.device, measurements, batch, meanings, isAligned });
   }
   await writer.drain();
   const reasons = new Map<CsvRecord, string>();

@@ -1,5 +1,6 @@
 import { counted, RingtideError, skipBlank } from "@ringtide/common";
-import { type ColumnBatch, DataType, timeAt } from "@ringtide/tsfile";
+import { hasInto } from "@ringtide/sql";
+import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
 import type { Rows } from "../shell/format.ts";
 import { shownValue, textOf } from "../shell/values.ts";
 import { writeWhole } from "../whole-file.ts";
@@ -23,6 +24,7 @@ export interface ExportParts {
 
 /** Refuses a statement that would change something, before it is run. */
 export function requireQuery(sql: string): void {
+  if (hasInto(sql)) throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: with INTO it writes series`);
   if (/^(?:select|show|count|list)\b/i.test(sql.slice(skipBlank(sql, 0)))) return;
   throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: an export takes SELECT, SHOW, COUNT and LIST`);
 }
@@ -31,7 +33,9 @@ export function requireQuery(sql: string): void {
 export async function exportRows(result: Rows, parts: ExportParts): Promise<{ rows: number; files: number }> {
   const { pathOf, rowsPerFile, report, signal } = parts;
   const batches = result.batches();
-  const hasDevices = result.columns[0]?.name === "Device";
+  const writers = result.columns.map(({ name, type }, i) =>
+    writerOf(i === 0 && name === "Device" ? name : type, parts),
+  );
   const beganMs = performance.now();
   let [rows, files, row] = [0, 0, 0];
   let batch: ColumnBatch | undefined;
@@ -50,7 +54,7 @@ export async function exportRows(result: Rows, parts: ExportParts): Promise<{ ro
         for (let left = rowsPerFile; left > 0 && (await hasMore()); ) {
           let text = "";
           for (; batch !== undefined && row < batch.rows && left > 0 && text.length < CHARACTERS_A_WRITE; left--) {
-            text += lineOf(batch, row++, hasDevices, parts);
+            text += lineOf(batch, row++, writers, parts);
             rows++;
           }
           await append(text);
@@ -73,14 +77,26 @@ function titlesOf({ columns, hasTime }: Rows, { hasTypes, quotes }: ExportParts)
   return `${[...(hasTime ? ["Time"] : []), ...titles].map((title) => bare(title, quotes)).join(",")}\n`;
 }
 
-function lineOf({ times, columns }: ColumnBatch, row: number, hasDevices: boolean, parts: ExportParts): string {
+type FieldWriter = (value: Value) => string;
+
+function writerOf(type: string, { quotes }: ExportParts): FieldWriter {
+  if (type === "Device") return (value) => bare(textOf(value), quotes);
+  if (type === "TEXT" || type === "STRING") return (value) => inQuotes(value as string, quotes);
+  // IoTDB's tool reads a TIMESTAMP as a number only.
+  return type === "DATE" ? (value) => dateText(value as number) : textOf;
+}
+
+function lineOf(
+  { times, columns }: ColumnBatch,
+  row: number,
+  writers: readonly FieldWriter[],
+  parts: ExportParts,
+): string {
   const { quotes, timeOf } = parts;
   let line = "";
-  for (const column of columns) {
+  for (const [i, column] of columns.entries()) {
     const value = shownValue(column, row);
-    if (value === null) line += ",";
-    else if (hasDevices && line === "") line += `,${bare(textOf(value), quotes)}`;
-    else line += column.type === DataType.TEXT ? `,${inQuotes(value as string, quotes)}` : `,${textOf(value)}`;
+    line += value === null ? "," : `,${(writers[i] as FieldWriter)(value)}`;
   }
   if (times === undefined) return `${line.slice(1)}\n`;
   const time = timeOf(timeAt(times, row));

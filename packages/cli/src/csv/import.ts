@@ -1,9 +1,8 @@
 import { mkdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { Session } from "@ringtide/client";
 import { bytesText, counted, type Precision } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
-import { Batch } from "./batch.ts";
+import { Batch, type WriteParts } from "./batch.ts";
 import { Bookmark, type Place } from "./bookmark.ts";
 import { timeTextOf } from "./layout.ts";
 import { type ReadOptions, Refusal } from "./options.ts";
@@ -22,11 +21,9 @@ const NOTE_MS = 1000;
 /** The reasons of more rows than this are only in the file. */
 const MAX_SAID = 5;
 
-export interface ImportParts {
-  readonly session: Session;
+export interface ImportParts extends WriteParts {
   readonly options: ReadOptions;
   readonly report: Report;
-  readonly signal: AbortSignal;
   /** For rejected rows and the note of progress. Default: beside the file. */
   readonly directory?: string | undefined;
   readonly batchFields?: number;
@@ -159,9 +156,9 @@ class Import {
   }
 
   async #write(batch: Batch): Promise<void> {
-    const { session, signal, plan, rejectsPath, report } = this.#parts;
+    const { plan, rejectsPath, report } = this.#parts;
     const before = this.#place;
-    const rejected = await batch.write(session, signal);
+    const rejected = await batch.write(this.#parts);
     for (const { record, reason } of rejected.slice(0, Math.max(0, MAX_SAID - before.rejected)))
       report.say(`rejected: ${plan.file.path}: line ${record.line}: ${reason}`);
     this.#place = {

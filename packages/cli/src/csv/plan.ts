@@ -58,6 +58,8 @@ export function isRow(record: CsvRecord, { titles }: Layout): boolean {
   return record.line > titles.line && !isBlank(record) && record.text !== titles.text;
 }
 
+const NO_NUMBERS: ReadonlySet<string> = new Set(["TEXT", "STRING", "BLOB", "DATE", "TIMESTAMP"]);
+
 class Survey {
   readonly #layout: Layout;
   readonly #titles: Titles;
@@ -88,7 +90,7 @@ class Survey {
 
   columns(path: string, options: ReadOptions): readonly PlannedColumn[] {
     const isNumeric = ({ title, values }: { title: Title; values: ColumnSurvey }) =>
-      (title.type ?? values.type()) !== "TEXT" && title.type !== "STRING";
+      !NO_NUMBERS.has(title.type ?? values.type());
     const numeric = this.#columns.filter(isNumeric);
     const has = (sign: DecimalSign) => numeric.some(({ values }) => values.only[sign] > 0);
     const file = { point: has("point"), comma: has("comma"), hasSemicolons: this.#layout.dialect.separator === ";" };

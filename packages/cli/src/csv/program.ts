@@ -24,7 +24,6 @@ export const SHARED_FLAGS = {
   ...TLS_FLAGS,
   "file-type": { type: "string", hidden: true },
   "sql-dialect": { type: "string", hidden: true },
-  aligned: { type: "string", hidden: true }, // all devices are stored alike
 } as const;
 
 const SHARED_NAMES = {
@@ -34,8 +33,6 @@ const SHARED_NAMES = {
   "-ft": "file-type",
   "-type": "file-type",
   "-sql_dialect": "sql-dialect",
-  "-aligned": "aligned",
-  "--use_aligned": "aligned",
   "--username": "user",
 };
 

@@ -1,13 +1,13 @@
 import { type Session, sql } from "@ringtide/client";
-import { allEnded, asRingtideError, hasCode, splitPath } from "@ringtide/common";
+import { allEnded, asRingtideError, hasCode, splitPath, splitSeries } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
-import type { DataTypeName } from "@ringtide/tsfile";
+import type { SeriesTypeName } from "@ringtide/tsfile";
 import { Refusal, shown } from "./options.ts";
 import type { Plan, PlannedColumn } from "./plan.ts";
 import type { CsvRecord } from "./records.ts";
 import type { TimeReader } from "./times.ts";
 import { nodeOf } from "./titles.ts";
-import { storedType, type ValueReader, valueReader } from "./values.ts";
+import { type ValueReader, valueReader } from "./values.ts";
 
 /** A device, and the columns of the file that go to it. */
 export interface Target {
@@ -19,7 +19,7 @@ interface TargetColumn {
   readonly at: number;
   readonly name: string;
   readonly measurement: string;
-  readonly type: DataTypeName;
+  readonly type: SeriesTypeName;
   readonly read: ValueReader;
 }
 
@@ -80,7 +80,7 @@ export class Targets {
     return targets;
   }
 
-  #column(column: PlannedColumn, existing: DataTypeName | undefined): TargetColumn {
+  #column(column: PlannedColumn, existing: SeriesTypeName | undefined): TargetColumn {
     const { plan, times, say } = this.#parts;
     const { at, name, measurement, whyText } = column;
     const type = column.type ?? existing ?? column.inferred;
@@ -90,19 +90,24 @@ export class Targets {
       say(
         `${plan.file.path}: ${name} becomes TEXT, because ${whyText}. For numbers, delete the series and write the title ${name}(DOUBLE)`,
       );
-    const made = { at, name, measurement, type: storedType(type), read: valueReader(type, column, times) };
+    const made = { at, name, measurement, type, read: valueReader(type, column, times) };
     this.#columns.set(`${at} ${type}`, made);
     return made;
   }
 
   /** None for a user who may write and not look, and for a name that only tablets can say. */
-  async #typesOf(device: string): Promise<ReadonlyMap<string, DataTypeName>> {
+  async #typesOf(device: string): Promise<ReadonlyMap<string, SeriesTypeName>> {
     const { session, plan } = this.#parts;
-    const types = new Map<string, DataTypeName>();
+    const types = new Map<string, SeriesTypeName>();
     try {
       const result = await session.execute(sql`SHOW TIMESERIES ${sql.path(device)}`, { signal: plan.file.signal });
-      const typeAt = result.columns.findIndex(({ name }) => name.toLowerCase() === "datatype");
-      for await (const { values } of result) types.set(String(values[0]), values[typeAt] as DataTypeName);
+      const names = result.columns.map(({ name }) => name.toLowerCase());
+      for await (const { values } of result) {
+        const [path, alias] = [String(values[0]), values[names.indexOf("alias")]];
+        const type = values[names.indexOf("datatype")] as SeriesTypeName;
+        types.set(path, type);
+        if (typeof alias === "string") types.set(`${splitSeries(path).device}.${alias}`, type);
+      }
     } catch (error) {
       if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID", "PATH_NOT_FOUND", "SQL_SYNTAX")) throw error;
     }

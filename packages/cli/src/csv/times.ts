@@ -28,6 +28,8 @@ interface Example {
 
 export interface TimeForm {
   readonly order: DateOrder;
+  /** False when other orders fit all times too. */
+  readonly isOrderKnown: boolean;
   readonly hasDates: boolean;
 }
 
@@ -89,7 +91,9 @@ export class TimeSurvey {
           `${placeOf(this.#first)} is hardly a time in ${precision} since 1970: name the unit with -tp s, ms, us or ns, or say --dates spreadsheet for days since 1900`,
         );
     }
-    return { order: dates === undefined || dates === "spreadsheet" ? this.#order(path) : dates, hasDates };
+    if (dates !== undefined && dates !== "spreadsheet") return { order: dates, isOrderKnown: true, hasDates };
+    const isOrderKnown = DATE_ORDERS.filter((order) => this.#misfits[order] === undefined).length === 1;
+    return { order: this.#order(path), isOrderKnown, hasDates };
   }
 
   #order(path: string): DateOrder {
@@ -137,6 +141,19 @@ export class TimeReader {
     if (hasDates && this.#options.unit === undefined && Math.abs(Number(whole)) < BEYOND_DATES_MS)
       return new Refusal(`${shown(text)} is a number among dates: write a date or name its unit with -tp`);
     return this.#ticks(0n, BigInt(whole + fraction) * NANOS[unit], fraction.length, text);
+  }
+
+  /** A value of a DATE or TIMESTAMP as `isoOf` gives it. It has the order of the file's times, and decides none. */
+  isoOfValue(text: string): string | Refusal | undefined {
+    const { order, isOrderKnown } = this.#form;
+    const iso = isoOf(text, order);
+    if (isOrderKnown || DATE_ORDERS.every((other) => isoOf(text, other) === iso)) return iso;
+    return new Refusal(`the order of day and month in ${shown(text)} is not known: say --dates dmy or --dates mdy`);
+  }
+
+  ticksOfValue(text: string): bigint | Refusal {
+    const iso = ISO.test(text) ? text : this.isoOfValue(text);
+    return iso instanceof Refusal ? iso : this.#ofDate(ISO.exec(iso ?? ""), text);
   }
 
   #ofDate(date: RegExpExecArray | null, text: string): bigint | Refusal {

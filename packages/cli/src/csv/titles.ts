@@ -1,9 +1,9 @@
 import { asRingtideError, isNode, quotedNode, splitSeries } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
+import type { SeriesTypeName } from "@ringtide/tsfile";
 import type { Layout } from "./layout.ts";
 import { shown } from "./options.ts";
 import { unreadable } from "./text.ts";
-import type { TitleType } from "./values.ts";
 
 const TYPED = /^(.*?)\s?[(\uff08](BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|BLOB|OBJECT)[)\uff09]$/s;
 const DEVICE = /^device(?:\((?:TEXT|STRING)\))?$/i;
@@ -16,7 +16,7 @@ export interface Title {
   /** Undefined: each row names it. */
   readonly device: string | undefined;
   readonly measurement: string;
-  readonly type: TitleType | undefined;
+  readonly type: SeriesTypeName | undefined;
 }
 
 export interface Titles {
@@ -50,14 +50,14 @@ export function titlesOf(path: string, layout: Layout, into: string | undefined)
     if (at < first || at === timeAt || at === clockAt || at === deviceAt) continue;
     const [, name = title, type] = TYPED.exec(title) ?? [];
     if (name === "") untitled.push(at);
-    else if (type === "BLOB" || type === "OBJECT") foreign.push(`${name}: there is no type ${type} yet`);
+    else if (type === "OBJECT") foreign.push(`${name}: there is no type OBJECT`);
     else {
       const series = seriesOf(name, deviceAt >= 0, into);
       if (typeof series === "string") throw refuse(series);
       const key = `${series.device}.${series.measurement}`;
       if (taken.has(key)) throw refuse(`the title ${shown(name)} is there twice: rename or remove one column`);
       taken.add(key);
-      columns.push({ at, name, ...series, type: type as TitleType | undefined });
+      columns.push({ at, name, ...series, type: type as SeriesTypeName | undefined });
     }
   }
   const hasPaths = deviceAt === timeAt + 1 || columns.every(({ name }) => name.startsWith("root."));

@@ -1,11 +1,8 @@
 import { parseInt64 } from "@ringtide/sql";
-import { blobBytes, type DataTypeName, type Value } from "@ringtide/tsfile";
+import { blobBytes, parseDate, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
 import { type DecimalSign, Refusal, shown } from "./options.ts";
 import type { TimeReader } from "./times.ts";
-
-/** The types that a title may name and the cluster can keep. */
-export type TitleType = DataTypeName | "STRING" | "DATE" | "TIMESTAMP";
 
 /** Null: the row has no value in this column. */
 export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
@@ -19,7 +16,6 @@ export interface ValueForm {
   readonly isPadded: boolean;
 }
 
-const STORED = { STRING: "TEXT", DATE: "INT32", TIMESTAMP: "INT64" } as const;
 const BOOLEANS = new Map([
   ["true", true],
   ["false", false],
@@ -28,12 +24,7 @@ const BOOLEANS = new Map([
 ]);
 const FLOAT_DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
-/** The types that the cluster does not have are kept as load-tsfile.sh keeps them. */
-export function storedType(type: TitleType): DataTypeName {
-  return type === "STRING" || type === "DATE" || type === "TIMESTAMP" ? STORED[type] : type;
-}
-
-export function valueReader(type: TitleType, form: ValueForm, times: TimeReader): ValueReader {
+export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeReader): ValueReader {
   const { decimal, hasNullWord, isPadded } = form;
   if (type === "TEXT" || type === "STRING")
     return (field, isQuoted) => {
@@ -50,7 +41,7 @@ export function valueReader(type: TitleType, form: ValueForm, times: TimeReader)
 }
 
 function readerOf(
-  type: Exclude<TitleType, "TEXT" | "STRING">,
+  type: Exclude<SeriesTypeName, "TEXT" | "STRING">,
   decimal: DecimalSign,
   times: TimeReader,
 ): (text: string) => Value | Refusal | undefined {
@@ -68,9 +59,9 @@ function readerOf(
     case "BLOB":
       return (text) => (blobBytes(text) === undefined ? undefined : text);
     case "DATE":
-      return dayOf;
+      return (text) => dayOf(/^\d{8}$/.test(text) ? text.replace(/(....)(..)/, "$1-$2-") : times.isoOfValue(text));
     case "TIMESTAMP":
-      return (text) => (/^-?\d+$/.test(text) ? parseInt64(text) : times.ticksOf(text));
+      return (text) => (/^-?\d+$/.test(text) ? parseInt64(text) : times.ticksOfValue(text));
   }
 }
 
@@ -100,9 +91,7 @@ function floatOf(plain: string | undefined): number | undefined {
   return FLOAT_DIGITS.some((digits) => Number(rounded.toPrecision(digits)) === value) ? rounded : undefined;
 }
 
-/** 2026-01-31 is 20260131. */
-function dayOf(text: string): number | undefined {
-  const [, year, month, day] = /^(\d{4})-?(\d\d)-?(\d\d)$/.exec(text) ?? [];
-  const exists = new Date(`${year}-${month}-${day}T00:00:00Z`).getUTCDate() === Number(day);
-  return exists ? Number(`${year}${month}${day}`) : undefined;
+/** 2026-01-31 is 20260131. Spreadsheets add midnight to a day. */
+function dayOf(iso: string | Refusal | undefined): number | Refusal | undefined {
+  return typeof iso === "string" ? parseDate(iso.replace(/T00:00:00$/, "")) : iso;
 }

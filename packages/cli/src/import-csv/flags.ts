@@ -7,6 +7,8 @@ import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
 
 const NAMES = {
   ...READ_NAMES,
+  "-aligned": "aligned",
+  "--use_aligned": "aligned",
   "-fd": "fail-dir",
   "-batch": "batch",
   "--batch_size": "batch",
@@ -18,7 +20,7 @@ const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE] FILE|DIR…
 
 Imports CSV files. Their titles are Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with or without types, or any names together with --into. Encoding, separator and the forms of dates and numbers are found in the file. Rejected rows go to FILE.failed.csv. An import that was stopped goes on when it is started again with the same arguments.`;
 const EPILOGUE = `Exit code: 0 when all is imported; 1 when something was rejected or left out, or the import has stopped; 130 after Ctrl-C.
-The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -aligned, -lpf, -tn.`;
+The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -lpf, -tn.`;
 
 export function parseFlags(argv: readonly string[]) {
   // The flag for a path may be repeated, as paths without it.
@@ -33,6 +35,7 @@ export function parseFlags(argv: readonly string[]) {
       default: BATCH_FIELDS,
       describe: "also -batch: most fields that are sent at once",
     })
+    .option("aligned", { type: "boolean", default: false, describe: "also -aligned true: new devices are aligned" })
     .option("lines-per-failed-file", { type: "number", hidden: true }) // all rejected rows are in one file
     .option("thread-num", { type: "number", hidden: true }) // files are imported in their order
     .help("help")

@@ -33,7 +33,7 @@ await runProgram(flags, async (running) => {
   const parts = { ...running, options: readOptionsOf(flags), directory: flags.failDir, batchFields: flags.batch };
   for (const path of files) {
     try {
-      const { summary, isWhole } = await importFile(path, parts);
+      const { summary, isWhole } = await importFile(path, { ...parts, isAligned: flags.aligned });
       process.stdout.write(`${printable(summary)}\n`);
       if (!isWhole) process.exitCode = 1;
     } catch (error) {
