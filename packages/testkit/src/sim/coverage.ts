@@ -129,7 +129,8 @@ export const CONTINUOUS_FLOORS: Floors = {
   partition: 50,
   "leader transfer": 100,
   "clock jump": 200,
-  "pause before the write of a run": 80,
+  "pause before the write of a run": 60,
+  "late write refused": 15,
 };
 
 /** With fewer seeds, chance decides what happens at all. */

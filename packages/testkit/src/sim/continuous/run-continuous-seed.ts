@@ -35,8 +35,8 @@ const KINDS: readonly FaultKind[] = [
 const QUERIES = [
   { name: "whole", source: "known", windows: 1, policy: "BLOCKED" },
   { name: "once", source: "live", windows: 1, policy: "BLOCKED" },
-  { name: "again", source: "live", windows: 4, policy: "BLOCKED" },
-  { name: "longer", source: "live", windows: 6, policy: "BLOCKED" },
+  { name: "again", source: "live", windows: 12, policy: "BLOCKED" },
+  { name: "again2", source: "live", windows: 8, policy: "BLOCKED" },
   { name: "newest", source: "live", windows: 1, policy: "DISCARD" },
 ] as const;
 
@@ -89,13 +89,15 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
     node.start();
   };
   const nemesis = plainNemesis(cluster, random.fork(), join, faults);
-  const parts = [nemesis, new RunnerFaults(cluster, random.fork(), faults)];
+  const runnerFaults = new RunnerFaults(cluster, random.fork(), faults);
+  const parts = [nemesis, runnerFaults];
   await cluster.run(3000);
   for (const part of parts) part.start();
   await cluster.run(FAULTS_MS);
   for (const part of parts) part.stop();
   stop.abort();
   await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  await runnerFaults.end();
   await settle(cluster);
   const endMs = (starts.at(-1) ?? 0) + Math.max(...QUERIES.map(({ windows }) => windows)) * WINDOW_MS;
   const isThrough = () => state()?.continuousQueries.every(({ progress }) => Number(progress.last) >= endMs) === true;

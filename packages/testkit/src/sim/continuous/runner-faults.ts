@@ -1,12 +1,15 @@
-import { sleep } from "@ringtide/common";
+import { hasCode, sleep } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { PlainFaultsOptions } from "../plain-cluster.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
+/** Begins the names of queries that compute each window several times. There a late write would undo a newer one. */
+const OVERLAPPING = "again";
 const LOOK_EVERY_MS = 8000;
+const LATE_WRITE_MS = 3000;
 /** Longer than a node may be silent before it loses its queries. */
-const PAUSE_MS = [7000, 14_000] as const;
+const PAUSE_MS = [7000, 20_000] as const;
 
 /** Faults that aim at continuous queries: one wall clock jumps, and nodes pause between the read and the write of a run. */
 export class RunnerFaults {
@@ -17,6 +20,8 @@ export class RunnerFaults {
   readonly #wrongClock: SimNode;
   #aheadMs = 0;
   #isOver = false;
+  /** When the last pause ends. */
+  #goOnAtMs = 0;
 
   constructor(cluster: SimCluster, random: SeededRandom, options: PlainFaultsOptions) {
     this.#cluster = cluster;
@@ -30,7 +35,9 @@ export class RunnerFaults {
     this.#cluster.world.network.owner.after(random.between(0, 2 * LOOK_EVERY_MS), "fault of a runner", () => {
       if (this.#isOver) return;
       if (random.chance(0.6)) this.#setClock(Math.round(random.between(-1, 1) * random.pick([20_000, 3_600_000])));
-      if (random.chance(0.5)) this.#pauseBeforeWrite(random.pick(this.#cluster.nodes));
+      const runners = this.#cluster.nodes.filter(runsOverlapping);
+      if (this.#cluster.world.nowMs > this.#goOnAtMs && runners.length > 0)
+        this.#pauseBeforeWrite(random.pick(runners));
       this.start();
     });
   }
@@ -40,6 +47,11 @@ export class RunnerFaults {
     this.#wrongClock.machine.jumpWall(-this.#aheadMs);
   }
 
+  /** Waits until the late writes have had their chance to do harm. */
+  async end(): Promise<void> {
+    await this.#cluster.run(Math.max(0, this.#goOnAtMs - this.#cluster.world.nowMs) + LATE_WRITE_MS);
+  }
+
   #setClock(aheadMs: number): void {
     this.#options.say(`wall clock of ${this.#wrongClock.name} is wrong by ${aheadMs} ms`);
     this.#options.coverage.add("clock jump");
@@ -47,20 +59,33 @@ export class RunnerFaults {
     this.#aheadMs = aheadMs;
   }
 
-  /** Runs write blocks, and the clients of this simulation write rows. */
   #pauseBeforeWrite({ node, machine: { process }, name }: SimNode): void {
     const data = node?.cluster.data;
     if (data === undefined || process === undefined || Object.hasOwn(data, "write")) return;
+    const { world } = this.#cluster;
     const write = data.write.bind(data);
     data.write = async (what, request) => {
-      if (what.kind !== "blocks" || this.#isOver) return write(what, request);
+      const isAimedAt =
+        what.kind === "blocks" && what.blocks.some(({ device }) => device.startsWith(`root.${OVERLAPPING}`));
+      if (!isAimedAt || this.#isOver) return write(what, request);
       Reflect.deleteProperty(data, "write");
       this.#options.say(`${name} is paused before the write of a run`);
       this.#options.coverage.add("pause before the write of a run");
       process.pause();
-      this.#cluster.world.network.owner.after(this.#random.between(...PAUSE_MS), "goes on", () => process.resume());
-      await sleep(process.clock, 0);
-      return write(what, request);
+      this.#goOnAtMs = world.nowMs + this.#random.between(...PAUSE_MS);
+      world.network.owner.after(this.#goOnAtMs - world.nowMs, "goes on", () => process.resume());
+      try {
+        await sleep(process.clock, 0);
+        return await write(what, request);
+      } catch (error) {
+        if (hasCode(error, "OUTCOME_UNKNOWN")) this.#options.coverage.add("late write refused");
+        throw error;
+      }
     };
   }
+}
+
+function runsOverlapping({ node }: SimNode): boolean {
+  const queries = node?.cluster.metaState.continuousQueries ?? [];
+  return queries.some((query) => query.node === node?.cluster.self && query.order.name.startsWith(OVERLAPPING));
 }

@@ -6,7 +6,7 @@ import { withDeadline } from "../../workload/deadline.ts";
 export const DEVICES = ["d0", "d1", "d2"] as const;
 export const WINDOW_MS = 1000;
 /** Rows come late by up to this time, or early by a part of it. */
-const LATE_MS = 5000;
+const LATE_MS = 10_000;
 const WRITE_LIMIT_MS = 3000;
 /** Sums of more would not be exact. */
 const MAX_ROWS = 50;
@@ -27,7 +27,7 @@ export class SourceModel {
   /** Writes a row to a window near the present. */
   async write(session: Session, clock: Clock, random: SeededRandom): Promise<void> {
     const device = random.pick(DEVICES);
-    const start = windowAt(this.#wallMs() + random.between(-LATE_MS, LATE_MS / 3));
+    const start = windowAt(this.#wallMs() + random.between(-LATE_MS, LATE_MS / 5));
     const rows = this.#rowsOf(device, start);
     if (rows.length === MAX_ROWS) return;
     const row = rows.push(Number.POSITIVE_INFINITY) - 1;
