@@ -1,0 +1,54 @@
+import { connect, type Session } from "@ringtide/client";
+import { expect } from "vitest";
+import { eventually } from "./cluster.ts";
+
+const PATIENCE_MS = 120_000;
+
+/** A continuous query that counts the rows of each second. So each window has a point, and a missing one shows. */
+export class CountingQuery {
+  readonly #session: Session;
+
+  private constructor(session: Session) {
+    this.#session = session;
+  }
+
+  static async create(addresses: readonly string[]): Promise<CountingQuery> {
+    const session = await connect({ addresses });
+    try {
+      await session.execute("INSERT INTO root.counting.source(time, s) VALUES (1, 1)");
+      await session.execute(
+        "CREATE CQ counting BEGIN SELECT count(s) INTO root.counting.target(n) FROM root.counting.source GROUP BY (1s) END",
+      );
+      await eventually("the first run has made the target", PATIENCE_MS, async () => {
+        return (await (await session.execute("SHOW TIMESERIES root.counting")).toArray()).length === 2;
+      });
+      return new CountingQuery(session);
+    } catch (error) {
+      await session.close();
+      throw error;
+    }
+  }
+
+  /** The node that runs it. */
+  async node(): Promise<number> {
+    const result = await this.#session.execute("SHOW CONTINUOUS QUERIES");
+    const [row] = await result.toArray();
+    return Number(row?.values[result.columns.findIndex(({ name }) => name === "node")]);
+  }
+
+  /** Waits until the present second is written. No window before it is missing. */
+  async catchesUp(): Promise<void> {
+    const nowMs = Date.now();
+    let starts: number[] = [];
+    await eventually("the continuous query catches up", PATIENCE_MS, async () => {
+      const rows = await (await this.#session.execute("SELECT n FROM root.counting.target")).toArray();
+      starts = rows.map(({ time }) => Number(time));
+      return (starts.at(-1) ?? 0) >= nowMs;
+    });
+    expect(starts).toEqual(starts.map((_, i) => (starts[0] ?? 0) + i * 1000));
+  }
+
+  async drop(): Promise<void> {
+    await this.#session.execute("DROP CQ counting").finally(() => this.#session.close());
+  }
+}
