@@ -64,7 +64,11 @@ function privilegesOf(token: IToken): readonly Privilege[] {
   const name = nameOfPrivilege(token);
   const privileges = privilegesNamed(name);
   if (privileges !== undefined) return privileges;
-  if (/^(?:(?:USE|CREATE|DROP|START|STOP|SHOW|ALTER|RENAME)_(?:PIPE(?:S|PLUGINS?)?|MODEL|VIEW)|AUDIT)$/.test(name))
+  if (
+    /^(?:(?:USE|CREATE|DROP|START|STOP|SHOW|ALTER|RENAME)_(?:PIPE(?:S|PLUGINS?)?|MODEL|VIEW)|READ_TEMPLATE(?:_APPLICATION)?|AUDIT)$/.test(
+      name,
+    )
+  )
     throw new Fault(
       "UNSUPPORTED",
       placeOf(token),
