@@ -31,9 +31,11 @@ const node = () => {
 
 /** A user with one privilege. `none` has nothing. */
 const users = ["none", ...PRIVILEGES];
-/** Has the two privileges that a copy needs. */
-const COPIER = "copier";
-const OF_COPIER = ["READ_TIMESERIES", "INSERT_TIMESERIES"];
+/** Users for statements that need several privileges. */
+const WITH_SEVERAL = new Map([
+  ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
+  ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
+]);
 
 beforeAll(async () => {
   state = await startTestCluster({ nodes: 1 });
@@ -45,8 +47,10 @@ beforeAll(async () => {
     await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
     if (user !== "none") await root.execute(`GRANT USER ${user} PRIVILEGES ${user} ON root`);
   }
-  await root.execute(`CREATE USER ${COPIER} '${PASSWORD}'`);
-  await root.execute(`GRANT USER ${COPIER} PRIVILEGES ${OF_COPIER.join(", ")} ON root`);
+  for (const [user, privileges] of WITH_SEVERAL) {
+    await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
+    await root.execute(`GRANT USER ${user} PRIVILEGES ${privileges.join(", ")} ON root`);
+  }
   await root.close();
 });
 
@@ -76,7 +80,10 @@ async function isAllowed(act: Try): Promise<boolean> {
       "DISK_NOT_FOUND",
       "PATH_NOT_FOUND",
     ]).toContain(
-      code.replace(/^(TEMPLATE|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/, "PATH_NOT_FOUND"),
+      code.replace(
+        /^(TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
+        "PATH_NOT_FOUND",
+      ),
     );
     return true;
   }
@@ -87,7 +94,8 @@ async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string
   const allowed: string[] = [];
   for (const user of users) if (await tryAs(user)) allowed.push(user);
   if (allowed.length === users.length) return "every user";
-  if (allowed.length === 0 && (await tryAs(COPIER))) return OF_COPIER.map((name) => `\`${name}\``).join(" and ");
+  for (const [user, privileges] of allowed.length === 0 ? WITH_SEVERAL : [])
+    if (await tryAs(user)) return privileges.map((name) => `\`${name}\``).join(" and ");
   expect(allowed).not.toContain("none");
   return allowed.map((name) => `\`${name}\``).join(" or ");
 }
@@ -121,7 +129,7 @@ it("each call needs the privilege that the manual names, at every door", { timeo
   expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();
-  for (const user of [...users, COPIER]) {
+  for (const user of [...users, ...WITH_SEVERAL.keys()]) {
     sessions.set(user, await connect({ addresses: [node().rpc], user, password: PASSWORD }));
     clients.set(user, await IotdbClient.connect(node().iotdb ?? "", "V_0_13", { user, password: PASSWORD }));
   }

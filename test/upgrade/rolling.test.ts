@@ -8,6 +8,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { isFull } from "../support/amount.ts";
 import { caughtUp, eventually, statusOf } from "../support/cluster.ts";
+import { CountingQuery } from "../support/counting-query.ts";
 import { IotdbClient } from "../support/iotdb-client.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
@@ -185,6 +186,9 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       // Old replicas do not know how to leave out what a user may not see.
       if (before.user === "") expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
       await refusesNewUpkeep(first);
+      await expect(CountingQuery.create([first.address])).rejects.toThrow(
+        /^continuous queries can be created once .*node 2 (runs 0\.[12]\.0|does not answer)/,
+      );
       const loss = { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false } as const;
       const refused = today.operate(today.parseAddress(first.address), loss);
       await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -226,6 +230,12 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await exporter.follows(2);
       await exporter.end();
       say("a table follows the cluster");
+      const counting = await CountingQuery.create(addresses);
+      const runner = nodes[(await counting.node()) - 1] as UpgradableNode;
+      for (const node of isFull ? nodes : [runner]) await replace(node, "today");
+      await counting.catchesUp();
+      await counting.drop();
+      say("a continuous query has gone on through restarts");
       expect(await backUp(second)).toMatchObject({ code: 0 });
 
       const joining = all[SEEDS] as UpgradableNode;
