@@ -18,6 +18,7 @@ import { compareNodes } from "./support/mixed-state.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
 import { SyncPartner } from "./support/sync-partner.ts";
 import { tagsAreFound, tagsAreRefused, tagsWork } from "./support/tags.ts";
+import { setTemplate, templatesAreRefused, templateWorks } from "./support/templates.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "./support/upkeep.ts";
 import { VERSIONS } from "./support/versions.ts";
@@ -193,6 +194,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       const refused = today.operate(today.parseAddress(first.address), loss);
       await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
       await tagsAreRefused(first.address);
+      await templatesAreRefused(first.address);
       const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
       cleanups.push(() => partner.end());
       await partner.isRefused();
@@ -212,6 +214,8 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       );
       await caughtUp(addresses);
       await tagsWork(addresses);
+      await setTemplate(second.address);
+      await templateWorks("upgraded", addresses);
       await compare("all");
       expect(await verifiedFrom(second)).toEqual(["done", "done", "done"]);
       const agree = async () => (await comparedFrom(second)) === "agrees";
@@ -250,6 +254,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       say("a node has joined");
       await compare("joined");
       await tagsAreFound(addresses);
+      await templateWorks("joined", addresses);
       await eventually("all replicas agree after splits and moves", VERSION_MS, agree);
       for (const load of loads) await load.stop();
       await becomesReadOnly(first, joining);

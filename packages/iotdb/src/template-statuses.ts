@@ -41,7 +41,7 @@ const ANSWERS: readonly (readonly [ours: RegExp, theirs: string, earlier: number
     701,
   ],
   [
-    /^template (.+) cannot be set on (.+): the series .+ exists$/s,
+    /^template (.+) cannot be set on (.+): .+ is in the way$/s,
     "Cannot set device template [$1] to path [$2] since there's timeseries under path [$2].",
     327,
     516,

@@ -105,10 +105,7 @@ describe("a template", () => {
       ["SET TEMPLATE u TO root.g", "TEMPLATE_NOT_FOUND: there is no template u"],
       ["SHOW PATHS USING TEMPLATE u", "TEMPLATE_NOT_FOUND: there is no template u"],
       ["SET TEMPLATE t TO root.f.d", "TEMPLATE_CONFLICT: template t is set on root.f: a device has only one"],
-      [
-        "SET TEMPLATE t TO root.g",
-        "TEMPLATE_CONFLICT: template t cannot be set on root.g: the series root.g.x.d.b exists",
-      ],
+      ["SET TEMPLATE t TO root.g", "TEMPLATE_CONFLICT: template t cannot be set on root.g: root.g.x.d.b is in the way"],
       ["UNSET TEMPLATE t FROM root.f.d", "TEMPLATE_NOT_SET: template t is not set on root.f.d"],
       ["CREATE TIMESERIES OF TEMPLATE ON root.g.d", "TEMPLATE_NOT_SET: no template is set on root.g.d or above it"],
       ["DEACTIVATE TEMPLATE t FROM root.f.*", "TEMPLATE_NOT_SET: no device of root.f.* uses the template"],

@@ -125,11 +125,8 @@ export class TemplateChanges {
     const isInTheWay = (found: string) => templatesAreStrict || names.has(splitSeries(found).measurement);
     const found = await firstFound(this.#options, seriesBelow(path), isInTheWay);
     if (found === undefined) return;
-    const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "of one of its names";
-    throw new RingtideError(
-      "TEMPLATE_CONFLICT",
-      `template ${name} cannot be set on ${path}: the series ${shown} exists`,
-    );
+    const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "a series";
+    throw new RingtideError("TEMPLATE_CONFLICT", `template ${name} cannot be set on ${path}: ${shown} is in the way`);
   }
 
   /**
