@@ -107,6 +107,21 @@ it("a part that is restored has them, also where inserts have made its series ag
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
 });
 
+it("a part that is restored below a template uses it again", SLOW, async () => {
+  const fleet = `${top}.fleet`;
+  for (const statement of [
+    "CREATE SCHEMA TEMPLATE meter (n INT32, t TEXT)",
+    `SET SCHEMA TEMPLATE meter TO ${fleet}`,
+    `INSERT INTO ${fleet}.d(time, n) VALUES (1, 7)`,
+    `ALTER TIMESERIES ${fleet}.d.n ADD TAGS hall='7'`,
+  ])
+    await session.execute(statement);
+  const [before, store] = [await everything(session, fleet), await backUp()];
+  await session.execute(`DEACTIVATE SCHEMA TEMPLATE meter FROM ${fleet}.d`);
+  await succeeded(runScript("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", "-sg", fleet]));
+  expect(await everything(session, fleet)).toBe(before);
+});
+
 it("a centre gets them from an edge, and what ALTER changes later", SLOW, async () => {
   const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
   const there = await sessionOf(centre);

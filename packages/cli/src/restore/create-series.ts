@@ -1,6 +1,6 @@
 import type { PartPiece } from "@ringtide/backup";
 import { type Session, sql } from "@ringtide/client";
-import { splitSeries } from "@ringtide/common";
+import { hasCode, RingtideError, splitSeries } from "@ringtide/common";
 import { encodingsFor } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { pairsClause } from "../load/properties.ts";
@@ -11,8 +11,19 @@ export type RestoredSeries = Extract<PartPiece, { readonly kind: "series" }>["se
   readonly isAligned: boolean;
 };
 
-/** Creates a series with all that the backup says of it, but for its template. */
+/** Creates a series. SERIES_EXISTS when it was there, or when a template of the cluster has made it now. */
 export async function createSeries(session: Session, series: RestoredSeries): Promise<void> {
+  try {
+    await createAsItWas(session, series);
+  } catch (error) {
+    if (!hasCode(error, "TEMPLATE_CONFLICT")) throw error;
+    await session.execute(sql`CREATE TIMESERIES OF SCHEMA TEMPLATE ON ${sql.path(splitSeries(series.path).device)}`);
+    throw new RingtideError("SERIES_EXISTS", `${series.path} exists`, { cause: error });
+  }
+}
+
+/** With all that the backup says of it, but for its template. */
+async function createAsItWas(session: Session, series: RestoredSeries): Promise<void> {
   const { path, isAligned, encoding, compression, alias, settings = [] } = series;
   const type = typeName(seriesTypeOf(series));
   // Earlier releases took any encoding for any type.
