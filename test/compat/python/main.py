@@ -9,6 +9,7 @@ from iotdb.utils.Tablet import Tablet
 import later_types
 import statements
 import tables
+import templates
 from account import PASSWORD, USER
 from inserts import Inserts
 from steps import Steps
@@ -26,6 +27,7 @@ def main(host, port, group, files):
         statements.check_file(file, group, steps, lambda sql: tables.run(session, sql))
     Inserts(session, group, steps).run()
     later_types.check(session, group, steps)
+    templates.check(session, group, steps)
     deletes(session, group, steps)
     errors(session, group, steps, host, port)
     zones(session, group, steps)

@@ -31,7 +31,7 @@ function place({ addresses: [first = ""] }: Target, group: string): readonly str
 
 /** Files of statements come after the place. */
 function withStatements(release: string): Client["argumentsFor"] {
-  const files = ["select", release, "delete"].map((name) => join(HERE, `statements/${name}.txt`));
+  const files = ["select", release, "templates", "delete"].map((name) => join(HERE, `statements/${name}.txt`));
   return (target, group) => [...place(target, group), ...files];
 }
 

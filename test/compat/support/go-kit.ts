@@ -34,7 +34,7 @@ function go(release: string, checks: string): Client["build"] {
 }
 
 function session(release: string, statements = release): Client {
-  const files = ["select", statements, "delete"].map((name) => join(HERE, `statements/${name}.txt`));
+  const files = ["select", statements, "templates", "delete"].map((name) => join(HERE, `statements/${name}.txt`));
   return {
     name: `go-${release}`,
     build: go(release, "session"),

@@ -31,6 +31,7 @@ final class Later {
     alignedRecords();
     alignedTablets();
     lastPoints();
+    LaterTemplates.run(session, group, steps);
   }
 
   private void holds(String name, String device, String expected) {

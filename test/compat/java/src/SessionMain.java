@@ -17,6 +17,7 @@ public final class SessionMain {
       }
     }
     new Inserts(session, group, steps).run();
+    Templates.run(session, group, steps);
     Api.more(session, group, steps);
     new Deletes(session, group, steps).run();
     new Pool(host, port, group).run(steps);
