@@ -1,4 +1,5 @@
 import type { DialectName } from "@ringtide/session";
+import { seriesTypeOf } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { type Answer, clausesText, randomClauses, type Shape, withClauses } from "../../../test/support/sql/clauses.ts";
@@ -37,7 +38,7 @@ function randomBase(dice: Dice, { series }: RandomData, mixesDevices: boolean): 
 
 async function answer(cluster: TestCluster, sql: string, dialect: DialectName): Promise<Answer> {
   const { names, rows, result } = await cluster.rows(sql, "UTC", dialect);
-  return { names, rows, types: result.columns.map(({ type }) => type) };
+  return { names, rows, types: result.columns.map(seriesTypeOf) };
 }
 
 it("clauses give what they give when they are applied to the rows one by one", { timeout: 120_000 }, async () => {

@@ -1,11 +1,23 @@
-import { type Expression, OF_ROWS } from "@ringtide/sql";
-import { type ColumnBatch, columnFromValues, timesFromBigints, typeOf, type Value, valuesIn } from "@ringtide/tsfile";
+import { type Expression, OF_ROWS, type TypeName } from "@ringtide/sql";
+import {
+  type ColumnBatch,
+  columnFromValues,
+  seriesTypeNamed,
+  timesFromBigints,
+  type Value,
+  valuesIn,
+} from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { Dice } from "../../../test/support/sql/dice.ts";
 import { type Cell, valueIn } from "../../../test/support/sql/expressions.ts";
-import type { TypeName } from "../../../test/support/sql/model.ts";
-import { type Ingredients, randomExpression, TEXTS } from "../../../test/support/sql/random-expressions.ts";
+import {
+  BLOBS,
+  DATES,
+  type Ingredients,
+  randomExpression,
+  TEXTS,
+} from "../../../test/support/sql/random-expressions.ts";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";
 
@@ -21,6 +33,10 @@ const SERIES: Ingredients["series"] = {
   FLOAT: ["f1", "f2"],
   DOUBLE: ["d1", "d2"],
   TEXT: ["t1", "t2"],
+  STRING: ["s1", "s2"],
+  DATE: ["y1", "y2"],
+  TIMESTAMP: ["m1", "m2"],
+  BLOB: ["o1", "o2"],
 };
 const NAMES = Object.entries(SERIES).flatMap(([type, names]) =>
   names.map((name) => ({ name, type: type as TypeName })),
@@ -35,12 +51,18 @@ function randomValue(dice: Dice, type: TypeName): Value {
     case "INT32":
       return dice.pick([0, 1, -1, 7, 2 ** 31 - 1, -(2 ** 31), dice.below(100)]);
     case "INT64":
+    case "TIMESTAMP":
       return dice.pick([0n, 1n, -1n, 2n ** 32n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n), BigInt(dice.below(100))]);
     case "FLOAT":
       return Math.fround(dice.pick([...FLOATS, 0.1, 16_777_216]));
     case "DOUBLE":
       return dice.pick([...FLOATS, 0.1, 2 ** 53, 2 ** 63, dice.next()]);
+    case "DATE":
+      return dice.pick(DATES);
+    case "BLOB":
+      return dice.pick(BLOBS);
     case "TEXT":
+    case "STRING":
       return dice.pick(TEXTS);
   }
 }
@@ -64,7 +86,7 @@ function randomRows(dice: Dice): RandomRows {
   );
   const columns = NAMES.map(({ name, type }) =>
     columnFromValues(
-      typeOf(type),
+      seriesTypeNamed(type),
       (cells.get(name) ?? []).map(({ value }) => value),
     ),
   );
@@ -82,7 +104,7 @@ function bind(expression: Expression): BoundExpression {
     case "series": {
       const { text } = expression.path;
       const at = NAMES.findIndex(({ name }) => name === text);
-      return { kind: "column", at, type: typeOf(NAMES[at]?.type ?? ""), name: text };
+      return { kind: "column", at, type: seriesTypeNamed(NAMES[at]?.type ?? ""), name: text };
     }
     case "call":
       return {

@@ -68,9 +68,14 @@ const OF_ROWS: Readonly<
     const keep = { comparison: comparison as Comparison, rows: Number(wanted) };
     return BigInt(runs.filter((run) => run !== "" && isKept(run.length, keep)).length);
   },
-  max_by: (rows) => valueWhere(rows, (a, b) => a > b),
-  min_by: (rows) => valueWhere(rows, (a, b) => a < b),
+  max_by: (rows) => valueWhere(rows, (a, b) => isLess(b, a)),
+  min_by: (rows) => valueWhere(rows, isLess),
 };
+
+/** Texts are in the order of their bytes. */
+function isLess(a: Value, b: Value): boolean {
+  return typeof a === "string" ? Buffer.compare(Buffer.from(a), Buffer.from(String(b))) < 0 : a < b;
+}
 
 /** The first input where the second one beats all others. Of equal ones, the first counts. */
 function valueWhere(rows: readonly AggregatedRow[], isBetter: (value: Value, than: Value) => boolean): Cell["value"] {
@@ -100,8 +105,8 @@ function greatestAt(points: readonly Point[], time: bigint | undefined): Value |
 const RULES: Readonly<Record<string, Rule>> = {
   sum: ofNumbers(sumOf),
   avg: ofNumbers((values, nearly) => sumOf(values, nearly) / values.length),
-  min_value: best((a, b) => a < b),
-  max_value: best((a, b) => a > b),
+  min_value: best(isLess),
+  max_value: best((a, b) => isLess(b, a)),
   min_time: (points) => points[0]?.time ?? null,
   max_time: (points) => points.at(-1)?.time ?? null,
   time_duration: (points) => (points.at(-1)?.time ?? 0n) - (points[0]?.time ?? 0n),

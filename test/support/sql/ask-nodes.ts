@@ -1,14 +1,20 @@
 import { connect, type Session } from "@ringtide/client";
-import { blobText, DataType, type DataTypeName } from "@ringtide/tsfile";
+import { SeriesType, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { caughtUp } from "../cluster.ts";
 import type { Answer, ResultRow } from "./clauses.ts";
 import { Dice } from "./dice.ts";
 import { type Asked, differenceOf, randomQuestion, told, UNDECIDED, withSmallerQuestion } from "./random-answers.ts";
-import { askLast, type LastQuestion, randomLast } from "./random-last.ts";
+import { type AskedInto, askInto, randomInto, TARGETS } from "./random-intos.ts";
+import { askFixed, type FixedQuestion, randomLast } from "./random-last.ts";
+import { randomSearch } from "./random-searches.ts";
+import { sqlOf } from "./random-selects.ts";
 import { type RandomData, randomData } from "./random-series.ts";
+import { randomTagGroups } from "./random-tag-groups.ts";
 import { writeSeries } from "./write-series.ts";
 
 const QUESTIONS_PER_ROUND = 100;
+/** Of each hundred. The others are plain SELECTs. */
+const SHARES = { searches: 10, tagGroups: 6, intos: 6 };
 /** SELECT LAST. They are not counted. */
 const LASTS_PER_ROUND = 6;
 
@@ -17,7 +23,8 @@ export interface Round {
   readonly seed: number;
   readonly data: RandomData;
   readonly questions: readonly Asked[];
-  readonly lasts: readonly LastQuestion[];
+  readonly fixed: readonly FixedQuestion[];
+  readonly intos: readonly AskedInto[];
 }
 
 interface Outcomes {
@@ -38,31 +45,40 @@ export async function askNodes(addresses: readonly string[], seed: number, count
     const dice = new Dice(ofRound);
     const data = randomData(dice, BigInt(Date.now()));
     await withSessions(addresses, data.zone, async (sessions) => await writeSeries(dice, sessions, data));
-    const questions = Array.from({ length: Math.min(left, QUESTIONS_PER_ROUND) }, () => ({
-      question: randomQuestion(dice, data),
-      data,
-    }));
-    const lasts = Array.from({ length: LASTS_PER_ROUND }, () => randomLast(dice, data));
-    last = { seed: ofRound, data, questions, lasts };
+    last = { seed: ofRound, data, ...randomRound(dice, data, Math.min(left, QUESTIONS_PER_ROUND)) };
     undecided += await askRound(addresses, last);
   }
   return { last, undecided };
 }
 
+function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "seed" | "data"> {
+  const some = <T>(share: number, make: (dice: Dice, data: RandomData) => T) =>
+    Array.from({ length: Math.floor((count * share) / QUESTIONS_PER_ROUND) }, () => make(dice, data));
+  const counted = [...some(SHARES.searches, randomSearch), ...some(SHARES.tagGroups, randomTagGroups)];
+  const intos = some(SHARES.intos, randomInto);
+  const length = count - counted.length - intos.length;
+  return {
+    questions: Array.from({ length }, () => ({ question: randomQuestion(dice, data), data })),
+    fixed: [...counted, ...some(LASTS_PER_ROUND, randomLast)],
+    intos,
+  };
+}
+
 const LEVELS = ["strong", "mid", "weak"] as const;
 
 /** Asks each question at one node. Returns how many answers could not be judged. */
-export async function askRound(addresses: readonly string[], { seed, data, questions, lasts }: Round): Promise<number> {
+export async function askRound(addresses: readonly string[], round: Round): Promise<number> {
+  const { seed, data, questions, fixed } = round;
   // At `weak`, a node answers by itself.
   await caughtUp(addresses);
   let undecided = 0;
   await withSessions(addresses, data.zone, async (sessions) => {
     const askAt = async (session: Session, node: number) => {
-      for (const [at, one] of lasts.entries()) {
-        const consistency = LEVELS[at % LEVELS.length] ?? "strong";
+      for (const [at, one] of fixed.entries()) {
+        const consistency = LEVELS[Math.floor(at / sessions.length) % LEVELS.length] ?? "strong";
         const ask = async (sql: string) => await answerOf(session, sql, consistency);
         if (at % sessions.length === node)
-          await askLast(one, ask).catch((error: unknown) => {
+          await askFixed(one, ask).catch((error: unknown) => {
             throw new Error(`SQL_TEST_SEED=${seed}: ${String(error)}`, { cause: error });
           });
       }
@@ -80,8 +96,33 @@ export async function askRound(addresses: readonly string[], { seed, data, quest
       }
     };
     await Promise.all(sessions.map(askAt));
+    undecided += await askIntos(sessions, round);
   });
   return undecided;
+}
+
+/** They come last, and leave nothing behind. Returns how many could not be judged. */
+async function askIntos(sessions: readonly Session[], { seed, intos }: Round): Promise<number> {
+  const differences = await Promise.all(
+    intos.map(async (asked, at) => {
+      const ask = async (sql: string) => await answerOf(sessions[at % sessions.length] as Session, sql, "strong");
+      const difference = await differenceOf(asked, (select) =>
+        askInto(asked, { select, below: `${TARGETS}.q${at}` }, ask),
+      );
+      if (difference === undefined || difference === UNDECIDED) return difference;
+      throw new Error(`SQL_TEST_SEED=${seed}, with INTO: ${sqlOf(asked.question)}\n${difference}`);
+    }),
+  );
+  const [session] = sessions as readonly [Session];
+  const made = await answerOf(session, `SHOW DATABASES ${TARGETS}`, "strong");
+  if (made.rows.length > 0) await session.execute(`DELETE STORAGE GROUP ${TARGETS}`);
+  return differences.filter((difference) => difference === UNDECIDED).length;
+}
+
+/** A value of the client as the model has it. */
+function plainValue(value: Value | Uint8Array | null, type: string | undefined): Value | null {
+  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString("hex")}`;
+  return type === "DATE" && value !== null ? Number(String(value).replaceAll("-", "")) : value;
 }
 
 async function answerOf(session: Session, sql: string, consistency: (typeof LEVELS)[number]): Promise<Answer> {
@@ -90,11 +131,11 @@ async function answerOf(session: Session, sql: string, consistency: (typeof LEVE
   for await (const { time, values } of result)
     rows.push({
       time: time === undefined ? undefined : BigInt(time),
-      values: values.map((value) => (value instanceof Uint8Array ? blobText(value) : value)),
+      values: values.map((value, at) => plainValue(value, result.columns[at]?.type)),
     });
   return {
     names: result.columns.map(({ name }) => name),
-    types: result.columns.map(({ type }) => DataType[type as DataTypeName]),
+    types: result.columns.map(({ type }) => SeriesType[type as SeriesTypeName]),
     rows,
   };
 }

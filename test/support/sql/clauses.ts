@@ -1,4 +1,4 @@
-import { DataType, type Value } from "@ringtide/tsfile";
+import { SeriesType, type Value } from "@ringtide/tsfile";
 import type { Dice } from "./dice.ts";
 
 export interface ResultRow {
@@ -20,7 +20,7 @@ export interface Clauses {
 }
 
 interface Fill {
-  readonly type: keyof typeof DataType | "ALL";
+  readonly type: keyof typeof SeriesType | "ALL";
   readonly method: "previous" | "previousUntilLast" | "linear" | "5" | "2.5" | "true" | "'none'";
   /** In ticks, only for `previous` and `linear`. */
   readonly distance?: bigint;
@@ -35,7 +35,7 @@ interface Order {
 
 export interface Answer {
   readonly names: readonly string[];
-  readonly types: readonly DataType[];
+  readonly types: readonly SeriesType[];
   readonly rows: readonly ResultRow[];
 }
 
@@ -147,6 +147,9 @@ function choose(
   };
 }
 
+/** Without a method of their own, these types take that of the type which stores them. */
+const STORED_AS: Readonly<Record<string, string>> = { STRING: "TEXT", DATE: "INT32", TIMESTAMP: "INT64" };
+
 function fillAll(
   { rows, types, before = [], after = [] }: Unfilled,
   items: readonly string[],
@@ -157,9 +160,11 @@ function fillAll(
     const same = [...before, ...rows, ...after].filter(({ values }) => first === 0 || values[0] === row.values[0]);
     const place = same.indexOf(row);
     const values = row.values.map((value, at) => {
-      const type = types[at] as DataType;
-      const name = Object.entries(DataType).find(([, code]) => code === type)?.[0];
-      const rule = fill.find((one) => one.type === name) ?? fill.find((one) => one.type === "ALL");
+      const type = types[at] as SeriesType;
+      const name = Object.entries(SeriesType).find(([, code]) => code === type)?.[0];
+      const rule = [name, STORED_AS[name ?? ""], "ALL"].flatMap((wanted) =>
+        fill.filter((one) => one.type === wanted),
+      )[0];
       if (value !== null || at < first || rule === undefined || items[at]?.startsWith("count") === true) return value;
       const near = [pointsOf(same.slice(0, place), at).at(-1), pointsOf(same.slice(place), at)[0]] as const;
       return filled(row.time ?? 0n, type, rule, near);
@@ -182,12 +187,15 @@ function pointsOf(rows: readonly ResultRow[], at: number): readonly Point[] {
 
 function filled(
   time: bigint,
-  type: DataType,
+  typeOfColumn: SeriesType,
   { method, distance }: Fill,
   [before, after]: readonly [Point | undefined, Point | undefined],
 ): Value | null {
-  const { TEXT, BOOLEAN, INT32, INT64 } = DataType;
+  const { TEXT, BOOLEAN, INT32, INT64, STRING, TIMESTAMP, DATE, BLOB } = SeriesType;
+  const type = typeOfColumn === STRING ? TEXT : typeOfColumn === TIMESTAMP ? INT64 : typeOfColumn;
   const isWhole = type === INT32 || type === INT64;
+  // No constant here is a date or bytes, and they have no lines.
+  if ((type === DATE || type === BLOB) && !method.startsWith("previous")) return null;
   if (method === "'none'") return type === TEXT ? "none" : null;
   if (method === "true") return type === TEXT ? "true" : type === BOOLEAN ? true : null;
   if (method === "5" || method === "2.5") {
@@ -214,7 +222,7 @@ function filled(
   const part = Number(passed) / Number(whole);
   // Beside an infinite value, the line is infinite, too.
   const value = Number.isFinite(added) ? from + added : from * (1 - part) + to * part;
-  return type === DataType.FLOAT ? Math.fround(value) : value;
+  return type === SeriesType.FLOAT ? Math.fround(value) : value;
 }
 
 function inOrder(
@@ -257,16 +265,18 @@ interface Result extends Pick<Shape, "items" | "byDevice"> {
 export function randomClauses(dice: Dice, { items, others = [], byDevice, hasTime, isSingle, unit }: Result): Clauses {
   const method = () =>
     dice.pick(["previous", "previous", "previousUntilLast", "linear", "5", "2.5", "true", "'none'"] as const);
-  const fill = dice.pick([[], ["ALL"], ["INT32"], ["DOUBLE", "ALL"], ["TEXT", "INT64"]] as const).map((type): Fill => {
-    const chosen =
-      type === "TEXT"
-        ? dice.pick(["previous", "5"] as const)
-        : type === "ALL"
-          ? method()
-          : dice.pick(["previous", "linear", "5"] as const);
-    const hasDistance = (chosen === "previous" || chosen === "linear") && dice.chance(0.4);
-    return { type, method: chosen, ...(hasDistance && { distance: BigInt(dice.below(20)) * unit }) };
-  });
+  const fill = dice
+    .pick([[], ["ALL"], ["INT32"], ["DOUBLE", "ALL"], ["TEXT", "INT64"], ["TIMESTAMP", "INT64"]] as const)
+    .map((type): Fill => {
+      const chosen =
+        type === "TEXT"
+          ? dice.pick(["previous", "5"] as const)
+          : type === "ALL"
+            ? method()
+            : dice.pick(["previous", "linear", "5"] as const);
+      const hasDistance = (chosen === "previous" || chosen === "linear") && dice.chance(0.4);
+      return { type, method: chosen, ...(hasDistance && { distance: BigInt(dice.below(20)) * unit }) };
+    });
   const limit = dice.chance(0.4) ? { limit: 1 + dice.below(12) } : {};
   const count = dice.chance(0.2) ? { limit: 1 + dice.below(3), offset: dice.below(items.length) } : undefined;
   // Clauses take a name for the first item that has it.

@@ -1,6 +1,6 @@
 import type { ErrorCode } from "@ringtide/common";
-import { type Expression, type ParseOptions, parse, type SelectStatement } from "@ringtide/sql";
-import { typeOf, type Value } from "@ringtide/tsfile";
+import { type Expression, type ParseOptions, parse, type SelectStatement, type TypeName } from "@ringtide/sql";
+import { SeriesType, type Value } from "@ringtide/tsfile";
 import type { Place } from "./aggregate-rows.ts";
 import { type Answer, type Clauses, type ResultRow, withClauses } from "./clauses.ts";
 import { textOf } from "./expression-text.ts";
@@ -41,7 +41,7 @@ export function expectedAnswer(
   if (clauses.columns !== undefined && clauses.columns.offset >= valueColumns) return "SQL_SEMANTIC";
   const all = {
     names,
-    types: names.map((_, column) => typeOf(answer.rows[0]?.cells[column]?.type ?? "TEXT")),
+    types: names.map((_, column) => answerType(answer.rows[0]?.cells[column]?.type ?? "TEXT")),
     rows: resultRows(answer),
     before: outside("before").toReversed(),
     after: outside("after"),
@@ -54,6 +54,10 @@ export function expectedAnswer(
     isPlain: !question.isAggregated,
   };
   return withClauses(all, clauses, shape);
+}
+
+export function answerType(name: TypeName): SeriesType {
+  return SeriesType[name];
 }
 
 /** What ORDER BY names and the result does not show. */

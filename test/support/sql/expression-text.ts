@@ -14,6 +14,7 @@ export function textOf(expression: Expression): string {
       if (value.kind === "now") return `now() + ${value.offset}ms`;
       if (value.kind === "null") return "NULL";
       if (value.kind === "text") return quoted(value.value);
+      if (value.kind === "blob") return `X'${value.value.slice(2)}'`;
       // Without a point, it would be a whole number.
       if (value.kind === "decimal" && Object.is(value.value, -0)) return "-0e0";
       if (value.kind === "decimal" && Number.isInteger(value.value)) return value.value.toExponential();

@@ -1,6 +1,7 @@
+import { isUtf8 } from "node:buffer";
 import type { Call, Expression, FunctionName, Literal, TypeName } from "@ringtide/sql";
 
-/** A value as JavaScript has it. INT64 is a bigint. */
+/** A value as JavaScript has it. INT64 and TIMESTAMP are bigints, a DATE is 20261231, a BLOB `0xcafe`. */
 type Value = boolean | number | bigint | string;
 
 /** Null: there is no value. */
@@ -48,8 +49,9 @@ function cellOf(literal: Literal): Cell {
     case "decimal":
       return { type: "DOUBLE", value: literal.value };
     case "text":
-    case "blob":
       return { type: "TEXT", value: literal.value };
+    case "blob":
+      return { type: "BLOB", value: literal.value };
     case "null":
       return { type: "TEXT", value: null };
   }
@@ -116,7 +118,8 @@ function chosen({ function: name, inputs }: Call, row: Row): Cell {
     pairs.find(([condition]) => holds(condition) === true)?.[1] ?? (rest.length % 2 === 1 ? rest.at(-1) : undefined);
   const { type } = valueIn((pairs[0] as [Expression, Expression])[1], row);
   const value = found === undefined ? null : valueIn(found, row).value;
-  if (type === "TEXT" || type === "BOOLEAN") return { type, value };
+  if (type === "TEXT" || type === "STRING") return { type: "TEXT", value };
+  if (type === "BOOLEAN") return { type, value };
   return { type: "DOUBLE", value: value === null ? null : Number(value) };
 }
 
@@ -132,7 +135,8 @@ type Sign = keyof typeof SIGNS;
 
 function compared(sign: Sign, inputs: readonly Expression[], row: Row): boolean | null {
   const [left, right] = inputs as [Expression, Expression];
-  const [a, b] = [valueIn(left, row), valueIn(right, row)];
+  const cells = [valueIn(left, row), valueIn(right, row)] as const;
+  const [a, b] = cells.some(({ type }) => type === "DATE") ? [asDate(cells[0]), asDate(cells[1])] : cells;
   // A constant beside a FLOAT has the precision of a FLOAT: 1.1 means the FLOAT nearest to 1.1.
   const x = b.type === "FLOAT" && isConstant(left) ? rounded(a.value) : a.value;
   const y = a.type === "FLOAT" && isConstant(right) ? rounded(b.value) : b.value;
@@ -143,6 +147,10 @@ function compared(sign: Sign, inputs: readonly Expression[], row: Row): boolean 
   const isEqual = !isLess && !isGreater && !Number.isNaN(one) && !Number.isNaN(other);
   const answers = { "<": isLess, "<=": isLess || isEqual, ">": isGreater, ">=": isGreater || isEqual, "=": isEqual };
   return sign === "!=" ? !isEqual : answers[sign];
+}
+
+function asDate(cell: Cell): Cell {
+  return { type: "DATE", value: cast(cell, "DATE") };
 }
 
 function rounded(value: Cell["value"]): Cell["value"] {
@@ -158,7 +166,7 @@ function bytesOf(text: string): string {
 function fitted(type: TypeName, value: Value): Value {
   if (type === "FLOAT") return Math.fround(Number(value));
   if (type === "INT32") return Number(value) | 0;
-  if (type === "INT64") return BigInt.asIntN(64, BigInt(value));
+  if (type === "INT64" || type === "TIMESTAMP") return BigInt.asIntN(64, BigInt(value));
   return value;
 }
 
@@ -292,14 +300,20 @@ const RULES: Partial<Readonly<Record<FunctionName, Rule>>> = {
 /** Null for what does not fit the type. */
 function cast({ type: from, value }: Cell, type: TypeName): Value | null {
   if (type === from || value === null) return value;
+  if (from === "BLOB") {
+    const bytes = Buffer.from(String(value).slice(2), "hex");
+    return isUtf8(bytes) ? ofText(bytes.toString(), type) : null;
+  }
   if (typeof value === "string") return ofText(value, type);
-  if (type === "TEXT") return textOf(from, value);
+  if (type === "TEXT" || type === "STRING") return textOf(from, value);
+  if (typeof value === "bigint" && (type === "INT64" || type === "TIMESTAMP")) return value;
   if (type === "BOOLEAN") return Number(value) !== 0;
   return ofNumber(Number(value), type);
 }
 
 function ofNumber(value: number, type: TypeName): Value | null {
   if (type === "DOUBLE") return value;
+  if (type === "DATE") return isDay(value) ? value : null;
   if (type === "FLOAT") return Number.isFinite(value) && !Number.isFinite(Math.fround(value)) ? null : value;
   const whole = Math.trunc(value);
   const limit = type === "INT32" ? 2 ** 31 : 2 ** 63;
@@ -308,15 +322,29 @@ function ofNumber(value: number, type: TypeName): Value | null {
 }
 
 function ofText(text: string, type: TypeName): Value | null {
-  if (type === "TEXT") return text;
+  if (type === "TEXT" || type === "STRING") return text;
+  if (type === "BLOB") return `0x${bytesOf(text)}`;
+  if (type === "DATE") return /^\d{4}-\d\d-\d\d$/.test(text) ? ofNumber(Number(text.replaceAll("-", "")), type) : null;
   if (type === "BOOLEAN") return !["", "false"].includes(text.toLowerCase());
-  if (type === "INT64" && /^\s*-?\d+\s*$/.test(text))
+  if ((type === "INT64" || type === "TIMESTAMP") && /^\s*-?\d+\s*$/.test(text))
     return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? BigInt(text) : null;
   const number = text.trim() === "" ? Number.NaN : Number(text);
   return Number.isNaN(number) && text.trim() !== "NaN" ? null : ofNumber(number, type);
 }
 
+/** `2026-12-31` for 20261231. */
+export function textOfDate(date: number): string {
+  return String(date).replace(/(\d\d)(\d\d)$/, "-$1-$2");
+}
+
+function isDay(number: number): boolean {
+  if (!/^[1-9]\d{7}$/.test(String(number))) return false;
+  const day = new Date(`${textOfDate(number)}T00:00:00Z`);
+  return !Number.isNaN(day.getTime()) && day.toISOString().startsWith(textOfDate(number));
+}
+
 function textOf(type: TypeName, value: Exclude<Value, string>): string {
+  if (type === "DATE") return textOfDate(Number(value));
   if (typeof value !== "number" || type === "INT32") return String(value);
   if (Object.is(value, -0)) return "-0.0";
   const digits = [1, 2, 3, 4, 5, 6, 7, 8].find((count) => Math.fround(Number(value.toPrecision(count))) === value);

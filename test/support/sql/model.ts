@@ -111,9 +111,3 @@ export async function insertRows(
     });
   }
 }
-
-/** Those of the types that the model has. */
-export function modelTypes(types: readonly string[]): readonly TypeName[] {
-  const known: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
-  return types.flatMap((type) => known.find((one) => one === type) ?? []);
-}

@@ -1,13 +1,13 @@
+import type { TypeName } from "@ringtide/sql";
 import { AGGREGATES, type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
-import { modelTypes, type TypeName } from "./model.ts";
-import { randomExpression } from "./random-expressions.ts";
-import { ingredients, isCondition, isSelectable, type Subject, TYPES, until } from "./subject.ts";
+import { randomExpression, TYPES } from "./random-expressions.ts";
+import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** They look at neighbours or at several series. GROUP BY LEVEL does not take them. */
 const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
-const NUMBERS: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE"];
+const RANKED: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE", "STRING", "DATE", "TIMESTAMP"];
 
 function namesFor(joinsLevels: boolean): readonly FunctionName[] {
   return joinsLevels ? AGGREGATES.filter((name) => !COLLECTED.includes(name)) : AGGREGATES;
@@ -18,12 +18,12 @@ function takes(name: FunctionName, type: TypeName): boolean {
 }
 
 /** An aggregate of series: replicas answer most of them. */
-export function plainAggregate(dice: Dice, subject: Subject, joinsLevels: boolean): Expression {
+export function plainAggregate(dice: Dice, subject: Subject, joinsLevels: boolean): Call {
   const type = dice.pick(TYPES);
   const series = (of: TypeName) => columnOf(dice.pick(subject.measurements[of]));
   const name = dice.pick(namesFor(joinsLevels).filter((one) => takes(one, type)));
   const isOfAll = (name === "count" || name === "count_time") && dice.chance(0.3);
-  return called(dice, name, [isOfAll ? columnOf("*") : series(type)], () => series(dice.pick(NUMBERS)));
+  return called(dice, name, [isOfAll ? columnOf("*") : series(type)], () => series(dice.pick(RANKED)));
 }
 
 /** An aggregate with a result of the type. Its input may be computed, unless levels are joined. */
@@ -35,13 +35,13 @@ export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsL
     }),
   );
   const { result, takes: inputs } = entryOf(name);
-  const types = result === "input" ? [type] : modelTypes(inputs[0]?.types ?? []);
+  const types = result === "input" ? [type] : (inputs[0]?.types ?? []);
   const inputOf = (of: readonly TypeName[]) =>
     until(
       () => randomExpression(dice, ingredients(subject), { types: of, depth: joinsLevels ? 0 : dice.pick([0, 0, 2]) }),
       (one) => isSelectable(one) && (name !== "count_if" || isCondition(one)),
     );
-  return called(dice, name, [inputOf(types)], () => inputOf(NUMBERS));
+  return called(dice, name, [inputOf(types)], () => inputOf(RANKED));
 }
 
 function called(dice: Dice, name: FunctionName, [first]: [Expression], second: () => Expression): Call {

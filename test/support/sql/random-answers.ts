@@ -1,11 +1,11 @@
 import { hasCode } from "@ringtide/common";
 import { OF_ROWS } from "@ringtide/sql";
-import { typeName } from "@ringtide/tsfile";
 import type { Answer } from "./clauses.ts";
 import { Dice } from "./dice.ts";
 import { differenceBetween, expectedAnswer } from "./expected-answer.ts";
+import { aliasOf } from "./random-properties.ts";
 import { type Question, randomSelect, smallerQuestions, sqlOf } from "./random-selects.ts";
-import { DEVICES, living, MEASUREMENTS, type RandomData } from "./random-series.ts";
+import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
 import { type Series, seriesTexts } from "./selects.ts";
 import type { Subject } from "./subject.ts";
 
@@ -13,16 +13,22 @@ import type { Subject } from "./subject.ts";
 export interface Asked {
   readonly question: Question;
   readonly data: RandomData;
+  /** Makes what is compared of the rows of the SELECT. Left out: they are compared. */
+  readonly shaped?: (answer: Answer) => Answer;
 }
 
+const WITH_ALIASES = Object.fromEntries(
+  Object.entries(MEASUREMENTS).map(([type, names]) => [type, [...names, aliasOf(names[0])]]),
+) as unknown as Subject["measurements"];
+
 /** What random questions about the data can name. */
-function subjectOf({ series, unit }: RandomData): Subject {
+export function subjectOf({ series, unit }: RandomData): Subject {
   const times = series.flatMap(({ points }) => points.map(({ time }) => time));
   return {
     devices: DEVICES,
     wildcards: ["root.b.*", "root.*.d1"],
     wide: ["root", "root.a.*", "root.a.**"],
-    measurements: MEASUREMENTS,
+    measurements: series.some(({ alias }) => alias !== undefined) ? WITH_ALIASES : MEASUREMENTS,
     functions: OF_ROWS,
     times,
     unit,
@@ -42,7 +48,8 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
  * ALIGN BY DEVICE takes names that no device has. Nothing tells their type, so it is open which constants fill their
  * columns. With a condition, it depends on where that runs whether a query is refused that selects nothing else.
  */
-function namesTooLittle({ items, from, where, clauses }: Question, { series }: RandomData): boolean {
+function namesTooLittle({ items, from, where, clauses }: Question, data: RandomData): boolean {
+  const series = modelSeries(data);
   const isThere = (name: string) =>
     name.startsWith("_") || series.some(({ device, measurement }) => measurement === name && from.includes(device));
   const names = items.flatMap(seriesTexts);
@@ -76,14 +83,19 @@ type Expected = ReturnType<typeof expectedAnswer>;
 const answers = new WeakMap<Asked, { readonly answer: Expected }>();
 
 /** The answer of the model. The same question may be asked in several ways. */
-function expectedOf(asked: Asked): Expected {
+export function expectedOf(asked: Asked): Expected {
   const known = answers.get(asked) ?? { answer: answerWith(asked) };
   answers.set(asked, known);
   return known.answer;
 }
 
-function answerWith({ question, data }: Asked, nearly?: Nearly): Expected {
-  return expectedAnswer(question, modelSeries(data), { precision: "ms", zone: data.zone, ...(nearly && { nearly }) });
+function answerWith({ question, data, shaped }: Asked, nearly?: Nearly): Expected {
+  const answer = expectedAnswer(question, modelSeries(data), {
+    precision: "ms",
+    zone: data.zone,
+    ...(nearly && { nearly }),
+  });
+  return typeof answer === "string" || shaped === undefined ? answer : shaped(answer);
 }
 
 type Nearly = (sum: number, size: number) => number;
@@ -105,15 +117,16 @@ function hangsOnDigits(expected: Answer, asked: Asked): boolean {
 const seriesOf = new WeakMap<RandomData, readonly Series[]>();
 
 /** The data as the model has them. Many questions are about the same. */
-function modelSeries(data: RandomData): readonly Series[] {
+export function modelSeries(data: RandomData): readonly Series[] {
   const known = seriesOf.get(data);
   if (known !== undefined) return known;
-  const series = living(data).map((one) => ({
+  const series = underAllNames(data).map((one) => ({
     ...one,
     path: `${one.device}.${one.measurement}`,
-    type: typeName(one.type),
+    type: typeNameOf(one),
     points: new Map(one.points.map(({ time, value }) => [time, value])),
   }));
+  series.sort((a, b) => (a.path < b.path ? -1 : 1));
   seriesOf.set(data, series);
   return series;
 }

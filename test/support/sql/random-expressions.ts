@@ -1,6 +1,7 @@
+import type { TypeName } from "@ringtide/sql";
 import { type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
-import { modelTypes, type TypeName } from "./model.ts";
+import { textOfDate } from "./expressions.ts";
 
 /** What random expressions are made of. */
 export interface Ingredients {
@@ -9,12 +10,18 @@ export interface Ingredients {
   readonly functions: readonly FunctionName[];
 }
 
-const TYPES: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
 const NUMBERS: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE"];
-/** Comparisons have two inputs of one of these kinds. */
-const KINDS: readonly (readonly TypeName[])[] = [NUMBERS, ["TEXT"], ["BOOLEAN"]];
-/** No constant is an INT32 or a FLOAT. */
-type ConstantType = Exclude<TypeName, "INT32" | "FLOAT">;
+const WORDS: readonly TypeName[] = ["TEXT", "STRING"];
+export const TYPES: readonly TypeName[] = ["BOOLEAN", ...NUMBERS, ...WORDS, "DATE", "TIMESTAMP", "BLOB"];
+/** Comparisons have two inputs of one of these kinds. Numbers come more often. */
+const ORDERED: readonly (readonly TypeName[])[] = [NUMBERS, NUMBERS, WORDS, ["DATE"], ["TIMESTAMP", "INT64"]];
+const KINDS: readonly (readonly TypeName[])[] = [...ORDERED, ["BOOLEAN"], ["BLOB"]];
+const WITH_CONSTANTS = ["BOOLEAN", "INT64", "DOUBLE", "TEXT", "BLOB"] as const;
+type ConstantType = (typeof WITH_CONSTANTS)[number];
+
+export const DATES = [10000101, 19691231, 20240229, 20240301, 20261231, 99991231];
+/** Some are texts in UTF-8. */
+export const BLOBS = ["0x", "0x00", "0x37", "0x61", "0x6100", "0xcafe", "0xe6b3b5", "0xff"];
 
 const INTEGERS = [0n, 1n, -1n, 2n, 7n, -128n, 2n ** 31n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n)];
 const DECIMALS = [0, -0, 0.1, 1.5, -2.5, 1e-300, 1e300, 2 ** 63, -(2 ** 53), Number.NaN];
@@ -66,11 +73,12 @@ function randomInputs(
     case "in":
     case "not in": {
       const constants = kind.filter(hasConstants);
-      return [of(kind), ...some(dice, () => constantOf(dice, dice.pick(constants)))];
+      const member = () => (kind.includes("DATE") ? writtenDate(dice) : constantOf(dice, dice.pick(constants)));
+      return [of(kind), ...some(dice, member)];
     }
     case "case":
     case "case of": {
-      const value = () => of(type === "DOUBLE" ? NUMBERS : [type]);
+      const value = () => of(type === "DOUBLE" ? NUMBERS : type === "TEXT" ? WORDS : [type]);
       const pairs = some(dice, () => [of(name === "case" ? ["BOOLEAN"] : kind), value()]).flat();
       const all = dice.chance(0.5) ? pairs : [...pairs, value()];
       // Behind CASE, a sign belongs to a series of that name.
@@ -78,10 +86,17 @@ function randomInputs(
     }
     default:
       return inputTypes(dice, name, type).map((types, at) => {
+        if (at > 0 && entryOf(name).compares === true && types.includes("DATE") && dice.chance(0.5))
+          return writtenDate(dice);
         // The first input of a function is a series, also when it looks like a number.
         return at === 0 && entryOf(name).example !== undefined ? varying(() => of(types)) : of(types);
       });
   }
+}
+
+/** A text, which is a date where it is compared with one. */
+function writtenDate(dice: Dice): Expression {
+  return { kind: "constant", value: { kind: "text", value: textOfDate(dice.pick(DATES)) } };
 }
 
 /** The first expression that is no constant. */
@@ -103,6 +118,7 @@ function callOf(name: FunctionName, inputs: readonly Expression[], parameters?: 
 function canGive(name: FunctionName, type: TypeName): boolean {
   const { result, takes } = entryOf(name);
   if (name === "case" || name === "case of") return type === "DOUBLE" || type === "TEXT" || type === "BOOLEAN";
+  if (name === "const") return type !== "DATE" && type !== "BLOB";
   if (result === "input") return takes[0]?.types.includes(type) === true;
   return typeof result === "string" ? result === type : true;
 }
@@ -136,14 +152,21 @@ function randomParameters(dice: Dice, name: FunctionName, type: TypeName): Reado
 function inputTypes(dice: Dice, name: FunctionName, type: TypeName): readonly (readonly TypeName[])[] {
   const { takes, more, result, compares, optional = 0 } = entryOf(name);
   if (compares === true) {
-    const kind = dice.pick(name === "=" || name === "!=" ? KINDS : KINDS.slice(0, 2));
+    const kind = dice.pick(name === "=" || name === "!=" ? KINDS : ORDERED);
     return takes.map(() => kind);
   }
+  if (name === "cast") return [TYPES.filter((from) => canCast(from, type))];
   const last = takes.at(-1);
   const others = more === true && last !== undefined ? Array.from({ length: dice.below(3) }, () => last) : [];
   return [...takes.slice(0, takes.length - dice.below(optional + 1)), ...others].map(({ types }, at) =>
-    at === 0 && result === "input" ? [type] : modelTypes(types),
+    at === 0 && result === "input" ? [type] : types,
   );
+}
+
+/** Only texts become bytes. What day a time is on would depend on the zone. */
+function canCast(from: TypeName, to: TypeName): boolean {
+  if (to === "BLOB") return from === to || WORDS.includes(from);
+  return from === to || ![from, to].every((type) => type === "DATE" || type === "TIMESTAMP");
 }
 
 function leaf(dice: Dice, { series }: Ingredients, type: TypeName): Expression {
@@ -153,7 +176,7 @@ function leaf(dice: Dice, { series }: Ingredients, type: TypeName): Expression {
 }
 
 function hasConstants(type: TypeName): type is ConstantType {
-  return type !== "INT32" && type !== "FLOAT";
+  return WITH_CONSTANTS.some((one) => one === type);
 }
 
 function constantOf(dice: Dice, type: ConstantType): Expression {
@@ -166,5 +189,7 @@ function constantOf(dice: Dice, type: ConstantType): Expression {
       return { kind: "constant", value: { kind: "decimal", value: dice.pick(DECIMALS) } };
     case "TEXT":
       return { kind: "constant", value: { kind: "text", value: dice.pick(TEXTS) } };
+    case "BLOB":
+      return { kind: "constant", value: { kind: "blob", value: dice.pick(BLOBS) } };
   }
 }

@@ -1,8 +1,8 @@
+import type { TypeName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { textOf } from "./expression-text.ts";
-import type { TypeName } from "./model.ts";
-import { randomExpression } from "./random-expressions.ts";
-import { ingredients, isCondition, isSelectable, type Subject, TYPES, until } from "./subject.ts";
+import { randomExpression, TYPES } from "./random-expressions.ts";
+import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** GROUP BY. */
 export interface Grouping {
@@ -31,7 +31,7 @@ export function randomGrouping(dice: Dice, subject: Subject, { byDevice, isFewDe
   };
 }
 
-function timeWindows(dice: Dice, { times, unit }: Subject): string {
+export function timeWindows(dice: Dice, { times, unit }: Subject): string {
   const first = (times.length === 0 ? 0n : dice.pick(times)) - BigInt(dice.below(20)) * unit;
   const last = first + BigInt(1 + dice.below(60)) * unit;
   const range = dice.chance(0.5) ? `[${first}, ${last})` : `(${first}, ${last}]`;

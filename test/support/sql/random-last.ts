@@ -1,30 +1,27 @@
-import { DataType, typeName } from "@ringtide/tsfile";
+import { DataType } from "@ringtide/tsfile";
 import type { Answer, ResultRow } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { differenceBetween } from "./expected-answer.ts";
 import { valueIn } from "./expressions.ts";
-import { DEVICES, living, MEASUREMENTS, type RandomData, type RandomSeries } from "./random-series.ts";
+import { DEVICES, type RandomData, type RandomSeries, typeNameOf, underAllNames } from "./random-series.ts";
 
-/** A SELECT LAST, and its answer. */
-export interface LastQuestion {
+/** A statement with the one answer that it can have. */
+export interface FixedQuestion {
   readonly sql: string;
   readonly expected: Answer;
 }
 
 type Test = (time: bigint) => boolean;
 
-export function randomLast(dice: Dice, data: RandomData): LastQuestion {
+export function randomLast(dice: Dice, data: RandomData): FixedQuestion {
   const devices = dice.shuffled(DEVICES).slice(0, 1 + dice.below(3));
-  const names = Object.values(MEASUREMENTS).flat();
-  const isThere = (name: string) =>
-    data.series.some(({ device, measurement }) => measurement === name && devices.includes(device));
-  // A name that stands for nothing is refused.
-  const chosen = names.filter((name) => isThere(name) && dice.chance(0.3));
+  const there = underAllNames(data).filter(({ device }) => devices.includes(device));
+  const chosen = [...new Set(there.map(({ measurement }) => measurement))].filter(() => dice.chance(0.2));
   const items = chosen.length === 0 ? ["*"] : chosen;
   const { condition, passes } = randomTimes(dice, data);
-  const rows = living(data)
-    .filter(({ device, measurement }) => devices.includes(device) && (items[0] === "*" || items.includes(measurement)))
+  const rows = there
+    .filter(({ measurement, isAlias }) => (items[0] === "*" ? isAlias !== true : items.includes(measurement)))
     .flatMap((series) => lastRow(series, passes))
     .toSorted((a, b) => (String(a.values[0]) < String(b.values[0]) ? -1 : 1));
   const order = dice.pick(["", " ORDER BY timeseries DESC", " ORDER BY time, timeseries"]);
@@ -44,7 +41,7 @@ export function randomLast(dice: Dice, data: RandomData): LastQuestion {
   };
 }
 
-function randomTimes(dice: Dice, { series }: RandomData): { readonly condition: string; readonly passes: Test } {
+export function randomTimes(dice: Dice, { series }: RandomData): { readonly condition: string; readonly passes: Test } {
   const times = series.flatMap(({ points }) => points.map(({ time }) => time));
   const time = times.length === 0 ? 0n : dice.pick(times);
   const tests: readonly (readonly [string, Test])[] = [
@@ -57,18 +54,19 @@ function randomTimes(dice: Dice, { series }: RandomData): { readonly condition: 
   return { condition, passes };
 }
 
-function lastRow({ device, measurement, type, points }: RandomSeries, passes: Test): readonly ResultRow[] {
+function lastRow(series: RandomSeries, passes: Test): readonly ResultRow[] {
+  const { device, measurement, points } = series;
   const last = points.findLast(({ time }) => passes(time));
   if (last === undefined) return [];
-  const cell = { type: typeName(type), value: last.value };
+  const cell = { type: typeNameOf(series), value: last.value };
   const parameters = new Map([["type", "TEXT"]]);
   const asText = { kind: "call", function: "cast", typed: "cast", inputs: [columnOf("value")], parameters } as const;
-  const { value } = valueIn(asText, { time: last.time, series: { get: () => cell } });
+  const { value } = cell.type === "BLOB" ? cell : valueIn(asText, { time: last.time, series: { get: () => cell } });
   return [{ time: last.time, values: [`${device}.${measurement}`, value, cell.type] }];
 }
 
 /** Asks the question. Throws for a wrong answer. */
-export async function askLast({ sql, expected }: LastQuestion, ask: (sql: string) => Promise<Answer>): Promise<void> {
+export async function askFixed({ sql, expected }: FixedQuestion, ask: (sql: string) => Promise<Answer>): Promise<void> {
   const difference = differenceBetween(await ask(sql), expected);
   if (difference !== undefined) throw new Error(`${sql}\n${difference}`);
 }

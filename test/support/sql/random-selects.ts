@@ -1,16 +1,16 @@
+import type { TypeName } from "@ringtide/sql";
 import { type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import { type Clauses, clausesText, randomClauses, smallerClauses } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { textOf } from "./expression-text.ts";
-import { modelTypes, type TypeName } from "./model.ts";
 import { aggregateOf, plainAggregate } from "./random-aggregates.ts";
-import { randomExpression } from "./random-expressions.ts";
+import { randomExpression, TYPES } from "./random-expressions.ts";
 import { type Grouping, randomGrouping } from "./random-groupings.ts";
 import { seriesTexts } from "./selects.ts";
 import { SERIES_RULES } from "./series-functions.ts";
 import { randomParameters } from "./series-parameters.ts";
-import { ingredients, isCondition, isSelectable, type Subject, TYPES, until } from "./subject.ts";
+import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** A SELECT in pieces, so that a failure can be told with fewer of them. */
 export interface Question {
@@ -189,7 +189,7 @@ function ofSeries(
   inputOf: (types: readonly TypeName[]) => Expression,
 ): Expression {
   const name = dice.pick(names);
-  const input = inputOf(modelTypes(entryOf(name).takes[0]?.types ?? TYPES));
+  const input = inputOf(entryOf(name).takes[0]?.types ?? TYPES);
   // Sums of buckets may not fit the type of the series.
   const parameters = until(
     () => randomParameters(dice, name),

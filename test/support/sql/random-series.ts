@@ -1,7 +1,8 @@
-import { DataType, type Point, type Value } from "@ringtide/tsfile";
+import type { TypeName } from "@ringtide/sql";
+import { type Point, SeriesType, seriesTypeOf, type Typed, typedAs, typeName, type Value } from "@ringtide/tsfile";
 import type { Dice } from "./dice.ts";
-import type { TypeName } from "./model.ts";
-import { TEXTS } from "./random-expressions.ts";
+import { BLOBS, DATES, TEXTS } from "./random-expressions.ts";
+import { withProperties } from "./random-properties.ts";
 
 /** They lie in several storage groups and data groups. */
 export const DEVICES = ["root.a.d1", "root.a.d2", "root.a.x.d3", "root.b.d1", "root.b.d2", "root.c.d1"];
@@ -13,14 +14,23 @@ export const MEASUREMENTS = {
   FLOAT: ["f1", "f2"],
   DOUBLE: ["d1", "d2"],
   TEXT: ["t1", "t2"],
+  STRING: ["s1"],
+  DATE: ["y1"],
+  TIMESTAMP: ["m1"],
+  BLOB: ["o1"],
 } as const;
 
 const TYPES = Object.keys(MEASUREMENTS) as TypeName[];
 
-export interface RandomSeries {
+export interface RandomSeries extends Typed {
   readonly device: string;
   readonly measurement: string;
-  readonly type: DataType;
+  readonly alias?: string | undefined;
+  readonly tags?: ReadonlyMap<string, string> | undefined;
+  readonly attributes?: ReadonlyMap<string, string> | undefined;
+  readonly template?: string | undefined;
+  /** The same for all series of a device. */
+  readonly isAligned?: boolean;
   /** In order of time. */
   readonly points: readonly Point[];
 }
@@ -67,11 +77,11 @@ export function randomData(dice: Dice, present?: bigint): RandomData {
           const density = dice.pick([0, 0.1, 0.5, 0.5, 0.9, 0.9, 1]);
           const times = Array.from({ length: span }, (_, at) => timeAt(at)).filter(() => dice.chance(density));
           const points = times.map((time) => ({ time, value: randomValue(dice, type) }));
-          return { device, measurement, type: DataType[type], points };
+          return { device, measurement, ...typedAs(SeriesType[type]), points };
         }),
     ),
   );
-  return { series, expired, zone, unit };
+  return { series: dice.chance(0.75) ? withProperties(dice, series) : series, expired, zone, unit };
 }
 
 /** The series as queries see them. */
@@ -80,6 +90,17 @@ export function living({ series, expired }: RandomData): readonly RandomSeries[]
     const from = expired.find(({ storageGroup }) => one.device.startsWith(`${storageGroup}.`))?.from;
     return from === undefined ? one : { ...one, points: one.points.filter(({ time }) => time >= from) };
   });
+}
+
+export function typeNameOf(series: RandomSeries): TypeName {
+  return typeName(seriesTypeOf(series));
+}
+
+/** The living series under each of their names. */
+export function underAllNames(data: RandomData): readonly (RandomSeries & { readonly isAlias?: true })[] {
+  return living(data).flatMap((one) =>
+    one.alias === undefined ? [one] : [one, { ...one, measurement: one.alias, isAlias: true as const }],
+  );
 }
 
 /** The data with fewer points, in a few ways. */
@@ -114,7 +135,14 @@ export function randomValue(dice: Dice, type: TypeName): Value {
       return Math.fround(small / 10);
     case "DOUBLE":
       return small / 10;
+    case "DATE":
+      return dice.pick(DATES);
+    case "TIMESTAMP":
+      return dice.pick([0n, 1_700_000_000_000n, 2n ** 60n]) + BigInt(small);
+    case "BLOB":
+      return dice.pick(BLOBS);
     case "TEXT":
+    case "STRING":
       return dice.chance(0.5) ? dice.pick(["a", "b", "7", "true"]) : dice.pick(TEXTS);
   }
 }

@@ -11,6 +11,9 @@ export interface Series {
   readonly device: string;
   readonly measurement: string;
   readonly type: Cell["type"];
+  /** `measurement` is the alias of another series. Wildcards do not find it. */
+  readonly isAlias?: true;
+  readonly tags?: ReadonlyMap<string, string> | undefined;
   readonly points: ReadonlyMap<bigint, NonNullable<Cell["value"]>>;
 }
 
@@ -63,7 +66,7 @@ export function answerTo(statement: SelectStatement, all: readonly Series[], pla
   const decider = statement.groupByRows?.decider;
   // It stands for one column.
   const deciding = decider && expand(decider, (part) => (part.kind === "series" ? find(part.path.text) : undefined))[0];
-  const names = columns.map(({ name }) => name);
+  const names = columns.map(({ name }) => name?.replace(NO_ALIAS, ""));
   const device = statement.alignByDevice ? ["Device"] : [];
   if (columns.length === 0 || parts.length === 0) return { names: [], items: [], rows: [] };
   const conditions = having.map(({ expression }) => expression);
@@ -102,10 +105,17 @@ function sideBySide({ from, where }: SelectStatement, all: readonly Series[]) {
   return { parts: [part], find };
 }
 
+/** Marks a name that a wildcard has found: where it is an alias, the column has no values. */
+const NO_ALIAS = "\0";
+
+function namesOf({ measurement, isAlias }: Series): readonly string[] {
+  return isAlias === true ? [measurement] : [measurement, measurement + NO_ALIAS];
+}
+
 function byDevice({ from, items, where, having, groupByRows }: SelectStatement, all: readonly Series[]) {
   const found = (text: string) => from.flatMap(({ text: path }) => matching(all, path, text));
   const find: Find = once((text) => {
-    const names = new Set(found(text).map(({ measurement }) => measurement));
+    const names = new Set(found(text).map(({ measurement }) => (text === "*" ? measurement + NO_ALIAS : measurement)));
     // A measurement that no device has still gets a column.
     if (names.size === 0 && text !== "*") names.add(text);
     return Array.from(names, (name) => ({ prefix: 0, name }));
@@ -113,11 +123,11 @@ function byDevice({ from, items, where, having, groupByRows }: SelectStatement, 
   const read = [...items.map(({ expression }) => expression), having, groupByRows?.decider].flatMap(textsIn);
   const selected = read.flatMap(found);
   const devices = [...new Set(selected.map(({ device }) => device))].sort();
-  const types = new Map(all.map(({ measurement, type }) => [measurement, type]));
+  const types = new Map(all.flatMap((one) => namesOf(one).map((name) => [name, one.type] as const)));
   const passes = (row: Row) => where === undefined || holds(where, row, (text) => [text]);
   const parts = devices.map((device): Part => {
     const own = all.filter((one) => one.device === device);
-    const series = new Map(own.map((one) => [one.measurement, one]));
+    const series = new Map(own.flatMap((one) => namesOf(one).map((name) => [name, one] as const)));
     return { device, series, types, passes, filters: textsIn(where) };
   });
   return { parts, find };
@@ -131,9 +141,9 @@ function isFull(path: string): boolean {
   return path.startsWith("root.");
 }
 
-function matching(all: readonly Series[], prefix: string, text: string): readonly Series[] {
+export function matching(all: readonly Series[], prefix: string, text: string): readonly Series[] {
   const pattern = new PathPattern(isFull(text) ? text : `${prefix}.${text}`);
-  return all.filter(({ path }) => pattern.matches(nodesOf(path)));
+  return all.filter(({ path, isAlias }) => pattern.matches(nodesOf(path)) && (isAlias !== true || !text.endsWith("*")));
 }
 
 const nodesOf = once(splitPath);

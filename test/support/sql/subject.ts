@@ -1,9 +1,6 @@
 import { type Expression, entryOf, type FunctionName } from "@ringtide/sql";
-import type { TypeName } from "./model.ts";
 import type { Ingredients } from "./random-expressions.ts";
 import { seriesTexts } from "./selects.ts";
-
-export const TYPES: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
 
 /** What random questions are about. Series with the same name have the same type in each device. */
 export interface Subject {

@@ -1,8 +1,10 @@
 import { type Session, tabletFromArrays } from "@ringtide/client";
-import { typeName } from "@ringtide/tsfile";
+import type { TypeName } from "@ringtide/sql";
+import { createStatements, templateStatements } from "./create-series.ts";
 import { Dice } from "./dice.ts";
-import { type Cell, literal, type TypeName } from "./model.ts";
-import { type RandomData, type RandomSeries, randomValue, STORAGE_GROUPS } from "./random-series.ts";
+import { textOfDate } from "./expressions.ts";
+import { type Cell, literal } from "./model.ts";
+import { type RandomData, type RandomSeries, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
 
 /** Rows of a device, with some of its columns. */
 interface Piece {
@@ -23,12 +25,15 @@ export async function writeSeries(dice: Dice, sessions: readonly Session[], data
   const old = STORAGE_GROUPS.filter((name) => known.includes(name));
   if (old.length > 0) await execute(`DELETE STORAGE GROUP ${old.join(", ")}`);
   const ofDevices = [...Map.groupBy(data.series, ({ device }) => device)];
-  for (const [device, series] of ofDevices) await createSeries(execute, device, series, dice.chance(0.5));
+  for (const [name] of await rowsOf(dice.pick(sessions), "SHOW SCHEMA TEMPLATES"))
+    await execute(`DROP SCHEMA TEMPLATE ${String(name)}`);
+  for (const sql of templateStatements(data.series)) await execute(sql);
   // Statements about different devices may run side by side. Each device has dice of its own, so that a seed can be
   // replayed.
   const plans = ofDevices.map(([device, series]) => ({ device, series, own: new Dice(dice.below(2 ** 31)) }));
   await Promise.all(
     plans.map(async ({ device, series, own }) => {
+      for (const sql of createStatements(own, device, series)) await own.pick(sessions).execute(sql);
       for (const write of writesOf(own, device, series)) await write(own.pick(sessions));
     }),
   );
@@ -41,17 +46,6 @@ type Execute = (sql: string) => Promise<unknown>;
 
 async function rowsOf(session: Session, sql: string): Promise<readonly (readonly unknown[])[]> {
   return (await (await session.execute(sql)).toArray()).map(({ values }) => values);
-}
-
-async function createSeries(
-  execute: Execute,
-  device: string,
-  series: readonly RandomSeries[],
-  atOnce: boolean,
-): Promise<void> {
-  const definitions = series.map(({ measurement, type }) => `${measurement} ${typeName(type)}`);
-  if (atOnce) await execute(`CREATE ALIGNED TIMESERIES ${device}(${definitions.join(", ")})`);
-  else for (const definition of definitions) await execute(`CREATE TIMESERIES ${device}.${definition}`);
 }
 
 type Write = (session: Session) => Promise<unknown>;
@@ -77,7 +71,10 @@ function* writesOf(dice: Dice, device: string, series: readonly RandomSeries[]):
 function piecesOf(dice: Dice, device: string, series: readonly RandomSeries[]): readonly Piece[] {
   const groups = Map.groupBy(series, () => dice.below(3));
   return [...groups.values()].flatMap((some) => {
-    const columns = some.map(({ measurement, type }) => ({ name: measurement, type: typeName(type) as TypeName }));
+    const columns = some.map((one) => ({
+      name: (dice.chance(0.5) ? one.alias : undefined) ?? one.measurement,
+      type: typeNameOf(one),
+    }));
     const values = some.map(({ points }) => new Map(points.map(({ time, value }) => [time, value])));
     const times = [...new Set(values.flatMap((one) => [...one.keys()]))].sort((a, b) => (a < b ? -1 : 1));
     const rows = times.map((time) => ({ time, cells: values.map((one): Cell => one.get(time) ?? null) }));
@@ -94,17 +91,33 @@ function withOtherValues(dice: Dice, piece: Piece): Piece {
   return { ...piece, rows };
 }
 
+function literalOf(type: TypeName | undefined, cell: Cell): string {
+  if (cell !== null && type === "BLOB") return `X'${String(cell).slice(2)}'`;
+  return literal(cell !== null && type === "DATE" ? textOfDate(Number(cell)) : cell);
+}
+
+function forClient(type: TypeName, cell: Cell): Cell | Uint8Array {
+  if (cell !== null && type === "BLOB") return Buffer.from(String(cell).slice(2), "hex");
+  return cell !== null && type === "DATE" ? textOfDate(Number(cell)) : cell;
+}
+
 function insert(dice: Dice, { device, columns, rows }: Piece): Write {
   if (dice.chance(0.5)) {
     const names = ["time", ...columns.map(({ name }) => name)];
-    const values = rows.map(({ time, cells }) => `(${[String(time), ...cells.map(literal)].join(", ")})`);
+    const values = rows.map(
+      ({ time, cells }) =>
+        `(${[String(time), ...cells.map((cell, at) => literalOf(columns[at]?.type, cell))].join(", ")})`,
+    );
     return async (session) =>
       await session.execute(`INSERT INTO ${device}(${names.join(", ")}) VALUES ${values.join(", ")}`);
   }
   const tablet = tabletFromArrays({
     device,
     times: rows.map(({ time }) => time),
-    columns: columns.map((column, at) => ({ ...column, values: rows.map(({ cells }) => cells[at] ?? null) })),
+    columns: columns.map((column, at) => ({
+      ...column,
+      values: rows.map(({ cells }) => forClient(column.type, cells[at] ?? null)),
+    })),
   });
   return async (session) => await session.insert(tablet);
 }
@@ -137,11 +150,12 @@ async function expire(
   const own = series.filter(isOfGroup);
   if (own.some(({ points }) => points.some(({ time }) => time >= from && time < oldest + DAY_MS / 2n))) return;
   await execute(`SET TTL TO ${storageGroup} ${DAY_MS}`);
-  for (const { device, measurement, type } of own) {
+  for (const one of own) {
+    const { device, measurement } = one;
     if (dice.chance(0.5)) continue;
     const time = oldest - BigInt(1000 * (1 + dice.below(100)));
     await execute(
-      `INSERT INTO ${device}(time, ${measurement}) VALUES (${time}, ${literal(randomValue(dice, typeName(type) as TypeName))})`,
+      `INSERT INTO ${device}(time, ${measurement}) VALUES (${time}, ${literalOf(typeNameOf(one), randomValue(dice, typeNameOf(one)))})`,
     );
   }
 }

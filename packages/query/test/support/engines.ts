@@ -87,8 +87,9 @@ export class Engines {
    * between.
    */
   async write(series: readonly NaiveSeries[], dice: Dice): Promise<void> {
-    for (const { device, type, ...one } of series) {
-      const definition = { path: pathOf({ device, ...one }), type, encoding: "PLAIN", compression: "SNAPPY" };
+    for (const one of series) {
+      const { device } = one;
+      const definition = { ...one, path: pathOf(one), encoding: "PLAIN", compression: "SNAPPY" };
       this.apply(this.engineOf(device), { kind: "createSeries", series: [definition] });
     }
     for (const one of series) if (dice.chance(0.3)) this.#writeInVain(one);

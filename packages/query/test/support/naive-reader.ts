@@ -6,6 +6,7 @@ import type {
   ScanRequest,
   SchemaView,
   Series,
+  SeriesExtras,
   SeriesPiece,
   StatisticsRequest,
   TimeRange,
@@ -22,7 +23,9 @@ import {
 } from "@ringtide/tsfile";
 
 /** One series with its points in order of time. */
-export interface NaiveSeries {
+export interface NaiveSeries extends SeriesExtras {
+  /** The same for all series of a device. */
+  readonly isAligned?: boolean;
   readonly device: string;
   readonly measurement: string;
   readonly type: DataType;
@@ -48,7 +51,13 @@ export class NaiveReader implements EngineReader {
     this.group = group;
     this.#batchRows = batchRows;
     this.#series = series
-      .map((one, at) => ({ ...one, id: at + 1, encoding: "PLAIN", compression: "SNAPPY" }))
+      .map((one, at) => ({
+        ...one,
+        tags: one.tags && new Map([...one.tags].sort(([a], [b]) => (a < b ? -1 : 1))),
+        id: at + 1,
+        encoding: "PLAIN",
+        compression: "SNAPPY",
+      }))
       .sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
     const all = this.#series;
     this.schema = {
@@ -57,8 +66,11 @@ export class NaiveReader implements EngineReader {
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),
       hasAliases: all.some(({ alias }) => alias !== undefined),
       findByAlias: (device, alias) => all.find((one) => one.device === device && one.alias === alias),
-      factsOf: (device) =>
-        all.some((one) => one.device === device) ? { isAligned: false, template: undefined } : undefined,
+      factsOf: (device) => {
+        const own = all.filter((one) => one.device === device);
+        const template = own.find((one) => one.template !== undefined)?.template;
+        return own[0] && { isAligned: own[0].isAligned === true, template };
+      },
       matchTag: (pattern, options, { key, value, isPart }) =>
         Array.from(this.schema.match(pattern, options)).filter(({ tags }) =>
           isPart ? tags?.get(key)?.includes(value) : tags?.get(key) === value,

@@ -1,3 +1,4 @@
+import { seriesTypeOf } from "@ringtide/tsfile";
 import type { Answer } from "../../../../test/support/sql/clauses.ts";
 import { Dice } from "../../../../test/support/sql/dice.ts";
 import {
@@ -8,13 +9,15 @@ import {
   UNDECIDED,
   withSmallerQuestion,
 } from "../../../../test/support/sql/random-answers.ts";
-import { askLast, randomLast } from "../../../../test/support/sql/random-last.ts";
+import { askFixed, randomLast } from "../../../../test/support/sql/random-last.ts";
+import { randomSearch } from "../../../../test/support/sql/random-searches.ts";
 import {
   type RandomData,
   randomData,
   STORAGE_GROUPS,
   smallerData,
 } from "../../../../test/support/sql/random-series.ts";
+import { randomTagGroups } from "../../../../test/support/sql/random-tag-groups.ts";
 import { Engines } from "./engines.ts";
 import { TestCluster } from "./test-cluster.ts";
 
@@ -35,7 +38,7 @@ function naiveCluster({ data, batchRows, computesHere }: Omit<AskedHow, "questio
 
 async function answerOf(cluster: TestCluster, sql: string, zone: string): Promise<Answer> {
   const { names, rows, result } = await cluster.rows(sql, zone);
-  return { names, types: result.columns.map(({ type }) => type), rows };
+  return { names, types: result.columns.map(seriesTypeOf), rows };
 }
 
 async function differenceIn(asked: Asked, cluster: TestCluster): Promise<string | undefined> {
@@ -103,9 +106,9 @@ async function askAbout(
 ): Promise<void> {
   // Where steps run never changes an answer.
   const clusters = [false, true].map((computesHere) => clusterOf({ ...how, computesHere }));
-  const last = randomLast(dice, how.data);
-  for (const cluster of clusters)
-    await askLast(last, async (sql) => await answerOf(cluster, sql, how.data.zone)).catch((error: unknown) => {
+  const fixed = [randomLast, randomSearch, randomSearch, randomTagGroups].map((make) => make(dice, how.data));
+  for (const [cluster, one] of clusters.flatMap((cluster) => fixed.map((one) => [cluster, one] as const)))
+    await askFixed(one, async (sql) => await answerOf(cluster, sql, how.data.zone)).catch((error: unknown) => {
       throw new Error(`QUERY_TEST_SEED=${seed}: ${String(error)}`, { cause: error });
     });
   for (let number = 0; number < perSeed; number++) {

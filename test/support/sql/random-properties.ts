@@ -1,0 +1,59 @@
+import type { Dice } from "./dice.ts";
+import type { RandomSeries } from "./random-series.ts";
+
+/** With keys that are special to JavaScript, to JSON and to the grammar. */
+export const TAG_KEYS = ["unit", "hall 2", "__proto__", "10", "9", "time"];
+export const TAG_VALUES = ["C", "c", "cm", "7", `a "b", 'c'.\\`, "泵\u{1f30a}"];
+/** The paths that templates are set on, by their names. */
+export const TEMPLATES = { t1: "root.b", t2: "root.a.x", t3: "root.c.d1" } as const;
+
+/** The second name that series of one type have in turn: `bx` for `b1` or `b2`. */
+export function aliasOf(measurement: string): string {
+  return `${measurement.slice(0, -1)}x`;
+}
+
+/** The series with aliases, tags and attributes. Some devices are aligned, and some have series of a template. */
+export function withProperties(dice: Dice, series: readonly RandomSeries[]): readonly RandomSeries[] {
+  const devices = Map.groupBy(series, ({ device }) => device);
+  const described = [...devices.values()].flatMap((ofDevice) => ofOneDevice(dice, ofDevice));
+  return Object.entries(TEMPLATES)
+    .filter(() => dice.chance(0.4))
+    .reduce((all, [name, path]) => withTemplate(dice, all, name, path), described);
+}
+
+/** One series of each type has the alias. Now and then a further one has that as its name instead. */
+function ofOneDevice(dice: Dice, series: readonly RandomSeries[]): RandomSeries[] {
+  const isAligned = dice.chance(0.5);
+  const ofTypes = Map.groupBy(series, ({ measurement }) => aliasOf(measurement));
+  return [...ofTypes].flatMap(([alias, some]) => {
+    const chosen = dice.chance(0.95) ? dice.pick(some) : undefined;
+    const named = chosen !== undefined && dice.chance(0.15) ? [{ ...chosen, measurement: alias }] : [];
+    return [...some, ...named].map((one) => ({
+      ...one,
+      alias: one === chosen && named.length === 0 ? alias : undefined,
+      tags: randomPairs(dice, TAG_KEYS),
+      attributes: randomPairs(dice, ["maker"]),
+      isAligned,
+    }));
+  });
+}
+
+function randomPairs(dice: Dice, keys: readonly string[]): ReadonlyMap<string, string> | undefined {
+  const pairs = keys.filter(() => dice.chance(0.4)).map((key) => [key, dice.pick(TAG_VALUES)] as const);
+  return pairs.length === 0 ? undefined : new Map(pairs);
+}
+
+/** The template has some of the measurements that all devices at and below the path have. */
+function withTemplate(dice: Dice, all: readonly RandomSeries[], template: string, path: string): RandomSeries[] {
+  const isBelow = ({ device }: RandomSeries) => `${device}.`.startsWith(`${path}.`);
+  const below = all.filter(isBelow);
+  const devices = new Set(below.map(({ device }) => device)).size;
+  const shared = [...Map.groupBy(below, ({ measurement }) => measurement)]
+    .filter(([, same]) => same.length === devices && dice.chance(0.4))
+    .map(([measurement]) => measurement);
+  const isAligned = dice.chance(0.5);
+  return all.map((one) => {
+    if (!isBelow(one)) return one;
+    return { ...one, isAligned, template: shared.includes(one.measurement) ? template : undefined };
+  });
+}
