@@ -154,6 +154,39 @@ describe("an alias", () => {
     expect(await propertiesOf("root.u.d.secret")).toEqual(["open", { k: "v" }, null]);
   });
 
+  it("is read, searched and deleted by those with rights on the whole device only", async () => {
+    const privileges = "READ_TIMESERIES, DELETE_TIMESERIES";
+    for (const sql of [
+      "CREATE TIMESERIES root.r.d.secret(open) DOUBLE TAGS(hall=7)",
+      "CREATE TIMESERIES root.r.e.other(open) DOUBLE",
+      "INSERT INTO root.r.d(time, secret, own) VALUES (1, 1, 5), (2, 2, 6)",
+      "CREATE USER some 'secret'",
+      `GRANT USER some PRIVILEGES ${privileges} ON root.r.d.open, root.r.d.own`,
+      "CREATE USER every 'secret'",
+      `GRANT USER every PRIVILEGES ${privileges} ON root.r.d`,
+    ])
+      await root.execute(sql);
+    const [some, every] = [await as("some", "secret"), await as("every", "secret")];
+    onTestFinished(async () => void (await Promise.all([some.close(), every.close()])));
+    const firsts = async (session: Session, sql: string) =>
+      (await (await session.execute(sql, { consistency: "strong" })).toArray()).map(({ values }) => values[0]);
+    const finding = ["SELECT open FROM root.r.*", "SHOW TIMESERIES root.r.d.open", "SHOW TIMESERIES WHERE hall = 7"];
+    const deleting = ["DELETE FROM root.r.d.open WHERE time = 1", "DELETE TIMESERIES root.r.d.open"];
+    for (const sql of finding) expect(await firsts(some, sql), sql).toEqual([]);
+    for (const sql of ["SELECT open FROM root.r.d", "SELECT own FROM root.r.d WHERE open > 1", ...deleting])
+      await expect(some.execute(sql), sql).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
+
+    const found = await Promise.all(finding.map((sql) => firsts(every, sql)));
+    expect(found).toEqual([[1, 2], ["root.r.d.secret"], ["root.r.d.secret"]]);
+    await every.execute("DELETE FROM root.r.d.open WHERE time = 1");
+    expect(await read("SELECT secret, own FROM root.r.d")).toEqual([
+      [null, 5],
+      [2, 6],
+    ]);
+    await root.execute("DELETE TIMESERIES root.r.*.open");
+    expect(await firsts(root, "SHOW TIMESERIES root.r")).toEqual(["root.r.d.own"]);
+  });
+
   it("is named when its value does not fit, and the rest of the row is written", async () => {
     const client = await iotdb("V_1_0");
     await root.execute("CREATE ALIGNED TIMESERIES root.f.d(a(wide) DOUBLE, b(flag) BOOLEAN)");

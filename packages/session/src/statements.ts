@@ -1,7 +1,7 @@
 import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
-import { type RequestId, RingtideError, splitSeries } from "@ringtide/common";
+import { PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
-import type { AccessStatement, Statement, TemplateChange, TemplateListing } from "@ringtide/sql";
+import type { AccessStatement, PathText, Statement, TemplateChange, TemplateListing } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
@@ -106,6 +106,19 @@ function requestOf({ session, request }: Execution): RequestId | undefined {
   return session.dialect.writes.repeatsRequests ? session.request(request.numbering) : session.nextRequest();
 }
 
+/** Adds to a deletion whether its paths may end with aliases. */
+function deletionOf<Deletion extends { readonly paths: readonly PathText[] }>(
+  statement: Deletion,
+  { session, guard }: Execution,
+) {
+  const nodes = statement.paths.map(({ text }) => new PathPattern(text).nodes).filter(({ length }) => length > 2);
+  const devices = nodes.map((path) => ({ device: path.slice(0, -1).join(".") }));
+  return {
+    ...statement,
+    aliasesCount: guard.rights.aliasesCount(session.principal.name, "DELETE_TIMESERIES", devices),
+  };
+}
+
 const access = numbered<AccessChange>(
   (statement, request, { session, access: users }) => users.change(session, request, statement),
   IN_ANY_MODE,
@@ -190,11 +203,11 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   unsetTemplate: template,
   activateTemplate: template,
   deactivateTemplate: template,
-  deleteTimeseries: numbered(({ paths }, request, { session, writes }) =>
-    writes.deleteTimeseries(request, paths, session.dialect),
+  deleteTimeseries: numbered((statement, request, execution) =>
+    execution.writes.deleteTimeseries(request, deletionOf(statement, execution), execution.session.dialect),
   ),
-  deleteData: numbered((statement, request, { session, writes, now }) =>
-    writes.deleteData(request, statement, now, session.dialect),
+  deleteData: numbered((statement, request, execution) =>
+    execution.writes.deleteData(request, deletionOf(statement, execution), execution.now, execution.session.dialect),
   ),
   createStorageGroup: numbered(async (statement, request, { storageGroups }) => ({
     affected: await storageGroups.create(request, statement),

@@ -42,18 +42,18 @@ export class Writes {
 
   async deleteTimeseries(
     request: RequestId | undefined,
-    paths: readonly PathText[],
+    { paths, aliasesCount }: { readonly paths: readonly PathText[]; readonly aliasesCount: boolean },
     dialect: Dialect,
   ): Promise<Written> {
     const patterns = patternsOf(paths, dialect);
-    const result = await this.#cluster.data.delete({ kind: "series", patterns }, request);
+    const result = await this.#cluster.data.delete({ kind: "series", patterns, aliasesCount }, request);
     refuseMissing(result, patterns, dialect.writes.deletionNeeds.series);
     return result;
   }
 
   async deleteData(
     request: RequestId | undefined,
-    statement: DeleteDataStatement,
+    statement: DeleteDataStatement & { readonly aliasesCount: boolean },
     now: bigint,
     dialect: Dialect,
   ): Promise<Written> {
@@ -61,7 +61,8 @@ export class Writes {
     const to = statement.to === undefined ? MAX_TIME : fixTime(statement.to, now);
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
-    const result = await this.#cluster.data.delete({ kind: "points", patterns, from, to }, request);
+    const { aliasesCount } = statement;
+    const result = await this.#cluster.data.delete({ kind: "points", patterns, from, to, aliasesCount }, request);
     refuseMissing(result, patterns, dialect.writes.deletionNeeds.data);
     return result;
   }

@@ -69,11 +69,13 @@ export type DeviceWrite =
   | ImportCommand;
 
 /** A deletion of all that patterns match. Times are inclusive. */
-export type PatternDeletion =
-  | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
-  /** The series that devices have from a template, or from any. Counts devices. */
-  | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
-  | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint };
+export type PatternDeletion = ByAlias &
+  (
+    | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
+    /** The series that devices have from a template, or from any. Counts devices. */
+    | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
+    | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint }
+  );
 
 /** What a write has done. */
 export interface Written {
@@ -251,7 +253,7 @@ export class DataRouter {
     const patterns = what.patterns.map(({ text }) => text);
     requireKnownNames(metaState.clusterVersion, () => patterns);
     if (what.kind === "template") this.#requireProperties();
-    const encode = commandEncoder(deletionCommand(what, patterns));
+    const encode = this.#byAlias(what, commandEncoder(deletionCommand(what, patterns)));
     const deadline = coordinator.writeDeadline();
     const send = (groups: readonly GroupNumber[], as: RequestId | undefined): Promise<number> => {
       const { table } = metaState;

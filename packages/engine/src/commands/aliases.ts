@@ -1,8 +1,9 @@
-import { hasCode, RingtideError, splitSeries } from "@ringtide/common";
+import { hasCode, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
 import type { SchemaView } from "../api.ts";
+import { matchAliases } from "../schema/match-aliases.ts";
 import { decodeWrite, encodeCommand, encodeWrittenRows } from "./commands.ts";
 
-type Aliases = Pick<SchemaView, "findByAlias">;
+type Aliases = Pick<SchemaView, "findByAlias" | "matchDevices">;
 
 interface Named {
   readonly device: string;
@@ -22,6 +23,12 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
   if (write.kind === "insertRows" && numbers !== undefined) {
     const rows = renamed(write.rows, schema);
     return rows === undefined ? payload : encodeWrittenRows(request, rows, epoch, numbers, write.isAligned);
+  }
+  if (write.kind === "deleteSeries" || write.kind === "deleteData") {
+    const aliased = write.patterns.flatMap((text) => [...matchAliases(schema, new PathPattern(text))]);
+    // An alias stands for its series, not for those below that.
+    const patterns = [...write.patterns, ...aliased.map(({ device, measurement }) => `${device}.${measurement}!`)];
+    return aliased.length === 0 ? payload : encodeCommand(request, { ...write, patterns }, epoch);
   }
   if (write.kind !== "alterSeries") return payload;
   const { device, measurement } = splitSeries(write.path);
