@@ -1,8 +1,9 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
-import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows, SchemaSearch } from "@ringtide/sql";
+import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows } from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { AnswerStyle, ResultSet } from "./api.ts";
+import type { AskedProperties } from "./asked-properties.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 /** A series that a group has for the fragment's patterns. */
@@ -136,7 +137,7 @@ export interface Source {
 }
 
 /** The part of a query that one data group runs. */
-export interface Fragment {
+export interface Fragment extends AskedProperties {
   /** Full patterns of the selected series; for SHOW and COUNT, patterns of paths. */
   readonly patterns: readonly string[];
   /** Full series patterns that only the filter reads. */
@@ -162,17 +163,6 @@ export interface Fragment {
   readonly numbersSeries: boolean;
   /** The replica says how many blocks it has read. Replicas know it from cluster version 3 on. */
   readonly countsBlocks: boolean;
-  /**
-   * Aliases count, and lists have the properties of series and devices. Replicas know it, and the next three, from cluster
-   * version 3 on.
-   */
-  readonly hasProperties?: boolean;
-  /** SHOW and COUNT: only what this finds. */
-  readonly search?: SchemaSearch;
-  /** SHOW and COUNT: only what has a point in the range, at a time that passes the predicate. */
-  readonly needsPoint?: boolean;
-  /** The replica tells the values that the series have for these tags. */
-  readonly tagKeys?: readonly string[] | undefined;
   readonly operation: Operation;
 }
 

@@ -12,7 +12,7 @@ import {
 import { expect, it } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { Dice } from "../../../test/support/sql/dice.ts";
-import { modelTypes, type TypeName } from "../../../test/support/sql/model.ts";
+import type { TypeName } from "../../../test/support/sql/model.ts";
 import { type Parameters, type Point, SERIES_RULES } from "../../../test/support/sql/series-functions.ts";
 import { randomParameters } from "../../../test/support/sql/series-parameters.ts";
 import { MemoryBudget } from "../src/budget.ts";
@@ -24,6 +24,9 @@ import { timeColumn } from "../src/functions/times.ts";
 /** QUERY_TEST_SEED replays one run. */
 const replay = process.env["QUERY_TEST_SEED"];
 const SEEDS = replay === undefined ? Array.from({ length: amount(2000, 50_000) }, (_, at) => at + 1) : [Number(replay)];
+
+/** These functions see only how values are stored. */
+const TYPES: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
 
 /** `extremes`: how often a value is the greatest or least of its type, and how often a gap has thousands of years. */
 function randomValue(dice: Dice, type: TypeName, extremes: number): Value {
@@ -108,7 +111,7 @@ it("computes over batches what a plain evaluation makes of the whole series", ()
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const name = dice.pick(Object.keys(SERIES_RULES)) as FunctionName;
-    const type = dice.pick(modelTypes(entryOf(name).takes[0]?.types ?? []));
+    const type = dice.pick(TYPES.filter((one) => entryOf(name).takes[0]?.types.includes(one)));
     // Buckets refuse sums that do not fit, and measure distances in doubles.
     const { points, batches } = randomBatches(dice, type, name.startsWith("equal_size") ? 0 : 0.05);
     const parameters = randomParameters(dice, name);

@@ -1,21 +1,18 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeNamed, typeName } from "@ringtide/tsfile";
-import type { Fragment } from "../model.ts";
+import type { AskedProperties } from "../asked-properties.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
-
-/** What a fragment asks of the properties of series. */
-type Asked = Pick<Fragment, "hasProperties" | "search" | "needsPoint" | "tagKeys">;
 
 const KINDS = ["tag", "path", "type", "template"] as const satisfies readonly SchemaSearch["kind"][];
 
-export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys }: Asked): void {
+export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys }: AskedProperties): void {
   writeOptional(out, search, (one) => writeSearch(out, one));
   out.u8(needsPoint === true ? 1 : 0);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
 }
 
-export function readProperties(input: ByteReader): Asked {
+export function readProperties(input: ByteReader): AskedProperties {
   const search = readOptional(input, () => readSearch(input));
   const needsPoint = input.u8() === 1;
   const tagKeys = readList(input, 4, () => input.text());
