@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-export const FILES = ["plant.txt", "clauses.txt", "windows.txt", "functions.txt", "into.txt"];
+export const FILES = ["plant.txt", "clauses.txt", "windows.txt", "functions.txt", "into.txt", "tags.txt"];
 /** What Ringtide refuses. */
 export const REFUSED = "refused.txt";
 

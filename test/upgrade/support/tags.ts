@@ -22,7 +22,8 @@ export function tagsAreRefused(address: string): Promise<void> {
   return at(address, async (session) => {
     await session.execute(`CREATE ALIGNED TIMESERIES ${DEVICE}(s DOUBLE MAX_POINT_NUMBER=2)`);
     await session.execute(`INSERT INTO ${DEVICE}(time, s) ALIGNED VALUES (1, 1)`);
-    for (const sql of [ALTER, `CREATE TIMESERIES ${DEVICE}.t DOUBLE TAGS(hall=8)`])
+    const searches = ["SHOW TIMESERIES WHERE hall = 7", `SELECT sum(s) FROM ${DEVICE} GROUP BY TAGS(hall)`];
+    for (const sql of [ALTER, `CREATE TIMESERIES ${DEVICE}.t DOUBLE TAGS(hall=8)`, ...searches])
       await expect(session.execute(sql)).rejects.toMatchObject({
         code: "UNSUPPORTED",
         message: expect.stringMatching(/node 2 (runs 0\.[12]\.0|does not answer)/),
@@ -49,7 +50,7 @@ export async function tagsAreFound(addresses: readonly string[]): Promise<void> 
   for (const address of addresses)
     await at(address, async (session) => {
       const found: unknown[] = [];
-      for (const sql of [`SHOW TIMESERIES root.tagged WHERE TAGS(hall) = '7'`, `SELECT sum(s) FROM ${DEVICE}`])
+      for (const sql of [`SHOW TIMESERIES root.tagged WHERE TAGS(hall) = '7'`, `SELECT sum(heat) FROM ${DEVICE}`])
         for await (const { values } of await session.execute(sql, { consistency: "strong" })) found.push(values[0]);
       expect(found).toEqual([`${DEVICE}.s`, 3]);
     });
