@@ -112,6 +112,16 @@ describe("SELECT INTO", () => {
     expect(await lines("COUNT TIMESERIES root.no")).toEqual(["0"]);
   });
 
+  it("knows the types of a template before its device uses it", async () => {
+    await session.execute("CREATE DATABASE root.made");
+    await session.execute("CREATE DEVICE TEMPLATE meter (i INT32, t BOOLEAN)");
+    await session.execute("SET DEVICE TEMPLATE meter TO root.made");
+    expect(await lines("SELECT i, t INTO root.made.d(i, t) FROM root.a.d1")).toContain("root.made.d.t is BOOLEAN");
+    expect(await lines("COUNT TIMESERIES root.made")).toEqual(["0"]);
+    expect(await lines("SELECT i INTO root.made.d(i) FROM root.a.d1")).toEqual(["root.a.d1.i root.made.d.i 2"]);
+    expect(await lines("COUNT TIMESERIES root.made")).toEqual(["2"]);
+  });
+
   it("reads nothing of what it writes", async () => {
     await session.execute("SELECT v INTO root.same.d(v) FROM root.long.d WHERE time < 100000");
     await session.execute("SELECT v + 1 INTO root.same.d(v) FROM root.same.d");

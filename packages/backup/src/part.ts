@@ -1,5 +1,5 @@
 import { isPrefixPath, type Ttl, ttlsFor } from "@ringtide/common";
-import { RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
+import { type DeviceBlock, RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
 import type { LinkedFile } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { Fetching, type FetchingOptions, freeBytesAt, stateBytesOf } from "./fetching.ts";
@@ -24,12 +24,7 @@ export type PartPiece =
   | ({ readonly kind: "ttl" } & Ttl)
   | { readonly kind: "loss" }
   | { readonly kind: "series"; readonly series: readonly Series[]; readonly isAligned: boolean }
-  | {
-      readonly kind: "rows";
-      readonly device: string;
-      readonly measurements: readonly string[];
-      readonly block: Uint8Array;
-    };
+  | (DeviceBlock & { readonly kind: "rows" });
 
 /** Reads what a backup has below a path, without deleted and overwritten points. BACKUP_REFUSED when it has no such path. */
 export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece> {

@@ -146,7 +146,7 @@ export class PartWriter {
     }
   }
 
-  async #write({ device, measurements, block }: Of<"rows">): Promise<void> {
+  async #write({ device, measurements, block, meanings: meant }: Of<"rows">): Promise<void> {
     const { path, precision, session } = this.#options;
     const all = { device, measurements, batch: this.#inTime(blockBatch(block)) };
     if (all.batch.rows === 0) return;
@@ -156,7 +156,8 @@ export class PartWriter {
     if (paths[0] === undefined) return;
     const names = paths.map(({ measurement }) => measurement);
     const columns = taken.map((i) => all.batch.columns[i + 1] as Column);
-    const rows: Rows = { ...withColumns(all, names, columns), device: paths[0].device };
+    const meanings = new Map(taken.map((i, at) => [names[at] ?? "", meant?.[i]]));
+    const rows: Rows = { ...withColumns(all, names, columns), device: paths[0].device, meanings };
     const fitting = inPrecision(rows, precision, session.cluster.precision as Precision);
     if (fitting.batch.rows < rows.batch.rows)
       for (const name of names)
