@@ -65,6 +65,26 @@ describe("continuous queries", () => {
     expect(await refusal(at.sql("DROP CQ c"))).toMatch(/^CONTINUOUS_QUERY_NOT_FOUND/);
   });
 
+  it("compute each hour three times as in the manual, and have the time of a late run as now()", async () => {
+    const at = await running();
+    const hour = (number: number) => EPOCH_MS + number * 60 * MINUTE_MS;
+    await at.sql(
+      `INSERT INTO root.a.d1(time, s1) VALUES (${hour(0)}, 1)`,
+      "CREATE TIMESERIES root.b.d.due TIMESTAMP",
+      `INSERT INTO root.b.d(time, due) VALUES (${hour(0)}, ${hour(1) - 1}), (${hour(0) + 1}, ${hour(1)})`,
+      "CREATE CONTINUOUS QUERY hourly RESAMPLE EVERY 1h FOR 3h BEGIN SELECT avg(s1) INTO mean FROM root.a.* GROUP BY time(1h) END",
+      "CREATE CQ overdue BEGIN SELECT count(due) INTO n FROM root.b.d WHERE due < now() GROUP BY (1h) END",
+    );
+    await at.switchOff(90 * MINUTE_MS);
+    await at.cluster.run(3000);
+    expect(await at.rows("SELECT mean FROM root.a.d1")).toEqual([`${hour(0)} 1`]);
+    expect(await at.rows("SELECT n FROM root.b.d")).toEqual([`${hour(0)} 1`]);
+    await at.sql(`INSERT INTO root.a.d1(time, s1) VALUES (${hour(0) + 1}, 3)`);
+    await at.switchOff(60 * MINUTE_MS);
+    await at.cluster.run(3000);
+    expect(await at.rows("SELECT mean FROM root.a.d1")).toEqual([`${hour(0)} 2`]);
+  });
+
   it("catch up after a day in turn, or discard, and count what has expired", async () => {
     const at = await running();
     await at.sql(
