@@ -164,3 +164,9 @@ it.each([
   );
   expect(cluster.messages - before).toBeLessThan(mostMessages);
 });
+
+it("takes what is computed from a window before the range that has only points of the range", async () => {
+  // The greatest `i` of the range is at 60, where `f` has no value. The window from 0 on ends before that.
+  const sql = "SELECT max_by(f.v, i.v) FROM root.a GROUP BY ([20, 70), 50ms, 20ms) FILL(ALL[previous])";
+  expect(await values(sql)).toEqual([9, 9, 9]);
+});

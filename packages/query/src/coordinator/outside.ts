@@ -115,7 +115,7 @@ class OutsideSearch {
     let open = new Set(wanted.flatMap((isWanted, at) => (isWanted ? [at] : [])));
     let range = intersectRanges(this.#windows.rangeOf(side, this.#farthest(side, open)), this.#source.range);
     for (let atOnce = 1; open.size > 0 && !isEmptyRange(range); atOnce = Math.min(16 * atOnce, MOST_AT_ONCE)) {
-      const times = await this.#nearestTimes(range, side, open);
+      const times = await this.#timesToTry(range, side, open);
       open = new Set([...open].filter((at) => times[at] !== undefined));
       const near = new Map<bigint, OuterWindow>();
       let rest = range;
@@ -143,6 +143,17 @@ class OutsideSearch {
       farthest = later(farthest, distance);
     }
     return farthest;
+  }
+
+  /**
+   * For each column, the nearest time in the range whose window may have a value. What is computed can lack one in a window,
+   * and have one in a part of it, as `min_by` does. So where windows overlap, points that nearer ones had count again.
+   */
+  async #timesToTry(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
+    const isComputed = [...open].some((at) => this.#filled.columns[at]?.aggregate === undefined);
+    const reached = isComputed ? intersectRanges(this.#windows.reachedFrom(side, range), this.#source.range) : range;
+    const times = await this.#nearestTimes(reached, side, open);
+    return times.map((time) => (time === undefined ? undefined : later(range.from, earlier(time, range.to))));
   }
 
   /** For each column, the time of the nearest point in the range that passes the filter. */

@@ -39,6 +39,16 @@ export class OuterWindows {
     return this.#end - this.#grid.first(0) + 1n;
   }
 
+  /** The times that windows have which reach into the range from that side. More, if their lengths differ. */
+  reachedFrom(side: Side, range: TimeRange): TimeRange {
+    const { reach } = this.#steps;
+    const length = this.#steps.last(0n) - this.#steps.first(0n) + 1n;
+    if (this.#steps.first(1n) > this.#steps.last(0n)) return range;
+    return side === "before"
+      ? { from: range.from, to: earlier(range.to + 2n * length, this.#end) }
+      : { from: later(range.from - 2n * length, reach.from), to: range.to };
+  }
+
   /**
    * The times on that side of the range. A rough bound leaves out windows that are further than `farthest` from every
    * row of the range.
