@@ -1,7 +1,16 @@
 /** SELECT INTO in turns with a program that reads the same rows and writes them as tablets; and the memory of its node. */
 import { parseArgs } from "node:util";
-import { destroyCluster, killNode, type LocalClusterState, restartNode, startCluster } from "@ringtide/cli";
-import { connect, type Session, Tablet, tabletFromArrays } from "@ringtide/client";
+import { addressOf, destroyCluster, killNode, type LocalClusterState, restartNode, startCluster } from "@ringtide/cli";
+import {
+  connect,
+  fetchRing,
+  type HoldersReport,
+  operate,
+  type Session,
+  Tablet,
+  tabletFromArrays,
+} from "@ringtide/client";
+import { slotOf } from "@ringtide/common";
 import { printTable, range, short } from "./support/figures.ts";
 import { printHeader } from "./support/header.ts";
 import { inRunDirectory } from "./support/run-directory.ts";
@@ -20,8 +29,7 @@ const TABLET_ROWS = 10_000;
 const IN_FLIGHT = 4;
 const NAMES = Array.from({ length: 10 }, (_, i) => `s${i}`);
 const SELECT = `SELECT ${NAMES.join(", ")}`;
-/** Memtables grow with whatever is written. Small ones leave the memory of the statement to be seen. */
-const FLAGS = { memtable_close_bytes: String(8 * 1024 * 1024) };
+const SOURCE = "root.source.d";
 
 async function writeSource(session: Session): Promise<void> {
   for (let first = 0; first < ROWS; first += TABLET_ROWS) {
@@ -29,37 +37,53 @@ async function writeSource(session: Session): Promise<void> {
     const columns = NAMES.map((name, i) => {
       return { name, type: "DOUBLE" as const, values: times.map((row) => ((row * (i + 7) * 31) % 100_000) / 100) };
     });
-    await session.insert(tabletFromArrays({ device: "root.source.d", times, columns }));
+    await session.insert(tabletFromArrays({ device: SOURCE, times, columns }));
   }
   await session.execute("FLUSH");
 }
 
-async function selectInto(session: Session, rows: number): Promise<void> {
-  const sql = `${SELECT} INTO root.copy.d(::) FROM root.source.d WHERE time < ${rows}`;
+/**
+ * A device with the replicas of the source, and the node that has none of them. Memtables and caches of the others fill with
+ * whatever is read and written, so the memory of the statement shows only there.
+ */
+async function placesIn({ nodes }: LocalClusterState): Promise<{ readonly target: string; readonly node: number }> {
+  const address = addressOf(nodes[0]?.rpc ?? "");
+  const ring = await fetchRing(address);
+  const { slot, groups } = await operate<HoldersReport>(address, { do: "holders", path: SOURCE });
+  const port = ring.nodes.find(({ node }) => groups[0]?.members.includes(node) === false)?.clientPort;
+  const node = nodes.find(({ rpc }) => addressOf(rpc).port === port)?.number;
+  if (node === undefined) throw new Error("each node has a replica of the source");
+  let number = 0;
+  while (slotOf(`root.copy.d${number}`, { ...ring.slotStrategy, name: "device-hash" }) !== slot) number++;
+  return { target: `root.copy.d${number}`, node };
+}
+
+async function selectInto(session: Session, target: string, rows: number): Promise<void> {
+  const sql = `${SELECT} INTO ${target}(::) FROM ${SOURCE} WHERE time < ${rows}`;
   const targets = await (await session.execute(sql, { timeoutMs: 3_600_000 })).toArray();
   if (targets.some(({ values }) => Number(values[2]) !== rows)) throw new Error("INTO has not written all rows");
 }
 
-async function copyTablets(session: Session): Promise<void> {
+async function copyTablets(session: Session, target: string): Promise<void> {
   const sent: Promise<unknown>[] = [];
-  const result = await session.execute(`${SELECT} FROM root.source.d`, { timeoutMs: 3_600_000 });
+  const result = await session.execute(`${SELECT} FROM ${SOURCE}`, { timeoutMs: 3_600_000 });
   for await (const batch of result.batches()) {
-    sent.push(session.insert(new Tablet("root.copy.d", NAMES, [batch])));
+    sent.push(session.insert(new Tablet(target, NAMES, [batch])));
     if (sent.length >= IN_FLIGHT) await sent.shift();
   }
   await Promise.all(sent);
 }
 
-/** The most memory of the first node, newly started, while it runs the statement. */
-async function mostMb({ directory }: LocalClusterState, rows: number): Promise<number> {
-  await killNode(directory, 1);
-  const [{ rpc = "", pid = 0 } = {}] = (await restartNode(directory, 1)).nodes;
+/** The most memory of a node, newly started, while it runs the statement. */
+async function mostMb(directory: string, node: number, target: string, rows: number): Promise<number> {
+  await killNode(directory, node);
+  const { rpc = "", pid = 0 } = (await restartNode(directory, node)).nodes[node - 1] ?? {};
   const session = await connect({ addresses: [rpc] });
   let most = 0;
   const watch = setInterval(() => {
     most = Math.max(most, rssMb(pid));
   }, 20);
-  await selectInto(session, rows).finally(() => clearInterval(watch));
+  await selectInto(session, target, rows).finally(() => clearInterval(watch));
   await session.execute("DELETE DATABASE root.copy");
   await session.execute("FLUSH");
   await session.close();
@@ -69,12 +93,13 @@ async function mostMb({ directory }: LocalClusterState, rows: number): Promise<n
 let running: string | undefined;
 
 async function measure(directory: string): Promise<void> {
-  const how = { nodes: 3, replicas: 3, basePort: undefined, flags: FLAGS };
+  const how = { nodes: 4, replicas: 3, basePort: undefined, flags: {} };
   const state = await startCluster({ directory: `${directory}/nodes`, ...how });
   running = state.directory;
   const session = await connect({ addresses: state.nodes.map(({ rpc }) => rpc) });
   await writeSource(session);
-  const ways = { ours: () => selectInto(session, ROWS), theirs: () => copyTablets(session) };
+  const { target, node } = await placesIn(state);
+  const ways = { ours: () => selectInto(session, target, ROWS), theirs: () => copyTablets(session, target) };
   const turns: Pair<number>[] = [];
   for (let turn = 0; turn < Number(args.turns); turn++) {
     const seconds = await runBoth(turn, ways, async (copy) => {
@@ -88,13 +113,14 @@ async function measure(directory: string): Promise<void> {
     turns.push(seconds);
   }
   await session.close();
-  const [tenthMb, allMb] = [await mostMb(state, ROWS / 10), await mostMb(state, ROWS)];
+  const tenthMb = await mostMb(state.directory, node, target, ROWS / 10);
+  const allMb = await mostMb(state.directory, node, target, ROWS);
   const text = (values: readonly number[]) => Object.values(range(values)).map(short).join(" / ");
   printTable([
     [`${ROWS} rows of ${NAMES.length} values`, "smallest / median / largest"],
     ["SELECT INTO, rows/s", text(turns.map(({ ours }) => ROWS / ours))],
     ["time, to that of reading and writing tablets", text(turns.map(({ ours, theirs }) => ours / theirs))],
-    ["most memory of its node, MB: a tenth of the rows, all", `${tenthMb}, ${allMb}`],
+    ["most memory of a node without replicas of it, MB: a tenth of the rows, all", `${tenthMb}, ${allMb}`],
     ["machine load at the end", loadAverage()],
   ]);
 }
