@@ -74,8 +74,8 @@ async function copyTablets(session: Session, target: string): Promise<void> {
   await Promise.all(sent);
 }
 
-/** The most memory of a node, newly started, while it runs the statement. */
-async function mostMb(directory: string, node: number, target: string, rows: number): Promise<number> {
+/** The most memory of a node, newly started, after each of some runs of the statement. */
+async function mostMb(directory: string, node: number, target: string, runs: number): Promise<readonly number[]> {
   await killNode(directory, node);
   const { rpc = "", pid = 0 } = (await restartNode(directory, node)).nodes[node - 1] ?? {};
   const session = await connect({ addresses: [rpc] });
@@ -83,11 +83,19 @@ async function mostMb(directory: string, node: number, target: string, rows: num
   const watch = setInterval(() => {
     most = Math.max(most, rssMb(pid));
   }, 20);
-  await selectInto(session, target, rows).finally(() => clearInterval(watch));
+  const after: number[] = [];
+  try {
+    while (after.length < runs) {
+      await selectInto(session, target, ROWS / runs);
+      after.push(most);
+    }
+  } finally {
+    clearInterval(watch);
+  }
   await session.execute("DELETE DATABASE root.copy");
   await session.execute("FLUSH");
   await session.close();
-  return most;
+  return after;
 }
 
 let running: string | undefined;
@@ -113,14 +121,16 @@ async function measure(directory: string): Promise<void> {
     turns.push(seconds);
   }
   await session.close();
-  const tenthMb = await mostMb(state.directory, node, target, ROWS / 10);
-  const allMb = await mostMb(state.directory, node, target, ROWS);
+  // The heap of a new process grows with the work that it has done, also in small statements.
+  const tenthsMb = await mostMb(state.directory, node, target, 10);
+  const [allMb] = await mostMb(state.directory, node, target, 1);
   const text = (values: readonly number[]) => Object.values(range(values)).map(short).join(" / ");
   printTable([
     [`${ROWS} rows of ${NAMES.length} values`, "smallest / median / largest"],
     ["SELECT INTO, rows/s", text(turns.map(({ ours }) => ROWS / ours))],
     ["time, to that of reading and writing tablets", text(turns.map(({ ours, theirs }) => ours / theirs))],
-    ["most memory of a node without replicas of it, MB: a tenth of the rows, all", `${tenthMb}, ${allMb}`],
+    ["most memory of a node without these rows, MB", String(allMb)],
+    ["with a tenth of the rows: after one run, after ten", `${tenthsMb[0]}, ${tenthsMb.at(-1)}`],
     ["machine load at the end", loadAverage()],
   ]);
 }
