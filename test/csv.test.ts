@@ -136,7 +136,7 @@ it("writes rejected rows to a file that can be imported once it is mended", asyn
   expect([code, out]).toEqual([1, "imported 2 rows of in.csv; rejected: 3 rows, in failed/in.csv.failed.csv\n"]);
   const failed = textOf("failed/in.csv.failed.csv");
   expect(failed.split("\n")).toEqual([
-    "\ufeffreason;Time;kWh(DOUBLE);on(INT32)",
+    "\ufeffreason (decimal comma);Time;kWh(DOUBLE);on(INT32)",
     "line 3: kWh: 'two' is no DOUBLE;2;two;",
     "line 4: the row has no time;;3,5;",
     expect.stringMatching(/^line 5: on: TYPE_MISMATCH: [^;]+;4;;1$/),
@@ -157,6 +157,14 @@ it("rejects a row beyond the year 9999 without the rows beside it", async () => 
   const { out, err } = await run("import-csv.sh", "in.csv");
   expect(out).toContain("imported 2 rows of in.csv; rejected: 1 row");
   expect(err).toContain("line 3: root.a.d.v: TIME_OUT_OF_RANGE");
+});
+
+it("reads rejected rows as their whole file was read", async () => {
+  put("in.csv", "Time\troot.a.d.v\troot.a.d.n(INT32)\n13/04/2026\t1,5\t1\n03/04/2026\t1.234\ttwo\n");
+  expect((await run("import-csv.sh", "in.csv")).code).toBe(1);
+  put("mended.csv", textOf("in.csv.failed.csv").replace("\ttwo", "\t2"));
+  await succeeds("import-csv.sh", "mended.csv");
+  expect(await rowsOf("SELECT v FROM root.a.d WHERE n = 2")).toEqual([[Date.parse("2026-04-03"), 1234]]);
 });
 
 it("writes nothing of a file whose dates could be two days, and goes on with the next", async () => {

@@ -1,5 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import type { SeriesTypeName } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { timeTextOf } from "../src/csv/layout.ts";
 import { shortDecimal } from "../src/csv/numbers.ts";
@@ -12,7 +13,11 @@ import { valueReader } from "../src/csv/values.ts";
 type Content = string | Buffer;
 
 /** Time and values of each row of a file, or why it is rejected. */
-async function read(content: Content, options: ReadOptions = { into: "root.a.d" }): Promise<readonly unknown[]> {
+async function read(
+  content: Content,
+  options: ReadOptions = { into: "root.a.d" },
+  existing?: SeriesTypeName,
+): Promise<readonly unknown[]> {
   const directory = mkdtempSync(`${tmpdir()}/ringtide-csv-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(`${directory}/rows.csv`, content);
@@ -23,7 +28,7 @@ async function read(content: Content, options: ReadOptions = { into: "root.a.d" 
   for await (const records of recordsOf(plan.file, plan.layout.dialect))
     for (const record of records.filter((one) => isRow(one, plan.layout))) {
       const values = plan.columns.map(({ at, type, inferred, ...form }) =>
-        valueReader(type ?? inferred, form, times)(record.fields[at] ?? "", record.quoted?.[at] === true),
+        valueReader(type ?? existing ?? inferred, form, times)(record.fields[at] ?? "", record.quoted?.[at] === true),
       );
       const row = [times.ticksOf(timeTextOf(record, plan.layout)), ...values];
       rows.push(wrongWidth(record, plan.layout, plan) ?? row.find((one) => one instanceof Refusal)?.reason ?? row);
@@ -73,6 +78,7 @@ it.each<[Content, string, string]>([
   ["Time;a;b\n1;1,5;1.234\n", "CSV_AMBIGUOUS", "'1.234' in the column 'b'"],
   ["Time;a\n1;1.200\n", "CSV_AMBIGUOUS", "'1.200' in the column 'a'"],
   ["Time,v\n1775210400,1\n", "CSV_AMBIGUOUS", "-tp s"],
+  ["Time,v\n202604031000,1\n202604031010,2\n", "CSV_AMBIGUOUS", "'202604031000' could be a date"],
   ["Time,v\n46023.5,1\n", "CSV_AMBIGUOUS", "--dates spreadsheet"],
   ["Time,v\nnoon,1\n", "CSV_UNREADABLE", "line 2: 'noon' is no time"],
   ["Time,v,v\n1,2,3\n", "CSV_UNREADABLE", "'v' is there twice"],
@@ -184,4 +190,24 @@ it("reads days and timestamps in the order of the file's times, and never guesse
   expect(await read(file("31/01/2026"))).toEqual(rowsAt(at("2026-01-31")));
   expect(await read(file("1"), { into: "root.a.d", dates: "dmy" })).toEqual(rowsAt(1n));
   expect(await read(file("1"))).toEqual(Array(2).fill(expect.stringContaining("say --dates dmy or --dates mdy")));
+});
+
+it("makes no texts of a column that has only words for no value", async () => {
+  const file = "Time,v\n1,NA\n2,#N/A\n";
+  expect(await read(file)).toEqual([
+    [1n, null],
+    [2n, null],
+  ]);
+  expect(await read(file, { into: "root.a.d" }, "TEXT")).toEqual([
+    [1n, "NA"],
+    [2n, "#N/A"],
+  ]);
+});
+
+it("guesses no decimal sign for a series of numbers whose column has texts too", async () => {
+  expect(await read("Time\tv\n1\t1,234\n2\toff\n3\t7\n", { into: "root.a.d" }, "DOUBLE")).toEqual([
+    expect.stringContaining("say --decimal point or --decimal comma"),
+    "'off' is no DOUBLE",
+    [3n, 7],
+  ]);
 });

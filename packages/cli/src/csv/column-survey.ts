@@ -21,13 +21,18 @@ export class ColumnSurvey {
   #numbers = 0;
   #booleans = 0;
   #hasFractions = false;
+  #hasMissingWords = false;
   #largestWhole = 0;
   #firstText: string | undefined;
 
   /** `isText`: its quotes say so. */
   add(field: string, isQuoted: boolean, isText: boolean, line: number): void {
     const text = field.trim();
-    if (!isText && (isMissing(text) || this.#addValue(text, line))) return;
+    if (!isText && isMissing(text)) {
+      this.#hasMissingWords ||= text !== "";
+      return;
+    }
+    if (!isText && this.#addValue(text, line)) return;
     this.hasBareTexts ||= !isQuoted;
     this.#firstText ??= `line ${line} has ${shown(field)}`;
   }
@@ -73,7 +78,8 @@ export class ColumnSurvey {
   type(wanted: ReadOptions["types"] = {}): DataTypeName {
     if (this.whyText !== undefined || this.#firstText !== undefined) return "TEXT";
     if (this.#booleans > 0) return wanted.boolean ?? "BOOLEAN";
-    if (this.#numbers === 0) return "TEXT";
+    // As texts, a column of `NA` would create a series that makes texts of the numbers in later files.
+    if (this.#numbers === 0) return this.#hasMissingWords ? "DOUBLE" : "TEXT";
     const kind: ValueKind = this.#hasFractions ? "double" : this.#largestWhole > MAX_INT32 ? "long" : "int";
     return wanted[kind] ?? (kind === "long" && !Number.isSafeInteger(this.#largestWhole) ? "INT64" : "DOUBLE");
   }

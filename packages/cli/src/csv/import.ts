@@ -168,7 +168,7 @@ class Import {
       rejectedBytes:
         rejected.length === 0
           ? before.rejectedBytes
-          : await addRejects(rejectsPath, before.rejectedBytes, plan.layout, rejected),
+          : await addRejects(rejectsPath, before.rejectedBytes, plan, rejected),
     };
   }
 

@@ -4,6 +4,7 @@ import { ColumnSurvey } from "./column-survey.ts";
 import { type Layout, timeTextOf } from "./layout.ts";
 import { type DecimalSign, type ReadOptions, shown } from "./options.ts";
 import { layoutWithQuotes } from "./quotes.ts";
+import { type Decided, decidedIn } from "./reason-title.ts";
 import { type CsvRecord, isBlank, recordsOf } from "./records.ts";
 import { ambiguous, encodingOf, type TextFile } from "./text.ts";
 import { type TimeForm, TimeSurvey } from "./times.ts";
@@ -24,6 +25,8 @@ export interface Plan extends Titles {
   readonly layout: Layout;
   readonly columns: readonly PlannedColumn[];
   readonly times: TimeForm;
+  /** What the whole file shows, and a few of its rows may not. */
+  readonly decided: Decided;
 }
 
 interface PlanParts {
@@ -49,8 +52,15 @@ export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
   const titles = titlesOf(path, layout, options.into);
   const survey = new Survey(layout, titles);
   for await (const records of recordsOf(file, layout.dialect, passed)) for (const record of records) survey.add(record);
-  const times = survey.times.form(path, options, precision, titles.isExported);
-  return { ...titles, file, layout, times, columns: survey.columns(path, options) };
+  const before = decidedIn(layout);
+  const known = { ...options, dates: options.dates ?? before.dates, decimal: options.decimal ?? before.decimal };
+  const times = survey.times.form(path, known, precision, titles.isExported);
+  const columns = survey.columns(path, known);
+  const decided = {
+    dates: times.isOrderKnown ? times.order : undefined,
+    decimal: survey.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
+  } as const;
+  return { ...titles, file, layout, times, columns, decided };
 }
 
 /** True for the records below the titles that have anything. Files that were joined have their titles again. */
@@ -59,6 +69,10 @@ export function isRow(record: CsvRecord, { titles }: Layout): boolean {
 }
 
 const NO_NUMBERS: ReadonlySet<string> = new Set(["TEXT", "STRING", "BLOB", "DATE", "TIMESTAMP"]);
+
+function isNumeric({ title, values }: { readonly title: Title; readonly values: ColumnSurvey }): boolean {
+  return !NO_NUMBERS.has(title.type ?? values.type());
+}
 
 class Survey {
   readonly #layout: Layout;
@@ -88,12 +102,14 @@ class Survey {
     }
   }
 
+  /** True when a column of numbers has one that only this decimal sign reads. */
+  has(sign: DecimalSign): boolean {
+    return this.#columns.some((column) => isNumeric(column) && column.values.only[sign] > 0);
+  }
+
   columns(path: string, options: ReadOptions): readonly PlannedColumn[] {
-    const isNumeric = ({ title, values }: { title: Title; values: ColumnSurvey }) =>
-      !NO_NUMBERS.has(title.type ?? values.type());
-    const numeric = this.#columns.filter(isNumeric);
-    const has = (sign: DecimalSign) => numeric.some(({ values }) => values.only[sign] > 0);
-    const file = { point: has("point"), comma: has("comma"), hasSemicolons: this.#layout.dialect.separator === ";" };
+    const hasSemicolons = this.#layout.dialect.separator === ";";
+    const file = { point: this.has("point"), comma: this.has("comma"), hasSemicolons };
     return this.#columns.map(({ title, values }) => {
       const decimal = options.decimal ?? decimalOf(values, file);
       if (decimal === undefined && isNumeric({ title, values }))
@@ -106,7 +122,7 @@ class Survey {
       const isPadded = title.at > 0 && this.#layout.titles.fields.slice(1).every((field) => field.startsWith(" "));
       return {
         ...title,
-        decimal: decimal ?? "point",
+        decimal,
         hasNullWord,
         isPadded,
         inferred: values.type(options.types),

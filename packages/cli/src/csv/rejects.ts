@@ -2,6 +2,8 @@ import { truncate, writeFile } from "node:fs/promises";
 import { diskError } from "@ringtide/common/node";
 import type { Rejected } from "./batch.ts";
 import type { Layout } from "./layout.ts";
+import type { Plan } from "./plan.ts";
+import { hasReasons, reasonTitle } from "./reason-title.ts";
 
 export const REJECTS_SUFFIX = ".failed.csv";
 
@@ -9,7 +11,12 @@ export const REJECTS_SUFFIX = ".failed.csv";
  * Adds rows to the file of rejected rows, and returns its new size. What it has beyond `sizeBytes` is of an earlier
  * import, or of a batch that is being repeated. Rows stay as they were, so that the mended file reads like the first.
  */
-export async function addRejects(path: string, sizeBytes: number, layout: Layout, rows: readonly Rejected[]) {
+export async function addRejects(
+  path: string,
+  sizeBytes: number,
+  { layout, decided }: Plan,
+  rows: readonly Rejected[],
+) {
   const { separator } = layout.dialect;
   const lines = rows.map(({ record, reason }) => {
     // Without these signs it is one field, however the file quotes.
@@ -17,7 +24,8 @@ export async function addRejects(path: string, sizeBytes: number, layout: Layout
     return `line ${record.line}: ${plain.replaceAll(separator, " ")}${separator}${withoutReason(record.text, layout)}\n`;
   });
   // The mark tells spreadsheets that it is UTF-8, and an import too, whatever --encoding says.
-  if (sizeBytes === 0) lines.unshift(`\ufeffreason${separator}${withoutReason(layout.titles.text, layout)}\n`);
+  if (sizeBytes === 0)
+    lines.unshift(`\ufeff${reasonTitle(decided)}${separator}${withoutReason(layout.titles.text, layout)}\n`);
   const bytes = Buffer.from(lines.join(""));
   try {
     if (sizeBytes > 0) await truncate(path, sizeBytes);
@@ -29,7 +37,6 @@ export async function addRejects(path: string, sizeBytes: number, layout: Layout
 }
 
 /** A row that is rejected again gets its new reason only. */
-function withoutReason(text: string, { titles, timeAt, dialect }: Layout): string {
-  const hasReason = titles.fields[0] === "reason" && timeAt > 0;
-  return hasReason ? text.slice(text.indexOf(dialect.separator) + 1) : text;
+function withoutReason(text: string, layout: Layout): string {
+  return hasReasons(layout) ? text.slice(text.indexOf(layout.dialect.separator) + 1) : text;
 }

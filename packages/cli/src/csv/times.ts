@@ -19,6 +19,8 @@ const DAY_OF_1970 = 25_569;
 const BEYOND_DATES_MS = 2.5e14;
 /** From 1973 to 2200. Other numbers are more likely in another unit, unless they only count rows. */
 const LIKELY_MS = [1e11, 7.3e12] as const;
+/** 202604031000 for 2026-04-03 10:00. As milliseconds it would pass for a time in 1976. */
+const PACKED_MINUTE = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[01]\d|2[0-4])[0-5]\d$/;
 const MAX_COUNTING = 10_000;
 
 interface Example {
@@ -46,12 +48,14 @@ export class TimeSurvey {
   #numbers = 0;
   #wholeNumbers = 0;
   #largest = 0;
+  #mayBePacked = true;
 
   /** False when the text is no time, however it is read. */
   add(text: string, line: number): boolean {
     this.#first ??= { line, text };
     if (NUMBER.test(text)) {
       this.#numbers++;
+      this.#mayBePacked &&= PACKED_MINUTE.test(text);
       if (!/[.,]\d*[1-9]/.test(text)) this.#wholeNumbers++;
       this.#largest = Math.max(this.#largest, Math.abs(Number.parseInt(text, 10)));
       return true;
@@ -83,6 +87,11 @@ export class TimeSurvey {
         `${placeOf(this.#first)} is no time, and no other row has one: write times as 2026-01-31 10:00:00, or name their column with --time-column`,
       );
     if (this.#first !== undefined && !hasDates && unit === undefined && dates !== "spreadsheet") {
+      if (this.#mayBePacked && !hasTicks)
+        throw ambiguous(
+          path,
+          `${placeOf(this.#first)} could be a date and a minute: write times as 2026-01-31 10:00, or name their unit with -tp`,
+        );
       const ms = this.#largest / Number(TICKS_PER_MS[precision]);
       const isLikely = hasTicks || this.#largest < MAX_COUNTING || (ms >= LIKELY_MS[0] && ms <= LIKELY_MS[1]);
       if (!isLikely || this.#wholeNumbers * 2 < this.#numbers)

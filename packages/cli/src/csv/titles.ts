@@ -3,6 +3,7 @@ import { ownPath } from "@ringtide/sql";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import type { Layout } from "./layout.ts";
 import { shown } from "./options.ts";
+import { hasReasons } from "./reason-title.ts";
 import { unreadable } from "./text.ts";
 
 const TYPED = /^(.*?)\s?[(\uff08](BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|BLOB|OBJECT)[)\uff09]$/s;
@@ -41,8 +42,7 @@ export function titlesOf(path: string, layout: Layout, into: string | undefined)
   const { titles, timeAt, clockAt } = layout;
   const refuse = (what: string) => unreadable(path, `line ${titles.line}: ${what}`);
   const names = titles.fields.map((field) => field.trim());
-  // A file of rejected rows begins with their reasons.
-  const first = names[0] === "reason" && timeAt > 0 ? 1 : 0;
+  const first = hasReasons(layout) ? 1 : 0;
   const deviceAt = names.findIndex((name) => DEVICE.test(name));
   const [columns, foreign, untitled]: [Title[], string[], number[]] = [[], [], []];
   const taken = new Set<string>();

@@ -9,7 +9,8 @@ export type ValueReader = (field: string, isQuoted: boolean) => Value | null | R
 
 /** How the values of a column are written. */
 export interface ValueForm {
-  readonly decimal: DecimalSign;
+  /** Undefined: the column does not show it. */
+  readonly decimal: DecimalSign | undefined;
   /** All its texts stand in quotes, so a `null` without them is none. */
   readonly hasNullWord: boolean;
   /** The file has a space behind each separator, which is no part of a text. */
@@ -32,7 +33,10 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
       const text = isPadded && field.startsWith(" ") ? field.slice(1) : field;
       return text === "" || (hasNullWord && text === "null") ? null : text;
     };
-  const read = readerOf(type, decimal, times);
+  const read =
+    decimal === undefined
+      ? eitherReader(readerOf(type, "point", times), readerOf(type, "comma", times))
+      : readerOf(type, decimal, times);
   const readField = (field: string) => {
     const text = field.trim();
     return isMissing(text) ? null : (read(text) ?? new Refusal(`${shown(text)} is no ${type}`));
@@ -40,11 +44,22 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
   return type === "DOUBLE" && decimal === "point" ? (field) => shortDecimal(field) ?? readField(field) : readField;
 }
 
+type TextReader = (text: string) => Value | Refusal | undefined;
+
+/** Takes what is the same with both decimal signs. */
+function eitherReader(withPoint: TextReader, withComma: TextReader): TextReader {
+  return (text) => {
+    const value = withPoint(text);
+    if (value instanceof Refusal || Object.is(value, withComma(text))) return value;
+    return new Refusal(`${shown(text)} could be a fraction or thousands: say --decimal point or --decimal comma`);
+  };
+}
+
 function readerOf(
   type: Exclude<SeriesTypeName, "TEXT" | "STRING">,
   decimal: DecimalSign,
   times: TimeReader,
-): (text: string) => Value | Refusal | undefined {
+): TextReader {
   switch (type) {
     case "BOOLEAN":
       return (text) => BOOLEANS.get(text.toLowerCase());
