@@ -104,6 +104,11 @@ export function terminalCases(shared: () => Shared): void {
       );
       expect(await answerTo("\\plot SELECT t FROM root.plant.hall")).toContain("20.5 ┤");
       expect(await answerTo("\\plot")).toContain("20.5 ┤");
+      await answerTo("SELECT t INTO root.plant.hall(none) FROM root.plant.hall WHERE time < 0;");
+      expect(await answerTo("\\plot SELECT t + 1 INTO root.plant.hall(t) FROM root.plant.hall")).toContain(
+        "is not run",
+      );
+      expect(await answerTo("\\plot")).toContain("20.5 ┤");
       expect(await answerTo("\\plot SHOW DEVICES")).toContain("SQL_SEMANTIC: ");
     });
 

@@ -2,7 +2,7 @@ import { homedir } from "node:os";
 import { clearScreenDown, createInterface, cursorTo, type Interface } from "node:readline";
 import type { Session } from "@ringtide/client";
 import { printable } from "@ringtide/common";
-import { splitStatements } from "@ringtide/sql";
+import { hasInto, splitStatements } from "@ringtide/sql";
 import { type Answer, interruption, plainAnswer } from "./answer.ts";
 import { commandOf, HELP } from "./commands.ts";
 import { completer } from "./completion.ts";
@@ -184,7 +184,7 @@ class Shell {
     if (/^help$/i.test(sql)) return out(HELP);
     if (WORDS.test(sql)) return this.#input.close();
     this.#history.add(sql);
-    if (/^select\b/i.test(sql)) this.#lastQuery = sql;
+    if (/^select\b/i.test(sql) && !hasInto(sql)) this.#lastQuery = sql;
     await this.#execute(sql, signal);
   }
 
@@ -200,6 +200,8 @@ class Shell {
       case "describe":
         return this.#execute(`SHOW TIMESERIES ${command.path}`, signal, { print: seriesPrinter(command.path) });
       case "plot": {
+        if (hasInto(command.sql ?? ""))
+          return say("\\plot takes a query: with INTO it would write, so it is not run\n");
         this.#lastQuery = command.sql ?? this.#lastQuery;
         if (this.#lastQuery === undefined) return say("there is no last SELECT yet: \\plot SELECT ... draws one\n");
         return this.#execute(this.#lastQuery, signal, { print: plotPrinter(this.#screen.rows, signsFor(process.env)) });
