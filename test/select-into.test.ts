@@ -139,6 +139,12 @@ describe("SELECT INTO", () => {
     await expect(again("SELECT -i INTO root.again.d(i) FROM root.again.d")).rejects.toMatchObject({
       code: "OUTCOME_UNKNOWN",
     });
+    // Clients before 0.3 take every SELECT for a query: they repeat it, and do not say so.
+    const asQuery = (sql: string) => client.execute(sql, { sequence: 0 });
+    expect(await asQuery("SELECT i INTO root.again.d(i) FROM root.a.d2")).toHaveLength(1);
+    await expect(asQuery("SELECT -i INTO root.again.d(i) FROM root.again.d")).rejects.toMatchObject({
+      code: "UNSUPPORTED",
+    });
     expect(await lines("SELECT i FROM root.again.d")).toEqual(["2 20", "14 40"]);
   });
 

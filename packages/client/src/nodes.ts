@@ -46,8 +46,8 @@ export interface RetryPolicy {
 export interface Attempts<T> {
   /** The address to ask first. Called again before each attempt. */
   readonly preferred: () => string | undefined;
-  /** Makes one attempt. `retry` is true when the request may have been sent before. */
-  readonly attempt: (link: NodeLink, retry: boolean) => Promise<T>;
+  /** Makes one attempt. `retry`: the request may have been sent before. `isOpen`: and it may have taken effect. */
+  readonly attempt: (link: NodeLink, retry: boolean, isOpen: boolean) => Promise<T>;
   readonly failed?: (link: NodeLink) => void;
   /** True when the request may change data, so that a lost answer leaves the outcome open. */
   readonly hasEffect: boolean;
@@ -70,7 +70,7 @@ export async function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Pr
     policy.signal?.throwIfAborted();
     const link = pool.pick(work.preferred(), failedLast);
     try {
-      return await attemptOn(link, work, sent);
+      return await attemptOn(link, work, sent, unknown !== undefined);
     } catch (thrown) {
       if (policy.signal?.aborted) throw thrown;
       const error = asRingtideError(thrown);
@@ -94,7 +94,7 @@ export async function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Pr
   }
 }
 
-async function attemptOn<T>(link: NodeLink, work: Attempts<T>, sent: boolean): Promise<T> {
+async function attemptOn<T>(link: NodeLink, work: Attempts<T>, sent: boolean, isOpen: boolean): Promise<T> {
   try {
     await link.open();
   } catch (thrown) {
@@ -103,7 +103,7 @@ async function attemptOn<T>(link: NodeLink, work: Attempts<T>, sent: boolean): P
     if (!hasCode(error, "NET_TIMEOUT", "NET_CLOSED")) throw error;
     throw new RingtideError("NET_UNREACHABLE", `${link.address}: ${error.message}`);
   }
-  return await work.attempt(link, sent);
+  return await work.attempt(link, sent, isOpen);
 }
 
 function settle(pool: NodePool, link: NodeLink, error: RingtideError): void {

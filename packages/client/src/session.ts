@@ -160,7 +160,9 @@ export class Session {
     try {
       return await withRetries(policy, {
         preferred: () => undefined,
-        attempt: (link, retry) => this.#statement(link, sql, options, sequence, retry),
+        // Nodes refuse some repeats of SELECT INTO. An attempt that was turned away does not count for that.
+        attempt: (link, retry, isOpen) =>
+          this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
       });
     } finally {

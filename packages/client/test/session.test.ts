@@ -301,6 +301,19 @@ describe("execute", () => {
     expect(second.statements.at(-1)?.sequence).toBe(1);
   });
 
+  it("calls SELECT INTO a repeat only after an attempt that may have written", async () => {
+    const home = await node();
+    const failures = ["OVERLOADED", "NET_CLOSED"] as const;
+    home.onExecute = async function* () {
+      const code = failures[home.statements.length - 1];
+      if (code !== undefined) throw new RingtideError(code, "not now");
+      yield { header };
+      yield { done: { affected: 1 } };
+    };
+    await (await session([home.address])).execute("select s + 1 into root.sg.d1(s) from root.sg.d1");
+    expect(home.statements.map(({ retry }) => retry)).toEqual([false, false, true]);
+  });
+
   it("cancels through the result and through a signal", async () => {
     const home = await node();
     let gone = 0;

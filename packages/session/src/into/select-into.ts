@@ -105,9 +105,7 @@ export class SelectInto {
     const existing = await fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
     const blocks = this.#blocksOf(targets, run);
     const isRead = await readsAny(existing, sources, run);
-    // The first attempt has perhaps changed what the second would read.
-    if (isRead && request.numbering?.retry === true)
-      throw new RingtideError("OUTCOME_UNKNOWN", "this INTO writes where it reads, so it is not repeated by itself");
+    if (isRead) requireFirstAttempt(request);
     for await (const block of isRead ? await complete(blocks, query, targetBytes) : blocks) {
       query.check();
       await writer.add(block);
@@ -197,6 +195,17 @@ async function readsAny(
     if (patterns.some((pattern) => pattern.matches(nodes))) return true;
   }
   return false;
+}
+
+/** An earlier attempt has perhaps changed what this one would read. */
+function requireFirstAttempt({ numbering }: StatementRequest): void {
+  if (numbering?.retry === true)
+    throw new RingtideError("OUTCOME_UNKNOWN", "this INTO writes where it reads, so it is not repeated by itself");
+  if (numbering?.sequence === 0)
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "this INTO writes where it reads, and this client may repeat it like a query: use one of 0.3 or later",
+    );
 }
 
 /** All blocks, within the memory of the query. */
