@@ -39,7 +39,8 @@ export class StorageGroupStatements {
     { kind: _, path, ...change }: StatementOf<"createStorageGroup">,
   ): Promise<number> {
     if (change.settings !== undefined) await requireFeature(this.#cluster, "ttlOfPaths", "databases can have settings");
-    return this.#cluster.data.createStorageGroup(path, request, change);
+    const isTtlChosen = change.ttlMs !== undefined && knows(this.#cluster.metaState, "ttlOfPaths");
+    return this.#cluster.data.createStorageGroup(path, request, { ...change, ...(isTtlChosen && { isTtlChosen }) });
   }
 
   async alter(request: RequestId | undefined, statement: StatementOf<"alterStorageGroup">): Promise<number> {

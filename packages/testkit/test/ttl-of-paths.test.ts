@@ -65,6 +65,8 @@ it("a new database takes its time to live in place of the default", async () => 
     "root.d ",
     "root.d.** ",
   ]);
+  await at.sql("SET TTL TO root.f.** 1000", "CREATE DATABASE root.f WITH TTL=7000");
+  expect(await at.rows("SHOW TTL ON root.f")).toEqual(["root.f 7000"]);
   expect(await at.rows("SHOW DATABASES DETAILS root.c")).toEqual([expect.stringMatching(/^root.c 1 1 0 9 /)]);
   expect(await refusal(at.sql("ALTER DATABASE root.e WITH TTL=1"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
 });

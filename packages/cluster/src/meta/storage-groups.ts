@@ -6,9 +6,11 @@ import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
 /** What `CREATE DATABASE … WITH` says besides the time to live, by its names in upper case. It is kept, and has no effect. */
 export type StorageGroupSettings = Readonly<Record<string, number>>;
 
-/** What a command sets for a storage group. `settings` only for members that know `ttlOfPaths`. */
+/** What a command sets for a storage group. All but `ttlMs` only for members that know `ttlOfPaths`. */
 export interface StorageGroupChange {
   readonly ttlMs?: number;
+  /** `ttlMs` is a user's, and not `default_ttl`. */
+  readonly isTtlChosen?: true;
   readonly settings?: StorageGroupSettings;
 }
 
@@ -29,7 +31,7 @@ export type StorageGroupCommand =
 
 /** PATH_INVALID for a path that cannot be a storage group. */
 export function readStorageGroupCommand(fields: CommandFields): StorageGroupCommand | undefined {
-  const { kind, path, paths, number, ttlMs, reachesBelow, settings } = fields;
+  const { kind, path, paths, number, ttlMs, reachesBelow, settings, isTtlChosen } = fields;
   if (!(ttlMs === undefined || isTtl(ttlMs))) return undefined;
   const ttl = ttlMs === undefined ? {} : { ttlMs };
   switch (kind) {
@@ -37,7 +39,13 @@ export function readStorageGroupCommand(fields: CommandFields): StorageGroupComm
     case "alterStorageGroup":
       if (typeof path !== "string" || !(settings === undefined || areSettings(settings))) return undefined;
       checkPath(path);
-      return { kind, path, ...ttl, ...(settings !== undefined && { settings }) };
+      return {
+        kind,
+        path,
+        ...ttl,
+        ...(isTtlChosen === true && { isTtlChosen }),
+        ...(settings !== undefined && { settings }),
+      };
     case "setTtl":
       if (typeof path !== "string") return undefined;
       if (reachesBelow === true) splitPath(path);
@@ -154,8 +162,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
         return this.#create(command);
       case "alterStorageGroup":
         if (!this.#names.has(command.path)) return noStorageGroup(command.path);
-        if (command.ttlMs !== undefined) this.#ttls.replace(command.path, undefined);
-        return this.#change(command);
+        return this.#change({ ...command, isTtlChosen: true });
       case "setTtlOfPath":
         return this.#setTtlOfPath(command);
       case "setTtl":
@@ -182,9 +189,10 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return this.#change(command);
   }
 
-  /** What was set for `path.**` before the storage group was there stays: `default_ttl` must not take its place. */
-  #change({ path, ttlMs, settings }: { readonly path: string } & StorageGroupChange): ApplyOutcome {
-    if (ttlMs !== undefined) this.#ttls.add(path, ttlMs);
+  /** `default_ttl` does not take the place of what was set for `path.**` before the storage group was there. */
+  #change({ path, ttlMs, isTtlChosen, settings }: { readonly path: string } & StorageGroupChange): ApplyOutcome {
+    if (ttlMs !== undefined && isTtlChosen) this.#ttls.replace(path, ttlMs);
+    else if (ttlMs !== undefined) this.#ttls.add(path, ttlMs);
     if (settings !== undefined) this.#settings.set(path, { ...this.settingsOf(path), ...settings });
     return { ok: true, affected: 1 };
   }
