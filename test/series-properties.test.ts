@@ -187,6 +187,16 @@ describe("an alias", () => {
     expect(await firsts(root, "SHOW TIMESERIES root.r")).toEqual(["root.r.d.own"]);
   });
 
+  it("lets a writer of rows learn the type of its series, and fails only the row that does not fit", async () => {
+    await root.execute("CREATE ALIGNED TIMESERIES root.w.d(a(whole) INT32, b(flag) BOOLEAN)");
+    const failed: unknown[] = [];
+    const writer = root.writer({ onFailure: ({ rows }) => failed.push(...rows.map(({ time }) => time)) });
+    await writer.write("root.w.d", 1, { whole: 1 });
+    await writer.write("root.w.d", 2, { flag: "text" });
+    await writer.close();
+    expect([failed, await read("SELECT a FROM root.w.d")]).toEqual([[2], [[1]]]);
+  });
+
   it("is named when its value does not fit, and the rest of the row is written", async () => {
     const client = await iotdb("V_1_0");
     await root.execute("CREATE ALIGNED TIMESERIES root.f.d(a(wide) DOUBLE, b(flag) BOOLEAN)");

@@ -68,5 +68,6 @@ export function withAliases(error: unknown, payload: Uint8Array, schema: Aliases
   const listed = details["refused"];
   const all: readonly Record<string, unknown>[] = Array.isArray(listed) ? listed : [{ ...details, message }];
   const refused = all.flatMap((one) => Array.from(written.get(one["path"]) ?? [], (path) => ({ ...one, path })));
-  return refused.length === 0 ? error : new RingtideError(code, message, { details: { ...details, refused } });
+  if (refused[0] === undefined) return error;
+  return new RingtideError(code, message, { details: { ...details, path: refused[0].path, refused } });
 }
