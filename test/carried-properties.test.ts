@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vit
 import { restoreCluster, succeeded } from "./support/backups.ts";
 import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 import { columnOf, ExportPrograms } from "./support/export/programs.ts";
+import { IotdbClient } from "./support/iotdb-client.ts";
 import { runScript, Script, temporaryDirectory } from "./support/scripts.ts";
 
 /* Whatever copies series takes their aliases, tags, attributes and types along. */
@@ -105,6 +106,33 @@ it("a part that is restored has them, also where inserts have made its series ag
     err: expect.stringContaining(`the alias of ${top}.pump.old is left out: ALIAS_EXISTS`),
   });
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
+});
+
+it("a part that is restored has them also where clients of IoTDB gave properties that SQL lacks", SLOW, async () => {
+  const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
+  onTestFinished(() => client.close());
+  const settings = new Map(Object.entries({ loss: "SDT", compdev: "2", compressor: "x", "why?": "y" }));
+  const series = { path: `${top}.odd.s`, type: 4, encoding: 8, compression: 1, alias: "t", settings };
+  expect(await client.call("createTimeseries", { request: series })).toMatchObject({ code: 200 });
+  const words = ["--from", await backUp(), "--into", state.nodes[0]?.rpc ?? "", "-sg", `${top}.odd`];
+  expect(await runScript("restore.sh", [...words, "--as", `${top}.even`])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`a part of the properties of ${top}.even.s is left out`),
+  });
+  expect(await everything(session, `${top}.even`)).toMatch(/\.s \| t \|.*SDT \| \{"compdev":"2"\}/);
+});
+
+it("a part that is restored with another precision has the same instants in a TIMESTAMP", SLOW, async () => {
+  await session.execute(`INSERT INTO ${top}.truck(time, seen, label) VALUES (3, ${2n ** 62n}, 'too late')`);
+  const finer = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
+  const there = await sessionOf(finer);
+  const words = ["--from", await backUp(), "--into", finer.nodes[0]?.rpc ?? "", "-sg", `${top}.truck`];
+  const { code, err } = await runScript("restore.sh", words);
+  expect(await (await there.execute(`SELECT seen, label FROM ${top}.truck`)).toArray()).toEqual([
+    { time: 1000, values: [1_700_000_000_123_000n, "ä"] },
+    { time: 3000, values: [null, "too late"] },
+  ]);
+  expect([code, err.match(/\S+ is left out/g)]).toEqual([1, [`${top}.truck.seen is left out`]]);
 });
 
 it("a part that is restored below a template uses it again", SLOW, async () => {

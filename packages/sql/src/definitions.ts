@@ -26,6 +26,7 @@ export interface SeriesDefinition extends WrittenProperties {
 
 /** With how many digits some encodings of IoTDB store decimals. Ours store the value. */
 const DIGITS = "MAX_POINT_NUMBER";
+const WHOLE_NUMBER = /^\d+$/;
 const KEYS = ["DATATYPE", "ENCODING", "COMPRESSION", "COMPRESSOR", DIGITS];
 const DEADBAND_KEYS = ["LOSS", "DEADBAND", "COMPDEV", "COMPMINTIME", "COMPMAXTIME"];
 
@@ -78,7 +79,7 @@ export function pairsOf(properties: readonly Property[]): PairList {
 }
 
 function checkDigits({ text, place }: PlacedText): void {
-  if (!/^\d+$/.test(text)) throw new Fault("SQL_SEMANTIC", place, `${DIGITS} is a whole number from 0 on`);
+  if (!WHOLE_NUMBER.test(text)) throw new Fault("SQL_SEMANTIC", place, `${DIGITS} is a whole number from 0 on`);
 }
 
 function oneOf(known: readonly string[], what: string, { key, value }: Property, earlier: string | undefined): string {
@@ -87,6 +88,11 @@ function oneOf(known: readonly string[], what: string, { key, value }: Property,
   if (known.includes(name)) return name;
   const message = `unknown ${what} ${quote(value.text)}: known are ${known.join(", ")}`;
   throw new Fault("SQL_SEMANTIC", value.place, message, known);
+}
+
+/** True for a setting that Ringtide's own SQL can say. Clients of IoTDB may give a series any other. */
+export function isKnownSetting(key: string, value: string): boolean {
+  return key === DIGITS ? WHOLE_NUMBER.test(value) : DEADBAND_KEYS.includes(key);
 }
 
 /** The key of a property in upper case. Unless `takesAny`, one that means nothing here is refused. */

@@ -4,6 +4,7 @@ export { type AddToCalendar, type CalendarOptions, monthAdder } from "./calendar
 export { complete, findStatements, hasInto, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
 export type { TypeName } from "./data-types.ts";
+export { isKnownSetting } from "./definitions.ts";
 export { COMPRESSIONS, ENCODINGS, encodingsFor } from "./encodings.ts";
 export { callOf, isDevice, literalIn, selectedSeries, seriesIn, singleTime, timeIn } from "./expressions.ts";
 export {

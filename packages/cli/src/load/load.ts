@@ -125,8 +125,8 @@ export class Load {
     const { flags, session } = this.#parts;
     const [from, to] = [flags.timestampPrecision ?? file.precision ?? "ms", session.cluster.precision as Precision];
     for (const rows of all) {
-      const converted = inPrecision(rows, from, to);
-      if (converted.batch.rows < rows.batch.rows)
+      const { fitting: converted, incomplete } = inPrecision(rows, from, to);
+      if (incomplete.length > 0)
         this.#miss(
           "failed",
           `left out: rows of ${rows.device}: their times in ${from} do not fit a cluster that keeps ${to}`,

@@ -8,6 +8,7 @@ import {
   DataType,
   decodedBytesOf,
   filterRows,
+  hasBit,
   MAX_TIME,
   type Meaning,
   MIN_TIME,
@@ -47,19 +48,40 @@ export function withColumns(rows: Rows, measurements: readonly string[], columns
 
 const DIGITS: Readonly<Record<Precision, number>> = { ms: 3, us: 6, ns: 9 };
 
-/** The rows whose times neither lose digits nor become too large. */
-export function inPrecision(rows: Rows, from: Precision, to: Precision): Rows {
-  if (from === to) return rows;
+/**
+ * The rows with their times, and the values of a TIMESTAMP, in another precision. What would lose digits or become too large
+ * is left out: `incomplete` has the measurements that this concerns.
+ */
+export function inPrecision(rows: Rows, from: Precision, to: Precision) {
+  if (from === to) return { fitting: rows, incomplete: [] };
+  const { measurements, meanings, batch } = rows;
+  const times = ticksIn(batch.columns[0] as Column, from, to);
+  const columns = batch.columns.slice(1).map((column, i) => {
+    const isTime = meanings?.get(measurements[i] ?? "") === "TIMESTAMP";
+    return isTime ? ticksIn(column, from, to) : { ...column, isComplete: true };
+  });
+  const timed = { ...rows, batch: filterRows(batchOf(times.values, columns), times.present) };
+  return {
+    fitting: withColumns(timed, measurements, timed.batch.columns.slice(1)),
+    incomplete: measurements.filter((_, i) => !times.isComplete || columns[i]?.isComplete === false),
+  };
+}
+
+function ticksIn({ values, present }: Column, from: Precision, to: Precision) {
   const isFiner = DIGITS[to] > DIGITS[from];
   const factor = 10n ** BigInt(Math.abs(DIGITS[to] - DIGITS[from]));
-  const keep = new Uint8Array(presenceBytes(rows.batch.rows));
-  const times = timesOf(rows).map((time, row) => {
-    const converted = isFiner ? time * factor : time / factor;
-    const fits = isFiner ? converted >= MIN_TIME && converted <= MAX_TIME : time % factor === 0n;
-    if (fits) setBit(keep, row);
-    return converted;
+  const given = values as BigInt64Array;
+  const kept = new Uint8Array(presenceBytes(given.length));
+  let isComplete = true;
+  const converted = given.map((time, row) => {
+    if (!hasBit(present, row)) return 0n;
+    const ticks = isFiner ? time * factor : time / factor;
+    const fits = isFiner ? ticks >= MIN_TIME && ticks <= MAX_TIME : time % factor === 0n;
+    if (fits) setBit(kept, row);
+    else isComplete = false;
+    return fits ? ticks : 0n;
   });
-  return { ...rows, batch: filterRows(batchOf(times, rows.batch.columns.slice(1)), keep) };
+  return { type: DataType.INT64, values: converted, present: kept, isComplete };
 }
 
 const MAX_BYTES = 16 * 1024 * 1024;

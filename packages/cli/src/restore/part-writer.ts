@@ -16,7 +16,7 @@ import { hasProperties, upsertProperties } from "../load/properties.ts";
 import { batchOf, inPrecision, type Rows, withColumns } from "../load/rows.ts";
 import { Writer } from "../load/writer.ts";
 import { ttlsOf } from "../ttls.ts";
-import { createSeries, type RestoredSeries } from "./create-series.ts";
+import { createSeries, lostSettings, type RestoredSeries } from "./create-series.ts";
 
 interface PartWriterOptions {
   readonly session: Session;
@@ -130,12 +130,15 @@ export class PartWriter {
     const { path } = series;
     let what = path;
     try {
-      await createSeries(session, series).catch((error: unknown) => {
-        if (!hasCode(error, "SERIES_EXISTS") || !hasProperties(series)) throw error;
-        // Inserts may have made it again meanwhile.
-        what = `what the backup says of ${path}`;
-        return upsertProperties(session, path, series);
-      });
+      await createSeries(session, series).then(
+        () => this.#nameLostSettings(series),
+        (error: unknown) => {
+          if (!hasCode(error, "SERIES_EXISTS") || !hasProperties(series)) throw error;
+          // Inserts may have made it again meanwhile.
+          what = `what the backup says of ${path}`;
+          return upsertProperties(session, path, series);
+        },
+      );
     } catch (thrown) {
       // Some names only tablets can say. Their rows create them, as they did the first time.
       if (hasCode(thrown, "SERIES_EXISTS", "PATH_INVALID")) return;
@@ -144,6 +147,12 @@ export class PartWriter {
       this.#leaveOut(code === "ALIAS_EXISTS" ? `the alias of ${path}` : what, `${code}: ${message}`);
       if (code === "ALIAS_EXISTS" && series.alias !== undefined) await this.#create({ ...series, alias: undefined });
     }
+  }
+
+  #nameLostSettings(series: RestoredSeries): void {
+    const keys = lostSettings(series);
+    if (keys.length > 0)
+      this.#leaveOut(`a part of the properties of ${series.path}`, `SQL cannot say ${JSON.stringify(keys)}`);
   }
 
   async #write({ device, measurements, block, meanings: meant }: Of<"rows">): Promise<void> {
@@ -158,10 +167,9 @@ export class PartWriter {
     const columns = taken.map((i) => all.batch.columns[i + 1] as Column);
     const meanings = new Map(taken.map((i, at) => [names[at] ?? "", meant?.[i]]));
     const rows: Rows = { ...withColumns(all, names, columns), device: paths[0].device, meanings };
-    const fitting = inPrecision(rows, precision, session.cluster.precision as Precision);
-    if (fitting.batch.rows < rows.batch.rows)
-      for (const name of names)
-        this.#leaveOut(`${rows.device}.${name}`, "some of its times do not fit the cluster's precision");
+    const { fitting, incomplete } = inPrecision(rows, precision, session.cluster.precision as Precision);
+    for (const name of incomplete)
+      this.#leaveOut(`${rows.device}.${name}`, "some of its times do not fit the cluster's precision");
     if (fitting.batch.rows > 0) await this.#writer.add(fitting);
   }
 
