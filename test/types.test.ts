@@ -1,5 +1,5 @@
 import type { LocalClusterState } from "@ringtide/cli";
-import { connect, rawTabletFromArrays, type Session, sql, type WriteFailure } from "@ringtide/client";
+import { connect, rawTabletFromArrays, type Session, sql, tabletFromArrays, type WriteFailure } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Ask, throughDoor } from "./manuals/answers.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "./support/cluster.ts";
@@ -117,6 +117,15 @@ describe("queries", () => {
       "1 1999-01-02 19990102 7 <41> null 7 A",
     ],
     [
+      `SELECT CASE WHEN time = 1 THEN date ELSE CAST('2000-01-01' AS DATE) END, CASE WHEN time = 1 THEN NULL ELSE due END,
+       CASE string WHEN 'm' THEN blob WHEN 'a' THEN X'01' END FROM root.a.d1`,
+      "DATE TIMESTAMP BLOB",
+      "1 2026-12-31 null <cafe>",
+      "2 2000-01-01 1798675200000 null",
+      "3 2000-01-01 null <01>",
+      "4 2000-01-01 5 null",
+    ],
+    [
       "SELECT cast(cast(date AS INT64) + 1 AS DATE), cast(cast(string AS BLOB) AS TEXT) FROM root.a.d1 LIMIT 2",
       "DATE TEXT",
       "1 null m",
@@ -155,6 +164,7 @@ describe("queries", () => {
     ["SELECT date FROM root.a.d1 WHERE blob = 'cafe'", "cannot be compared with a text"],
     ["SELECT date FROM root.a.d1 WHERE date > '2026-02-30'", "a day such as"],
     ["SELECT date FROM root.a.d1 WHERE date > due", "cannot be compared"],
+    ["SELECT CASE WHEN time = 1 THEN due ELSE 5 END FROM root.a.d1", "CASE gives TIMESTAMP and DOUBLE"],
     ["SELECT cast(due AS DATE) FROM root.a.d1", "cannot become DATE"],
     ["INSERT INTO root.a.d1(time, date) VALUES (9, '2026-02-29')", "2026-02-29 is not a day"],
     ["INSERT INTO root.a.d1(time, date) VALUES (9, 5)", "5 is not a day"],
@@ -207,6 +217,26 @@ describe("the client library", () => {
       columns: [{ name: "date", type: "INT32", values: [20261301] }],
     } as const;
     await expect(session.insert(numbers)).rejects.toThrow("20261301 is not a day");
+  });
+
+  it("takes a Date for a TIMESTAMP, in the precision of the cluster", async () => {
+    const input = {
+      device: "root.b.dates",
+      times: [1, 2],
+      columns: [{ name: "due", type: "TIMESTAMP", values: [new Date(7), null] }],
+    } as const;
+    await session.insert(input);
+    await session.insert(rawTabletFromArrays({ ...input, times: [2, 3] }));
+    for (const make of [tabletFromArrays, rawTabletFromArrays])
+      await expect(session.insert(make({ ...input, precision: "us" }))).rejects.toThrow("converted to us");
+    const failures: WriteFailure[] = [];
+    const writer = session.writer({ onFailure: (failure) => failures.push(failure), types: { due: "TIMESTAMP" } });
+    await writer.write("root.b.dates", 3, { due: new Date(8) });
+    await writer.write("root.b.dates", 4, { other: 1, due: new Date(Number.NaN) });
+    await writer.write("root.b.dates", 5, { untold: new Date(9) });
+    await writer.close();
+    expect(failures.map(({ error }) => error.code)).toEqual(["TIME_OUT_OF_RANGE", "TYPE_MISMATCH"]);
+    expect(await lines("SELECT * FROM root.b.dates")).toEqual(["TIMESTAMP", "1 7", "2 7", "3 8"]);
   });
 
   it("writes rows with the types that it is told, or learns", async () => {

@@ -1,8 +1,8 @@
 import { RingtideError } from "@ringtide/common";
 import type { Init, RawColumn, RawTablet as RawMessage } from "@ringtide/proto";
 import { bytesOf, type Column, hasBytes, seriesTypeNamed, type Times, typedAs, typeName } from "@ringtide/tsfile";
-import { type TabletInput, valuesOf } from "./tablet.ts";
-import { type Precision, tabletTimes } from "./time.ts";
+import { arraysOf, type TabletInput } from "./tablet.ts";
+import type { Precision } from "./time.ts";
 
 /** Rows of one device that the node will encode. Make it with `rawTabletFromArrays`. */
 export class RawTablet {
@@ -25,12 +25,11 @@ export class RawTablet {
  * time to spare than the cluster. The rows take at least four times the bytes on the network.
  */
 export function rawTabletFromArrays(input: TabletInput): RawTablet {
-  const values = valuesOf(input);
+  const { times, values, madeFor } = arraysOf(input, input?.precision);
   const columns = input.columns.map(({ name, type }, i) => ({
     ...rawColumn(name, values[i] as Column),
     meaning: typedAs(seriesTypeNamed(type)).meaning ?? "",
   }));
-  const { times, madeFor } = tabletTimes(input.times, input.unit, input.precision);
   return new RawTablet(input.device, timeBytes(times), columns, madeFor);
 }
 

@@ -19,16 +19,17 @@ import {
   typeOf,
   type Value,
 } from "@ringtide/tsfile";
-import { type Precision, type TimeInput, type TimeUnit, tabletTimes } from "./time.ts";
+import { isDate, type Precision, type TimeInput, type TimeUnit, tabletTimes, ticksOf } from "./time.ts";
 
 export type { Times };
 
 /**
  * Values of one measurement, one for each row. A typed array must match the column's type; BOOLEAN takes bytes 0 and 1.
- * A DATE is `"2026-12-31"` or 20261231, a TIMESTAMP is ticks of the cluster's precision, a BLOB is a `Uint8Array`.
+ * A DATE is `"2026-12-31"` or 20261231, a TIMESTAMP is a `Date` or ticks of the cluster's precision, a BLOB is a
+ * `Uint8Array`.
  */
 export type Values =
-  | readonly (Value | Uint8Array | null | undefined)[]
+  | readonly (Value | Uint8Array | Date | null | undefined)[]
   | Uint8Array
   | Int32Array
   | BigInt64Array
@@ -84,7 +85,7 @@ export interface TabletInput {
   /** The unit of times that are no `Date`. */
   readonly unit?: TimeUnit;
   /**
-   * The precision of the cluster, `session.cluster.precision`. Give it when a time is a `Date` or has a `unit`, and the
+   * The precision of the cluster, `session.cluster.precision`. Give it when there is a `Date` or a `unit`, and the
    * cluster does not keep milliseconds. `session.insert` fills it in.
    */
   readonly precision?: Precision;
@@ -115,15 +116,14 @@ export function tabletFromArrays(input: TabletInput): Tablet {
 
 /** Like `tabletFromArrays`, for a cluster whose precision is known. */
 export function tabletFor(input: TabletInput, precision: Precision | undefined): Tablet {
-  const values = valuesOf(input);
-  const { times, madeFor } = tabletTimes(input.times, input.unit, precision);
+  const { times, values, madeFor } = arraysOf(input, precision);
   const names = input.columns.map((column) => column.name);
   const types = input.columns.map(({ type }) => seriesTypeNamed(type));
   return new Tablet(input.device, names, [...tabletBatches(times, values)], madeFor, types);
 }
 
-/** Checks an input and returns its columns. */
-export function valuesOf(input: TabletInput): Column[] {
+/** Checks an input and returns its times and columns. `madeFor`: the precision, if something was converted to it. */
+export function arraysOf(input: TabletInput, precision: Precision = "ms") {
   checkForm(input);
   const { device, times, columns } = input;
   splitPath(device);
@@ -131,7 +131,14 @@ export function valuesOf(input: TabletInput): Column[] {
   if (rows === 0 || columns.length === 0)
     throw new RingtideError("TABLET_SHAPE", `tablet of ${device}: it has ${rows} rows and ${columns.length} columns`);
   checkColumns(device, rows, columns);
-  return columns.map((column) => columnOf(device, column));
+  const values = columns.map((column) => columnOf(device, column, precision));
+  const converted = tabletTimes(times, input.unit, precision);
+  return { times: converted.times, values, madeFor: columns.some(hasDates) ? precision : converted.madeFor };
+}
+
+function hasDates({ type, values }: TabletColumn): boolean {
+  if (seriesTypeNamed(type) !== SeriesType.TIMESTAMP || !Array.isArray(values)) return false;
+  return values.some((value) => typeof value === "object" && isDate(value));
 }
 
 /** For programs without a compiler that checks types. */
@@ -167,8 +174,13 @@ function checkColumns(device: string, rows: number, columns: readonly TabletColu
   }
 }
 
-function columnOf(device: string, { name, type, values }: TabletColumn): Column {
+function columnOf(device: string, column: TabletColumn, precision: Precision): Column {
+  const { name, type, values } = column;
   try {
+    if (Array.isArray(values) && hasDates(column)) {
+      const ticks = values.map((value) => (isDate(value) ? BigInt(ticksOf(value, undefined, precision)) : value));
+      return columnFrom(DataType.INT64, ticks);
+    }
     return seriesTypeNamed(type) === SeriesType.DATE ? datesFrom(values) : columnFrom(typeOf(type), values);
   } catch (error) {
     if (!(error instanceof RingtideError)) throw error;

@@ -1,7 +1,7 @@
-import { assert, isNode, MAX_PATH_LENGTH, RingtideError, utf8Bytes } from "@ringtide/common";
-import { MAX_BLOCK_COLUMNS, type SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
+import { asRingtideError, assert, isNode, MAX_PATH_LENGTH, RingtideError, utf8Bytes } from "@ringtide/common";
+import { MAX_BLOCK_COLUMNS, SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
 import { Tablet } from "../tablet.ts";
-import { jsTime } from "../time.ts";
+import { isDate, jsTime, type Precision, ticksOf } from "../time.ts";
 import { fitValue, fixedBytes, GatheredColumn, inferredType, misfit } from "./gathered-column.ts";
 
 const LEAST_CAPACITY = 4;
@@ -19,6 +19,7 @@ export interface DeviceFacts {
   typeOf(name: string): SeriesType | undefined;
   /** Longest text that the cluster accepts, in bytes of UTF-8. */
   readonly maxTextBytes: number;
+  readonly precision: Precision;
   /** Estimate of how many rows will come. */
   readonly expectedRows: number;
 }
@@ -125,6 +126,7 @@ export class DeviceRows {
   #set(column: GatheredColumn, row: number, value: unknown): "apart" | RingtideError | undefined {
     const { name, type } = column;
     if (!column.set(row, value, this.#times.length)) {
+      if (type === SeriesType.TIMESTAMP && isDate(value)) return this.#setDate(column, row, value);
       const own = inferredType(value);
       const couldBegin = own !== undefined && own !== type && fitValue(own, value) !== undefined;
       return couldBegin && this.#facts.typeOf(name) === undefined
@@ -132,6 +134,15 @@ export class DeviceRows {
         : misfit(`${this.device}.${name}`, type, value);
     }
     return typeof value === "string" || value instanceof Uint8Array ? this.#countText(name, value) : undefined;
+  }
+
+  #setDate(column: GatheredColumn, row: number, date: Date): "apart" | RingtideError | undefined {
+    try {
+      return this.#set(column, row, ticksOf(date, undefined, this.#facts.precision));
+    } catch (error) {
+      const { code, message } = asRingtideError(error);
+      return new RingtideError(code, `${this.device}.${column.name}: ${message}`);
+    }
   }
 
   #countText(name: string, text: string | Uint8Array): RingtideError | undefined {

@@ -83,6 +83,11 @@ function dateIn(value: unknown): number | undefined {
 
 /** The error for a value that does not fit the series at `path`. Without a type, the value fits no series at all. */
 export function misfit(path: string, type: SeriesType | undefined, value: unknown): RingtideError {
+  if (value instanceof Date)
+    return new RingtideError(
+      "TYPE_MISMATCH",
+      `${path}: a Date is for a series that the writer's types name as TIMESTAMP`,
+    );
   if (type === undefined || inferredType(value) === undefined)
     return new RingtideError(
       "TYPE_MISMATCH",

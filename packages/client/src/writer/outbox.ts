@@ -142,6 +142,7 @@ interface QueueSettings {
   /** Types given by the caller, by the name of a series or by its full path. */
   readonly types: ReadonlyMap<string, SeriesType>;
   readonly maxTextBytes: number;
+  readonly precision: Precision;
   /** Memory of rows that are sent together. */
   readonly maxBytes: number;
 }
@@ -167,6 +168,10 @@ class DeviceQueue implements DeviceFacts {
 
   get maxTextBytes(): number {
     return this.#settings.maxTextBytes;
+  }
+
+  get precision(): Precision {
+    return this.#settings.precision;
   }
 
   get isEmpty(): boolean {
@@ -212,7 +217,6 @@ interface Shipment {
 
 interface DeliveryPorts {
   readonly insert: (tablets: readonly Tablet[]) => Promise<unknown>;
-  readonly precision: Precision;
   readonly acknowledged: (count: number) => void;
   /** Called for rows that were not written, or may not have been. The error says which. */
   readonly failed: (rows: DeviceRows, numbers: readonly number[], error: RingtideError) => void;
@@ -277,7 +281,7 @@ function allOf({ rows }: DeviceRows): number[] {
 async function deliverRest({ queue, rows }: Shipment, error: RingtideError, ports: DeliveryPorts, round: number) {
   const isTooLarge = error.code === "TABLET_TOO_LARGE" && rows.rows > 1;
   const hasLearnt = learn(queue, rows, error);
-  const refused = isTooLarge || hasLearnt ? [] : refusedRows(queue, rows, error, ports.precision);
+  const refused = isTooLarge || hasLearnt ? [] : refusedRows(queue, rows, error);
   if (refused.length > 0) ports.failed(rows, refused, error);
   const isRefused = new Set(refused);
   // Split by rows, not by bytes: a single row that is too large then ends up alone.
@@ -307,17 +311,12 @@ function learn(queue: DeviceQueue, rows: DeviceRows, { code, details }: Ringtide
  * The rows to blame: those with a value for the series that the error names, or with a time that the cluster refuses.
  * If there are none, all rows.
  */
-function refusedRows(
-  queue: DeviceQueue,
-  rows: DeviceRows,
-  { code, details }: RingtideError,
-  precision: Precision,
-): number[] {
+function refusedRows(queue: DeviceQueue, rows: DeviceRows, { code, details }: RingtideError): number[] {
   const column = rows.columns.find(({ name }) => details["path"] === `${queue.device}.${name}`);
   const all = allOf(rows);
   const refused = all.filter((i) => {
     if (column !== undefined) return column.has(i);
-    return code === "TIME_OUT_OF_RANGE" && isLate(rows.timeAt(i), precision);
+    return code === "TIME_OUT_OF_RANGE" && isLate(rows.timeAt(i), queue.precision);
   });
   return refused.length > 0 ? refused : all;
 }

@@ -13,8 +13,8 @@ import { type Precision, type TimeInput, type TimeUnit, ticksOf, timeIn } from "
 import type { DeviceRows, Values } from "./device-rows.ts";
 import { Outbox } from "./outbox.ts";
 
-/** A value of a row. `null` and `undefined` mean "no value". */
-export type RowValue = number | bigint | boolean | string | Uint8Array | null | undefined;
+/** A value of a row. `null` and `undefined` mean "no value". A `Date` is for a series that `types` names as TIMESTAMP. */
+export type RowValue = number | bigint | boolean | string | Uint8Array | Date | null | undefined;
 
 /** A row, as `write` takes it. */
 export interface WrittenRow {
@@ -105,9 +105,9 @@ export class RowWriter {
       // A block may hold a text up to three times, and a request holds more than one block.
       maxTextBytes: Math.floor(ports.maxWriteBytes / 3),
       maxBytes: Math.min(flushBytes, ports.maxWriteBytes / 4),
+      precision: ports.precision,
       delivery: {
         insert: ports.insert,
-        precision: ports.precision,
         acknowledged: (count) => {
           this.#counts.acknowledged += count;
         },

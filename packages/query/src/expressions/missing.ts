@@ -11,7 +11,7 @@ interface Typed {
 }
 
 /** A series that is not there has the first of these types that fits. */
-const TYPES = ["DOUBLE", "TEXT", "BOOLEAN", "INT64", "DATE", "BLOB"] as const;
+const TYPES = ["DOUBLE", "TEXT", "BOOLEAN", "INT64", "DATE", "BLOB", "TIMESTAMP"] as const;
 const TYPES_OF_CONSTANTS: Readonly<Record<Literal["kind"], TypeName>> = {
   boolean: "BOOLEAN",
   integer: "INT64",

@@ -1,5 +1,14 @@
 import { assert } from "@ringtide/common";
-import { type Column, DataType, SeriesType } from "@ringtide/tsfile";
+import {
+  type BytesType,
+  type Column,
+  DataType,
+  emptyColumn,
+  type FixedType,
+  hasBytes,
+  isBytesType,
+  storedType,
+} from "@ringtide/tsfile";
 import { type Kernel, ofColumns, type Preparation } from "./kernel.ts";
 import { doublesIn } from "./numbers.ts";
 import { hasValue, withoutUnfit } from "./presence.ts";
@@ -9,12 +18,15 @@ import { TextWriter } from "./text-writer.ts";
 /** In place of a position: no condition holds, and there is no ELSE. */
 const NO_VALUE = -1;
 
+type FixedValues = Extract<Column, { readonly type: FixedType }>["values"];
+
 /** Pairs of a condition and a value, then perhaps the value for all other rows. */
 export const caseWhen: Preparation = (inputs) => {
-  const type = inputs[1]?.type;
+  const type = inputs[1]?.type ?? DataType.DOUBLE;
+  const stored = storedType(type);
   const positions = [...inputs.keys()];
-  if (type === DataType.TEXT || type === SeriesType.STRING) return ofColumns(positions, chosenTexts);
-  if (type === DataType.BOOLEAN) return ofColumns(positions, chosenConditions);
+  if (isBytesType(stored)) return ofColumns(positions, chosenBytes(stored));
+  if (type === DataType.BOOLEAN || type !== stored) return ofColumns(positions, chosenValues(stored));
   const doubles = positions.filter((at) => isValue(at, inputs.length));
   return { ...ofColumns(positions, chosenNumbers), doubles };
 };
@@ -34,28 +46,37 @@ const chosenNumbers: Kernel = (columns, { rows }, allocate) => {
   return { type: DataType.DOUBLE, values, present: presentIn(columns, choices) };
 };
 
-const chosenConditions: Kernel = (columns, { rows }) => {
-  const choices = choicesIn(columns, rows);
-  const values = new Uint8Array(rows);
-  for (const [at, column] of columns.entries()) {
-    if (!isValue(at, columns.length)) continue;
-    assert(column.type === DataType.BOOLEAN, "a condition");
-    for (let row = 0; row < rows; row++) if (choices[row] === at) values[row] = column.values[row] as number;
-  }
-  return { type: DataType.BOOLEAN, values, present: presentIn(columns, choices) };
-};
+/** For values that all have this stored type. */
+function chosenValues(type: FixedType): Kernel {
+  return (columns, { rows }) => {
+    const choices = choicesIn(columns, rows);
+    const out = emptyColumn(type, rows);
+    const values = out.values as FixedValues;
+    for (const [at, column] of columns.entries()) {
+      if (!isValue(at, columns.length)) continue;
+      assert(column.type === type, "values of one type");
+      const from = column.values as FixedValues;
+      for (let row = 0; row < rows; row++) if (choices[row] === at) values[row] = from[row] as number | bigint;
+    }
+    return { ...out, present: presentIn(columns, choices) };
+  };
+}
 
-const chosenTexts: Kernel = (columns, { rows }) => {
-  const choices = choicesIn(columns, rows);
-  const texts = columns.map((column, at) => (isValue(at, columns.length) ? textsIn(column) : undefined));
-  const writer = new TextWriter(rows, 0);
-  for (let row = 0; row < rows; row++) {
-    const chosen = texts[choices[row] as number];
-    if (chosen !== undefined) writer.add(chosen.bytes, chosen.offsets[row], chosen.offsets[row + 1]);
-    writer.endText();
-  }
-  return writer.column(presentIn(columns, choices));
-};
+function chosenBytes(type: BytesType): Kernel {
+  return (columns, { rows }) => {
+    const choices = choicesIn(columns, rows);
+    const writer = new TextWriter(rows, 0);
+    for (let row = 0; row < rows; row++) {
+      const chosen = columns[choices[row] as number];
+      if (chosen !== undefined && hasBytes(chosen)) {
+        const { bytes, offsets } = chosen.values;
+        writer.add(bytes, offsets[row], offsets[row + 1]);
+      }
+      writer.endText();
+    }
+    return { type, values: textsIn(writer.column(undefined)), present: presentIn(columns, choices) };
+  };
+}
 
 function presentIn(columns: readonly Column[], choices: Int32Array): Column["present"] {
   const isThere = new Uint8Array(choices.length);

@@ -36,15 +36,12 @@ export const OPERATORS = {
   },
 } as const satisfies FunctionEntries;
 
-/** The values of CASE are all numbers, which become DOUBLE, all texts, or all true or false. */
+/** The values of CASE are all numbers, which become DOUBLE, all texts, or all of one other type. */
 function valueOfCase(firstPair: 0 | 1): ResultRule {
   return (types) => {
     const isValue = (at: number) => at > firstPair && ((at - firstPair) % 2 === 1 || at === types.length - 1);
     const values = types.filter((_, at) => isValue(at));
-    const other = values.find((type) => type === "DATE" || type === "TIMESTAMP" || type === "BLOB");
-    if (other !== undefined)
-      throw new RingtideError("SQL_SEMANTIC", `CASE gives numbers, texts or conditions, not ${other}: use CAST`);
-    const sorts = new Set(values.map(sortOf));
+    const sorts = new Set(values.map((type) => (type === "TIMESTAMP" ? type : sortOf(type))));
     const [sort = "DOUBLE"] = sorts;
     if (sorts.size < 2) return sort;
     throw new RingtideError("SQL_SEMANTIC", `CASE gives ${[...sorts].join(" and ")}: its values need one type`);
