@@ -1,5 +1,6 @@
-import type { LocalClusterState } from "@ringtide/cli";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { RawClient } from "./support/bad-input/raw-client.ts";
 import { endTestCluster, startTestCluster } from "./support/cluster.ts";
 import { IotdbClient } from "./support/iotdb-client.ts";
 
@@ -171,4 +172,57 @@ describe("a client of IoTDB", () => {
     for (const word of ["SET", "USING"])
       expect(await columns(`SHOW PATHS ${word} DEVICE TEMPLATE t`)).toEqual(["Paths"]);
   });
+});
+
+it("an insert of an unknown measurement makes a series of its device, and leaves the template as it is", async () => {
+  const { ask, said } = await clientOf("V_1_0");
+  for (const sql of [
+    "CREATE DATABASE root.grows",
+    "CREATE DEVICE TEMPLATE grows (a INT32)",
+    "SET DEVICE TEMPLATE grows TO root.grows",
+    "INSERT INTO root.grows.d1(time, a, more) VALUES (1, 1, true)",
+    "INSERT INTO root.grows.d2(time, more) VALUES (1, 'another type')",
+  ])
+    expect(await said(sql)).toBe("done");
+  expect((await ask(SERIES, "grows", "")).names).toEqual(["a"]);
+});
+
+it("a request about templates takes effect once, also when its repeat comes late", async () => {
+  const client = await RawClient.open(addressOf(state?.nodes[0]?.rpc ?? ""), 4712);
+  onTestFinished(() => client.close());
+  const sent: { readonly sql: string; readonly sequence: number }[] = [];
+  const first = async (...statements: string[]) => {
+    for (const sql of statements) {
+      const sequence = client.nextSequence();
+      sent.push({ sql, sequence });
+      await client.execute(sql, { sequence });
+      await client.execute(sql, { sequence, retry: true });
+    }
+  };
+  await first(
+    "CREATE TEMPLATE again (a INT32)",
+    "SET TEMPLATE again TO root.again",
+    "INSERT INTO root.again.d(time, a) VALUES (1, 1)",
+    "ALTER TEMPLATE again ADD (b TEXT)",
+    "DEACTIVATE TEMPLATE again FROM root.again.d",
+    "UNSET TEMPLATE again FROM root.again",
+    "DROP TEMPLATE again",
+  );
+  const before = sent.splice(0);
+  await first("CREATE TEMPLATE again (a DOUBLE)", "SET TEMPLATE again TO root.again");
+  await first("INSERT INTO root.again.other(time, a) VALUES (2, 2)");
+  const seen = async () => [
+    await client.execute("SHOW NODES IN TEMPLATE again"),
+    await client.execute("SHOW PATHS SET TEMPLATE again"),
+    await client.execute("SHOW TIMESERIES root.again"),
+  ];
+  const expected = await seen();
+  expect(expected.map(({ length }) => length)).toEqual([1, 1, 1]);
+  for (const { sql, sequence } of before) {
+    // UNSET and DROP look for devices before the meta group can tell that they are repeats.
+    await client.execute(sql, { sequence, retry: true }).catch((error: unknown) => {
+      expect([sql, error]).toMatchObject([expect.stringMatching(/^(UNSET|DROP)/), { code: "TEMPLATE_IN_USE" }]);
+    });
+    expect(await seen(), sql).toEqual(expected);
+  }
 });

@@ -89,9 +89,12 @@ export class TemplateChanges {
     const template = cluster.metaState.templates.named(name);
     if (template === undefined || cluster.metaState.templates.pathsOf(name).length === 0) return affected;
     await knownEverywhere(cluster, index, `template ${name} has the series`);
+    // A late repeat may meet another template of that name.
+    const names = new Set(series.map(({ measurement }) => measurement));
+    const added = { ...template, series: template.series.filter(({ measurement }) => names.has(measurement)) };
     for await (const devices of pathsFound(this.#options, devicesUsing(name, undefined))) {
       const allowed = devices.filter((device) => this.#may(session, "CREATE_TIMESERIES", device));
-      await this.#create(allowed.map((device) => [device, { ...template, series }]));
+      await this.#create(allowed.map((device) => [device, added]));
     }
     return affected;
   }
