@@ -170,7 +170,7 @@ export class AccessRules extends SelectRules {
       const listed: IToken[] = [];
       this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => listed.push(this.SUBRULE(this.privilege)) });
       const paths = this.SUBRULE(this.onPaths);
-      return this.ACTION(() => ({ privileges: privilegesIn(listed), paths }));
+      return this.ACTION(() => ({ privileges: privilegesIn(listed, paths), paths }));
     },
   );
 

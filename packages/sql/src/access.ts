@@ -42,9 +42,16 @@ export function newPasswordOf(token: IToken): string {
   return password;
 }
 
-/** The privileges that words or texts stand for, each once. */
-export function privilegesIn(tokens: readonly IToken[]): readonly Privilege[] {
+/** The privileges that words or texts stand for, each once. `paths` are those behind ON. */
+export function privilegesIn(tokens: readonly IToken[], paths: readonly string[]): readonly Privilege[] {
   const names = tokens.map(nameOfPrivilege);
+  const wide = tokens[names.findIndex((name) => name === "SYSTEM" || name === "SECURITY")];
+  if (wide !== undefined && paths.some((path) => path !== "root"))
+    throw new Fault(
+      "ACCESS_INVALID",
+      placeOf(wide),
+      `${nameOfPrivilege(wide)} holds for the whole cluster: say ON root.**`,
+    );
   const alone = names.includes("READ_DATA") || names.includes("READ") ? -1 : names.indexOf("READ_SCHEMA");
   const schema = tokens[alone];
   if (schema !== undefined)

@@ -143,6 +143,11 @@ describe.each(DIALECTS)("in the dialect %s", (dialect) => {
   });
 });
 
+it("words for the whole cluster are not granted on a part of it", () => {
+  for (const sql of ["GRANT SYSTEM ON root.a.** TO USER ada", "GRANT USER ada PRIVILEGES READ, 'security' ON root.a"])
+    expect(errorOf(() => parse(sql, MS)).code, sql).toBe("ACCESS_INVALID");
+});
+
 it("a mistake in a statement of ours stays one", () => {
   for (const sql of ["SELECT top FROM", "LOAD", "SHOW PIPELINE", "UPDATED x", "ALTER USER ada SET"])
     expect(errorOf(() => parse(sql, MS)).code, sql).toBe("SQL_SYNTAX");
