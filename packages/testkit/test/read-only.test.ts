@@ -65,3 +65,16 @@ it("expired points leave the disk of a read-only cluster", async () => {
   await at.sql("SET SYSTEM TO WRITABLE", "UNSET TTL TO root.a");
   expect(await at.rows()).toEqual([`${EPOCH_MS} root.a.fresh 1`]);
 });
+
+it("a storage group that was deleted just before loses its series", async () => {
+  const at = await backingUp({ nodes: 1 });
+  const { coordinator } = at.cluster.node(0).node?.cluster ?? expect.unreachable();
+  await at.during(
+    Promise.all([
+      coordinator.writeMeta(undefined, { kind: "deleteStorageGroups", paths: ["root.a"] }),
+      coordinator.writeMeta(undefined, { kind: "setMode", isReadOnly: true }),
+    ]),
+  );
+  await at.cluster.run(10_000);
+  expect(await at.rows("COUNT TIMESERIES")).toEqual(["0"]);
+});

@@ -1,4 +1,5 @@
 import {
+  CLUSTER_SESSION,
   Deadline,
   type GroupNumber,
   groupName,
@@ -220,8 +221,9 @@ export class DataGroup implements GroupReplica {
     // Only the check names the columns of a repeat that do not fit, and it cannot do that yet.
     if (!leaderReady && isImport(request.payload))
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
-    // The node that sends the write may have been away when the cluster became read-only.
-    requireWritable(agreed);
+    // The node that sends the write may have been away when the cluster became read-only. The cluster's own writes
+    // finish a deletion that was decided before.
+    if (request.session !== CLUSTER_SESSION) requireWritable(agreed);
     this.#requireRoom(request.payload);
     const { schema } = this.storage;
     const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
