@@ -78,6 +78,7 @@ describe("SELECT INTO", () => {
     ["i, t INTO $g.::(::) FROM root.a.* WHERE time > 2 ALIGN BY DEVICE", ["d1.t 13 three", "d2.i 14 40"]],
     ["max_value(i) + 1 INTO $g.x(m), $g.y(n) FROM root.a.* ALIGN BY DEVICE", ["x.m 0 3", "y.n 0 41"]],
     ["i INTO $g.::(::) FROM root.a.* ORDER BY i DESC LIMIT 3 ALIGN BY DEVICE", ["d1.i 2 2", "d2.i 2 20", "d2.i 14 40"]],
+    ["max_value(i) INTO $g.x(m), $g.y(n) FROM root.a.* ORDER BY DEVICE DESC ALIGN BY DEVICE", ["x.m 0 40", "y.n 0 2"]],
     ["i, -i INTO $g.${2}.a, $g.x.b FROM root.a.d2 LIMIT 1", ["d2.a 2 20", "x.b 2 -20"]],
     ["max_value(i) INTO $g.${2}.top FROM root.a.* GROUP BY ([0, 10), 10ms)", ["d1.top 0 2", "d2.top 0 20"]],
     ["count(i) INTO $g.${1}.n FROM root.a.* GROUP BY ([0, 10), 10ms), LEVEL = 1", ["a.n 0 3"]],

@@ -153,6 +153,12 @@ describe("continuous queries", () => {
     expect(await at.doctor()).toMatchObject([{ text: expect.stringContaining("its creator ann was dropped") }]);
   });
 
+  it("are refused when they name a target twice", async () => {
+    const at = await running();
+    const twice = "CREATE CQ c BEGIN SELECT count(s), sum(s) INTO root.t.c(n, n) FROM root.a.d0 GROUP BY (1h) END";
+    expect(await refusal(at.sql(twice))).toMatch(/^SQL_SEMANTIC: INTO names root.t.c.n twice/);
+  });
+
   it("wait while the cluster is read-only", async () => {
     const at = await running();
     await at.sql(counting("c"));

@@ -1,7 +1,9 @@
 import { MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
 import { Deadline, knows, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
+import { fixedTargets } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
@@ -39,7 +41,9 @@ export class ContinuousQueries {
     const order = { name, sql, dialect: dialect.name, zone, user: principal.name, created };
     const definition = this.#definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
-    const { schedule } = definition;
+    const { schedule, statement } = definition;
+    const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
+    if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
       throw new RingtideError("TIME_OUT_OF_RANGE", "the first run would read times beyond signed 64 bits");
     const salt = saltOf(principal.credential ?? "");

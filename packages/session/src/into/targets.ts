@@ -5,6 +5,7 @@ import {
   filledNodes,
   hasPlaceholder,
   type IntoDevice,
+  isDevice,
   nodesOfTarget,
   SAME,
   type SelectIntoStatement,
@@ -37,6 +38,10 @@ function semantic(message: string): RingtideError {
   return new RingtideError("SQL_SEMANTIC", message);
 }
 
+export function namedTwice(path: string): RingtideError {
+  return semantic(`INTO names ${path} twice: each column needs a series of its own`);
+}
+
 /** The targets in the order of devices and columns. SQL_SEMANTIC unless each column has one of its own. */
 export async function targetsOf(
   statement: SelectIntoStatement,
@@ -48,7 +53,7 @@ export async function targetsOf(
   for (const target of matched(statement, sources)) {
     if (pacer.isDue) await pacer.pace();
     const { path, device, isAligned } = target;
-    if (targets.has(path)) throw semantic(`INTO names ${path} twice: each column needs a series of its own`);
+    if (targets.has(path)) throw namedTwice(path);
     if (aligned.get(device) === !isAligned) throw semantic(`INTO names ${device} with ALIGNED and without`);
     targets.set(path, target);
     aligned.set(device, isAligned);
@@ -62,7 +67,9 @@ function matched({ select, into }: SelectIntoStatement, { columns, devices }: Re
     return ofSeries(into.series, into.isAligned, columns, from);
   }
   if (columns.length === 0 || devices?.length === 0) return [];
-  return devices === undefined ? byTime(into.devices, columns) : byDevice(into.devices, columns, devices);
+  if (devices === undefined) return byTime(into.devices, columns);
+  const isReversed = select.orderBy?.find(({ expression }) => isDevice(expression))?.descending === true;
+  return byDevice(into.devices, columns, isReversed ? devices.toReversed() : devices);
 }
 
 /** One series with placeholders serves all columns. */
