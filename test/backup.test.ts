@@ -100,6 +100,8 @@ describe("with one node", () => {
       "FLUSH",
       "INSERT INTO root.plant.pump(time, speed, note) VALUES (3, 30, 'it''s \\n late')",
       "DELETE FROM root.plant.pump.* WHERE time = 4",
+      "SET TTL TO root.plant 86400000",
+      "SET TTL TO root.plant.pump INF",
     ])
       await session.execute(statement);
     const [rows, series] = [
@@ -119,6 +121,8 @@ describe("with one node", () => {
     expect(await into(store, "-sg", "root.plant", "--backup", "1")).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^wrote 7 points of 4 series to root.plant, from backup 1 of /),
+      // Without the exception, the advice would delete the pump's rows.
+      err: expect.stringMatching(/SET TTL TO root.plant.pump INF\n.*SET TTL TO root.plant 86400000\n/),
     });
     expect(await rowsOf(session, "SELECT * FROM root.plant.pump WHERE time < 9")).toEqual(rows);
     expect(await rowsOf(session, "SELECT speed FROM root.plant.pump WHERE time > 2")).toEqual(["3 30", "9 90"]);
@@ -140,7 +144,7 @@ describe("with one node", () => {
     );
     expect(part).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/^root.old.pump.note is left out: TYPE_MISMATCH/),
+      err: expect.stringMatching(/^root.old.pump.note is left out: TYPE_MISMATCH/m),
     });
     expect(await rowsOf(session, "SELECT speed FROM root.old.pump")).toEqual(["2 20", "3 30"]);
     await succeeded(

@@ -1,4 +1,4 @@
-import { isPrefixPath, type Ttl, ttlsFor } from "@ringtide/common";
+import { FOREVER_MS, isPrefixPath, type Ttl, ttlsFor, ttlTopOf } from "@ringtide/common";
 import { type DeviceBlock, RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
 import type { LinkedFile } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -47,10 +47,17 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
   requireRoom(`the largest group, in ${workDirectory},`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
   fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
   for (const one of storageGroups) yield { kind: "storageGroup", path: one };
-  for (const ttl of ttlsFor(meta.ttls, path)) yield { kind: "ttl", ...ttl };
+  for (const ttl of ttlsWithin(meta.ttls, path)) yield { kind: "ttl", ...ttl };
   const takes = (series: string) => isPrefixPath(path, series) && meta.isInStorageGroup(series);
   for (const group of groups) yield* readGroup(options, fetching, group, takes);
   if (filesOf(needed).some((file) => fetching.isLost(file))) yield { kind: "loss" };
+}
+
+/** The exceptions come first: without them, the others would let more expire. */
+function ttlsWithin(ttls: readonly Ttl[], top: string): readonly Ttl[] {
+  const limits = ttlsFor(ttls, top);
+  if (limits.length === 0) return [];
+  return [...ttls.filter(({ path, ttlMs }) => ttlMs === FOREVER_MS && isPrefixPath(top, ttlTopOf(path))), ...limits];
 }
 
 async function* readGroup(

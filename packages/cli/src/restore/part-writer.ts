@@ -4,6 +4,7 @@ import {
   asRingtideError,
   assert,
   durationText,
+  FOREVER_MS,
   hasCode,
   isPrefixPath,
   type Precision,
@@ -88,8 +89,9 @@ export class PartWriter {
       : isPrefixPath(ttlTopOf(path), as)
         ? path
         : as;
-    const set = `SET TTL TO ${target.replace(/!$/, "")} ${ttlMs}`;
-    say(`${path} had a time to live of ${durationText(ttlMs)}, which is not set: ${set}`);
+    const [text, value] = ttlMs === FOREVER_MS ? ["INF", "INF"] : [durationText(ttlMs), ttlMs];
+    const set = `SET TTL TO ${target.replace(/!$/, "")} ${value}`;
+    say(`${path} had a time to live of ${text}, which is not set: ${set}`);
   }
 
   async #createStorageGroup({ path }: Of<"storageGroup">): Promise<void> {
