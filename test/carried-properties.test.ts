@@ -167,6 +167,12 @@ it("a centre gets them from an edge, and what ALTER changes later", SLOW, async 
   await arrives();
   await session.execute(`ALTER TIMESERIES ${top}.pump.speed DROP hall, '__proto__'`);
   await arrives();
+
+  await there.execute(`DELETE TIMESERIES ${top}.truck.seen`);
+  await session.execute(`INSERT INTO ${top}.truck(time, seen) VALUES (5, 5)`);
+  const seen = () => there.execute(`SHOW TIMESERIES ${top}.truck.seen`).then((result) => result.toArray());
+  await expect.poll(seen, { timeout: PATIENCE_MS, interval: 200 }).toHaveLength(1);
+  expect((await seen())[0]?.values).toContain("TIMESTAMP");
 });
 
 it("tables have the types, and a second table follows the properties", SLOW, async () => {

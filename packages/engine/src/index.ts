@@ -13,7 +13,7 @@ export {
   takeAliasesMark,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
-export { divideItem } from "./commands/divide.ts";
+export { divideItem, withOnlyColumns } from "./commands/divide.ts";
 export { beginRange, decodeItems, encodeItems, itemBytes } from "./commands/import.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";

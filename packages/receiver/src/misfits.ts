@@ -1,6 +1,6 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import { asRingtideError, isPrefixPath, type RingtideError, splitPath, splitSeries } from "@ringtide/common";
-import { type ImportItem, LAST_TICKS } from "@ringtide/engine";
+import { type ImportItem, LAST_TICKS, withOnlyColumns } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import { refusedSeries } from "@ringtide/session";
 import {
@@ -12,7 +12,6 @@ import {
   type DataType,
   type EncoderVersion,
   openBlock,
-  selectColumns,
   sliceBatch,
   typeName,
   typeOf,
@@ -126,15 +125,15 @@ export class Misfits {
     if (kept.length === 0 || rows === 0) return [];
     const left = kept.map((i) => measurements[i] as string);
     if (wider.size === 0 && rows === view.rows)
-      return kept.length === measurements.length
-        ? [item]
-        : [{ ...item, measurements: left, block: selectColumns(block, kept) }];
+      return [kept.length === measurements.length ? item : withOnlyColumns(item, kept)];
     const all = blockBatch(block);
     const columns = kept.map((i) => widen(columnAt(all, i), wider.get(i)));
     const batch: ColumnBatch = { rows: all.rows, times: all.times, columns };
     return encodeWidened(sliceBatch(batch, 0, rows), encoder).map((bytes) => ({
       ...item,
       measurements: left,
+      // What was widened is for a series that exists.
+      meanings: item.meanings && kept.map((i) => (wider.has(i) ? undefined : item.meanings?.[i])),
       block: bytes,
     }));
   }

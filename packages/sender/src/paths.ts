@@ -1,7 +1,6 @@
 import { isPrefixPath, MAX_PATH_LENGTH } from "@ringtide/common";
-import type { ImportItem } from "@ringtide/engine";
+import { type ImportItem, withOnlyColumns } from "@ringtide/engine";
 import type { CopyRefusal } from "@ringtide/proto";
-import { selectColumns } from "@ringtide/tsfile";
 import type { SenderSettings } from "./settings.ts";
 
 type PathSettings = Pick<SenderSettings, "targetPath" | "storageGroups">;
@@ -37,9 +36,8 @@ export class Paths {
     if (item.kind !== "deletion")
       for (const name of item.measurements) if (name.length > room) this.#refuseLong(`${item.device}.${name}`);
     if (kept.length === 0) return undefined;
-    const measurements = kept.map((i) => item.measurements[i] ?? "");
-    if (item.kind === "rows") return { ...item, device, measurements, block: selectColumns(item.block, kept) };
-    return { ...item, device, measurements };
+    if (item.kind === "rows") return withOnlyColumns({ ...item, device }, kept);
+    return { ...item, device, measurements: kept.map((i) => item.measurements[i] ?? "") };
   }
 
   #refuseLong(path: string): void {

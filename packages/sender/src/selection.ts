@@ -1,14 +1,6 @@
 import { isPrefixPath, type PathPattern, splitPath } from "@ringtide/common";
-import type { ImportItem, TimeRange } from "@ringtide/engine";
-import {
-  blockBatch,
-  encodeBlock,
-  knownEncoderVersion,
-  selectColumns,
-  sliceBatch,
-  type TimeVector,
-  timeAt,
-} from "@ringtide/tsfile";
+import { type ImportItem, type TimeRange, withOnlyColumns } from "@ringtide/engine";
+import { blockBatch, encodeBlock, knownEncoderVersion, sliceBatch, type TimeVector, timeAt } from "@ringtide/tsfile";
 import type { Selection } from "./range-transfer.ts";
 
 /** Chooses the rows of some series and times, with the series, and what was deleted of them. */
@@ -26,8 +18,7 @@ export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersi
       if (item.kind === "deletion") return deletionWithin({ ...item, measurements }, range);
       const block = rowsWithin(item.block, range, encoderVersion);
       if (block === undefined || kept.length === item.measurements.length) return block && { ...item, block };
-      const meanings = item.meanings && { meanings: kept.map((i) => item.meanings?.[i]) };
-      return { ...item, measurements, block: selectColumns(block, kept), ...meanings } satisfies ImportItem;
+      return withOnlyColumns({ ...item, block }, kept);
     },
   };
 }

@@ -8,7 +8,7 @@ import {
   selectColumns,
   sliceBatch,
 } from "@ringtide/tsfile";
-import type { ImportItem } from "../api.ts";
+import type { DeviceBlock, ImportItem } from "../api.ts";
 
 /** Of each row. A block has no more columns. */
 const COLUMN_ROOM = MAX_BLOCK_COLUMNS;
@@ -52,9 +52,20 @@ function divideSeries(item: ImportItem): Halves | undefined {
     const some = { place, measurements: measurements.slice(from, to) };
     if (item.kind !== "rows") return { ...item, ...some };
     const columns = some.measurements.map((_, i) => from + i);
-    return { ...item, ...some, block: selectColumns(item.block, columns) };
+    return { ...withOnlyColumns(item, columns), place };
   };
   return [part(0, middle), part(middle, measurements.length)];
+}
+
+/** The rows with these of their columns. */
+export function withOnlyColumns<Rows extends DeviceBlock>(rows: Rows, kept: readonly number[]): Rows {
+  const { measurements, block, meanings } = rows;
+  return {
+    ...rows,
+    measurements: kept.map((i) => measurements[i] as string),
+    block: selectColumns(block, kept),
+    ...(meanings && { meanings: kept.map((i) => meanings[i]) }),
+  };
 }
 
 function before({ place: { major, minor } }: ImportItem, distance: number): ImportItem["place"] {

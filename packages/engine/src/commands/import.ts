@@ -50,6 +50,8 @@ function requireNext({ feed, group }: Origin, border: Border, done: Border | und
 }
 
 const ITEM_CODES = { deletion: 1, series: 2, rows: 3, begin: 4 } as const satisfies Record<ImportItem["kind"], number>;
+/** Rows with the meanings of their columns behind the block. They make a series again that was deleted at the centre. */
+const ROWS_WITH_MEANINGS = 5;
 
 export function writeImport(writer: ByteWriter, { origin, border, cut, splits, items }: ImportCommand): void {
   writer.u53(origin.feed).u32(origin.group).u53(border.index).u53(border.name).u53(cut).u32(splits.length);
@@ -64,9 +66,12 @@ function writeItems(writer: ByteWriter, items: readonly ImportItem[]): void {
   writer.u32(items.length);
   for (const item of items) {
     const { place, device, measurements } = item;
-    writer.u8(ITEM_CODES[item.kind]).u53(place.major).u53(place.minor).text(device).u32(measurements.length);
+    const meanings = item.kind === "rows" ? item.meanings : undefined;
+    writer.u8(meanings === undefined ? ITEM_CODES[item.kind] : ROWS_WITH_MEANINGS);
+    writer.u53(place.major).u53(place.minor).text(device).u32(measurements.length);
     for (const measurement of measurements) writer.text(measurement);
     writeContent(writer, item);
+    if (meanings !== undefined) for (const i of measurements.keys()) writeExtras(writer, { meaning: meanings[i] });
   }
 }
 
@@ -95,11 +100,17 @@ function writeContent(writer: ByteWriter, item: ImportItem): void {
 const ITEM_HEAD_BYTES = 64;
 /** Of a unit of a name, at most. */
 const UNIT_BYTES = 3;
+const MEANING_BYTES = 2;
 
 /** At least what an encoded item takes. */
 export function itemBytes(item: ImportItem): number {
   const names = item.measurements.reduce((bytes, { length }) => bytes + 4 + UNIT_BYTES * length, 0);
-  const content = item.kind === "rows" ? item.block.length : item.kind === "series" ? propertyBytes(item) : 0;
+  const content =
+    item.kind === "rows"
+      ? item.block.length + MEANING_BYTES * (item.meanings?.length ?? 0)
+      : item.kind === "series"
+        ? propertyBytes(item)
+        : 0;
   return ITEM_HEAD_BYTES + UNIT_BYTES * item.device.length + names + content;
 }
 
@@ -175,6 +186,13 @@ function readItem(reader: ByteReader): ImportItem {
     }
     case ITEM_CODES.rows:
       return { ...common, kind: "rows", block: reader.bytes() };
+    case ROWS_WITH_MEANINGS:
+      return {
+        ...common,
+        kind: "rows",
+        block: reader.bytes(),
+        meanings: measurements.map(() => readExtras(reader).meaning),
+      };
     default:
       return reader.fail(`an item of kind ${code}`);
   }
