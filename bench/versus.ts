@@ -1,6 +1,6 @@
 /**
- * The queries at this build and at an earlier one, in turns: a cluster of each runs, and both have the same data.
- * `--before` names a checkout of the earlier build, with its packages installed.
+ * The queries, or with `--inserts` three kinds of inserts, at this build and at an earlier one, in turns: a cluster of each
+ * runs, and both have the same data. `--before` names a checkout of the earlier build, with its packages installed.
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -10,8 +10,9 @@ import { connect, type Session } from "@ringtide/client";
 import { flush } from "./support/checkpoint.ts";
 import { percentile, printTable, short } from "./support/figures.ts";
 import { printHeader } from "./support/header.ts";
+import { INSERTS, type Timed } from "./support/insert-cases.ts";
 import { generate, Loader, type Walks } from "./support/load.ts";
-import { type Case, casesOf } from "./support/query-cases.ts";
+import { casesOf } from "./support/query-cases.ts";
 import { inRunDirectory } from "./support/run-directory.ts";
 import { timeQuery } from "./support/timing.ts";
 import { type Pair, runBoth } from "./support/turns.ts";
@@ -25,6 +26,7 @@ const { values: flags } = parseArgs({
   options: {
     before: { type: "string" },
     dir: { type: "string", default: ".bench" },
+    inserts: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     queries: { type: "string" },
     seconds: { type: "string", default: "20" },
@@ -60,13 +62,13 @@ async function start(checkout: string, directory: string, walks: Walks): Promise
 }
 
 /** Asks both sides alternately, so that other work of the machine slows both down alike. */
-async function askBoth(sides: Pair<Side>, query: Case, forMs: number): Promise<Pair<Cost>> {
+async function askBoth(sides: Pair<Side>, query: Timed, forMs: number): Promise<Pair<Cost>> {
   const samplesMs: Pair<number>[] = [];
   const cpuSeconds = () => ({ ours: cpuSecondsOfAll(sides.ours.pids), theirs: cpuSecondsOfAll(sides.theirs.pids) });
   const before = cpuSeconds();
   const untilMs = performance.now() + forMs;
   for (let turn = 0; performance.now() < untilMs; turn++) {
-    const ask = ({ sessions }: Side) => timeQuery(sessions[turn % sessions.length] as Session, query.at(turn));
+    const ask = ({ sessions }: Side) => query.time(sessions[turn % sessions.length] as Session, turn);
     samplesMs.push(await runBoth(turn, sides, ask));
   }
   const after = cpuSeconds();
@@ -80,14 +82,14 @@ async function askBoth(sides: Pair<Side>, query: Case, forMs: number): Promise<P
   return { ours: costOf("ours"), theirs: costOf("theirs") };
 }
 
-async function compare(sides: Pair<Side>, query: Case): Promise<Cost> {
+async function compare(sides: Pair<Side>, query: Timed): Promise<Cost> {
   await askBoth(sides, query, WARM_UP_MS);
   const { ours, theirs } = await askBoth(sides, query, Number(flags.seconds) * 1000);
   return { medianMs: ours.medianMs / theirs.medianMs, cpuMs: ours.cpuMs / theirs.cpuMs };
 }
 
 /** The queries with these names. Left out: all. */
-function chosen(queries: readonly Case[], names?: readonly string[]): readonly Case[] {
+function chosen(queries: readonly Timed[], names?: readonly string[]): readonly Timed[] {
   const unknown = names?.find((name) => queries.every((query) => query.name !== name));
   if (unknown !== undefined)
     throw new Error(`no query ${unknown}: there are ${queries.map(({ name }) => name).join(", ")}`);
@@ -100,7 +102,10 @@ const meanOf = (ratios: readonly number[]) =>
 async function run(directory: string, before: string): Promise<void> {
   const header = printHeader();
   const walks = generate();
-  const queries = chosen(casesOf(walks), flags.queries?.split(","));
+  const reads = casesOf(walks).map(
+    (query): Timed => ({ name: query.name, time: (session, turn) => timeQuery(session, query.at(turn)) }),
+  );
+  const queries = chosen(flags.inserts ? INSERTS : reads, flags.queries?.split(","));
   const sides = {
     ours: await start(THIS, join(directory, "ours"), walks),
     theirs: await start(before, join(directory, "theirs"), walks),
