@@ -245,7 +245,10 @@ describe.each(seeds)("snapshots under random commands, seed %i", (seed) => {
       if (random.chance(9)) source.append("close");
       if (random.chance(4)) await source.engine.settled();
       if (random.chance(30)) await new Promise((resolve) => setImmediate(resolve));
-      if (source.engine.checkpointIndex > 0 && exports.length < 6 && random.chance(7)) {
+      // When the first checkpoint is written depends on the disk. These steps have one in any case.
+      const isDue = step % 40 === 39;
+      if (isDue && source.engine.checkpointIndex === 0) await source.closeFile();
+      if (isDue || (source.engine.checkpointIndex > 0 && exports.length < 4 && random.chance(7))) {
         const exported = snapshotOf(source);
         exported.catch(() => undefined);
         exports.push(exported);
