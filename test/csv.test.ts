@@ -108,7 +108,7 @@ it("exports with the flags of IoTDB, and runs nothing but queries", async () => 
   await succeeds("export-csv.sh", ...words, "-tf", "dd.MM.yyyy HH:mm:ss.SSS", "-tz", "+08:00");
   expect(readdirSync(`${cwd}/out`)).toEqual(["part0_0.csv", "part0_1.csv", "part1_0.csv"]);
   expect(textOf("out/part0_1.csv")).toBe("Time,root.a.d.v\n01.01.1970 08:00:00.003,3.5\n");
-  for (const sql of ["DELETE STORAGE GROUP root.a", "SELECT v INTO w FROM root.a.d"]) {
+  for (const sql of ["DELETE STORAGE GROUP root.a", "SELECT v AS as INTO w FROM root.a.d"]) {
     const refused = await run("export-csv.sh", "-td", "out", "-q", sql);
     expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("is no query") });
   }

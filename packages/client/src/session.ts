@@ -1,4 +1,13 @@
-import { asRingtideError, assert, type Clock, deferred, msText, type Random, RingtideError } from "@ringtide/common";
+import {
+  asRingtideError,
+  assert,
+  type Clock,
+  deferred,
+  hasInto,
+  msText,
+  type Random,
+  RingtideError,
+} from "@ringtide/common";
 import {
   CancelRequest,
   type DeviceBlock,
@@ -66,12 +75,9 @@ const TIMEOUT_MARGIN_MS = 1000;
  * Matches statements that only read. All others are sent with a sequence number, so that they take effect at most once.
  */
 const READS = /^[\s(]*(select|show|count|describe|explain)\b/i;
-/** Texts, quoted names and comments, or the word by which a SELECT writes. */
-const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*.*?\*\/|(?<![\w.])(into)(?![\w.])/gis;
 
 function onlyReads(sql: string): boolean {
-  if (!READS.test(sql)) return false;
-  return !/into/i.test(sql) || !Array.from(sql.matchAll(TEXTS_OR_INTO)).some(([, into]) => into !== undefined);
+  return READS.test(sql) && !hasInto(sql);
 }
 
 interface Content {

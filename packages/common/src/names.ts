@@ -137,6 +137,14 @@ export function skipBlank(text: string, from: number): number {
   return at;
 }
 
+/** Texts, quoted names and comments, or the word by which a SELECT writes. */
+const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*.*?\*\/|(?<![\w.])(into)(?![\w.])/gis;
+
+/** True when a statement has the word INTO, so that it may write although it begins with SELECT. */
+export function hasInto(sql: string): boolean {
+  return /into/i.test(sql) && Array.from(sql.matchAll(TEXTS_OR_INTO)).some(([, into]) => into !== undefined);
+}
+
 /** Pasted text may have blanks beyond ASCII, such as no-break and ideographic spaces. */
 function isSpace(text: string, at: number): boolean {
   return text.charAt(at).trim() === "";

@@ -4,7 +4,7 @@ import type { Completion } from "./ast.ts";
 import { candidatesAfter } from "./expected.ts";
 import { CALLED } from "./functions.ts";
 import { scan } from "./scan.ts";
-import { Fault, isOfferedKeyword, K, SingleValue, Word } from "./tokens.ts";
+import { Fault, isOfferedKeyword, SingleValue, Word } from "./tokens.ts";
 
 /**
  * Cuts text at the semicolons outside of strings, quoted nodes and comments. `statements` have no semicolon and are
@@ -39,12 +39,6 @@ export function findStatements(text: string): {
     }
   }
   return { statements, rest: text.slice(start) };
-}
-
-/** True when the statement has the clause INTO, so that it writes. */
-export function hasInto(statement: string): boolean {
-  const tokens = scanned(statement) ?? [];
-  return tokens.some(({ tokenType }, at) => tokenType === K.INTO && tokens[at - 1]?.tokenType !== K.AS);
 }
 
 const NOTHING: Completion = { keywords: [], path: false };

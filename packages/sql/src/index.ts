@@ -1,7 +1,7 @@
 export * from "./ast.ts";
 export { ownPath, spelledName } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, monthAdder } from "./calendar.ts";
-export { complete, findStatements, hasInto, splitStatements } from "./complete.ts";
+export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
 export type { TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";

@@ -1,5 +1,4 @@
-import { counted, RingtideError, skipBlank } from "@ringtide/common";
-import { hasInto } from "@ringtide/sql";
+import { counted, hasInto, RingtideError, skipBlank } from "@ringtide/common";
 import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
 import type { Rows } from "../shell/format.ts";
 import { shownValue, textOf } from "../shell/values.ts";

@@ -1,8 +1,8 @@
 import { homedir } from "node:os";
 import { clearScreenDown, createInterface, cursorTo, type Interface } from "node:readline";
 import type { Session } from "@ringtide/client";
-import { printable } from "@ringtide/common";
-import { hasInto, splitStatements } from "@ringtide/sql";
+import { hasInto, printable } from "@ringtide/common";
+import { splitStatements } from "@ringtide/sql";
 import { type Answer, interruption, plainAnswer } from "./answer.ts";
 import { commandOf, HELP } from "./commands.ts";
 import { completer } from "./completion.ts";
