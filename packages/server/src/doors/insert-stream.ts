@@ -124,7 +124,10 @@ export class InsertStream {
     try {
       const session = sessions.session(request.session);
       const { raw } = request;
-      const blocks = request.blocks.map((block) => ({ ...block, meanings: meaningsOf(block.device, block.meanings) }));
+      // A spread would lose the fields that were not sent: a message inherits their defaults.
+      const blocks = request.blocks.map(({ device, measurements, block, meanings }) => {
+        return { device, measurements, block, meanings: meaningsOf(device, meanings) };
+      });
       const all =
         raw.length === 0 ? blocks : [...blocks, ...(await encodeRaw(raw, clock, cluster.metaState.encoderVersion))];
       const { affected, redirect } = await sessions.insert(session, request, all, request.aligned);
