@@ -96,21 +96,21 @@ describe("properties", () => {
   });
 
   it("that cannot be are refused by name, and nothing changes", async () => {
-    await root.execute("CREATE ALIGNED TIMESERIES root.r.d(s(t) INT32 TAGS(k=v), u INT32)");
-    const alter = "ALTER TIMESERIES root.r.d.s";
+    await root.execute("CREATE ALIGNED TIMESERIES root.no.d(s(t) INT32 TAGS(k=v), u INT32)");
+    const alter = "ALTER TIMESERIES root.no.d.s";
     for (const [sql, code, words] of [
-      ["CREATE TIMESERIES root.r.d.v(t) INT32", "ALIAS_EXISTS", "alias t"],
-      ["CREATE ALIGNED TIMESERIES root.r.d(v(w) INT32, w INT32)", "SERIES_EXISTS", "root.r.d.w exists as an alias"],
-      ["CREATE TIMESERIES root.r.d.v TEXT ENCODING=RLE", "PROPERTY_INVALID", "RLE does not fit TEXT"],
-      ["CREATE TIMESERIES root.r.d.v INT32 LOSS=SDT", "DEADBAND_INVALID", "COMPDEV is missing"],
+      ["CREATE TIMESERIES root.no.d.v(t) INT32", "ALIAS_EXISTS", "alias t"],
+      ["CREATE ALIGNED TIMESERIES root.no.d(v(w) INT32, w INT32)", "SERIES_EXISTS", "root.no.d.w exists as an alias"],
+      ["CREATE TIMESERIES root.no.d.v TEXT ENCODING=RLE", "PROPERTY_INVALID", "RLE does not fit TEXT"],
+      ["CREATE TIMESERIES root.no.d.v INT32 LOSS=SDT", "DEADBAND_INVALID", "COMPDEV is missing"],
       [`${alter} UPSERT ALIAS=u TAGS(k=w)`, "ALIAS_EXISTS", "alias u"],
       [`${alter} SET k=w, other=1`, "PROPERTY_INVALID", "no tag or attribute 'other'"],
       [`${alter} ADD ATTRIBUTES big='${"x".repeat(65_536)}'`, "PROPERTY_INVALID", "at most 65536"],
       ["ALTER TIMESERIES root.nowhere.d.s DROP k", "PATH_NOT_FOUND", "root.nowhere.d.s"],
-      ["INSERT INTO root.r.d(time, s, t) VALUES (1, 1, 2)", "TABLET_SHAPE", "twice"],
+      ["INSERT INTO root.no.d(time, s, t) VALUES (1, 1, 2)", "TABLET_SHAPE", "twice"],
     ] as const)
       await expect(root.execute(sql), words).rejects.toMatchObject({ code, message: expect.stringContaining(words) });
-    expect(await propertiesOf("root.r.d.s")).toEqual(["t", { k: "v" }, null]);
+    expect(await propertiesOf("root.no.d.s")).toEqual(["t", { k: "v" }, null]);
     expect((await read("SHOW TIMESERIES root.r")).length).toBe(2);
   });
 
