@@ -111,7 +111,7 @@ describe("properties", () => {
     ] as const)
       await expect(root.execute(sql), words).rejects.toMatchObject({ code, message: expect.stringContaining(words) });
     expect(await propertiesOf("root.no.d.s")).toEqual(["t", { k: "v" }, null]);
-    expect((await read("SHOW TIMESERIES root.r")).length).toBe(2);
+    expect((await read("SHOW TIMESERIES root.no")).length).toBe(2);
   });
 
   it("drop and round no point", async () => {
