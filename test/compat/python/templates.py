@@ -1,15 +1,34 @@
-"""The calls for templates."""
+"""Templates, by SQL and by calls."""
 
 import warnings
 
-from iotdb.template.MeasurementNode import MeasurementNode
-from iotdb.template.Template import Template
 from iotdb.utils.IoTDBConstants import Compressor, TSDataType, TSEncoding
 
 import tables
 
 
 def check(session, group, steps):
+    """Client 0.13 has no calls for templates."""
+    by_sql(session, group, steps)
+    if hasattr(session, "create_schema_template"):
+        by_calls(session, group, steps)
+
+
+def by_sql(session, group, steps):
+    name, path, run = group.replace(".", "_") + "_sql", f"{group}.said_alike", session.execute_non_query_statement
+    steps.passes("create a template by SQL", run, f"CREATE SCHEMA TEMPLATE {name} (n INT32, t TEXT)")
+    steps.passes("set a template by SQL", run, f"SET SCHEMA TEMPLATE {name} TO {path}")
+    steps.passes("insert a text below a template", session.insert_str_record, f"{path}.d", 1, ["n"], ["7"])
+    steps.same("the template gave the types", "1 | 7 | null", lambda: tables.rows(session, f"SELECT n, t FROM {path}.d"))
+    steps.passes("deactivate a template by SQL", run, f"DEACTIVATE SCHEMA TEMPLATE {name} FROM {path}.d")
+    steps.passes("unset a template by SQL", run, f"UNSET SCHEMA TEMPLATE {name} FROM {path}")
+    steps.passes("drop a template by SQL", run, f"DROP SCHEMA TEMPLATE {name}")
+
+
+def by_calls(session, group, steps):
+    from iotdb.template.MeasurementNode import MeasurementNode
+    from iotdb.template.Template import Template
+
     # Client 2 advises SQL at each call.
     warnings.simplefilter("ignore", DeprecationWarning)
     name, path = group.replace(".", "_"), f"{group}.made_alike"

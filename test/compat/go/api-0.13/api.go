@@ -33,6 +33,9 @@ const (
 	SNAPPY = client.SNAPPY
 )
 
+// It names no release, so it gets the answers of 0.12.
+const namesRelease = false
+
 var newSession = client.NewSession
 
 var typeNames = map[DataType]string{

@@ -32,6 +32,8 @@ const (
 	SNAPPY = client.SNAPPY
 )
 
+const namesRelease = true
+
 var newSession = client.NewSession
 
 // done takes what a call returns: an error at most.

@@ -64,7 +64,9 @@ func (inserts Inserts) properties() {
 	steps.passes("insert by an alias",
 		done(session.InsertAlignedRecord(aligned, []string{"heat"}, []DataType{INT32}, []any{int32(7)}, 1)))
 	steps.same("read what was inserted by an alias", "1 | 7", rows(session, "SELECT s FROM "+aligned))
-	steps.same("show that it is aligned", "true", shows("SHOW DEVICES "+aligned, "| true"))
+	if namesRelease {
+		steps.same("show that it is aligned", "true", shows("SHOW DEVICES "+aligned, "| true"))
+	}
 }
 
 func (inserts Inserts) records(isAligned bool) {
