@@ -110,7 +110,14 @@ async function askIntos(sessions: readonly Session[], { seed, intos }: Round): P
         askInto(asked, { select, below: `${TARGETS}.q${at}` }, ask),
       );
       if (difference === undefined || difference === UNDECIDED) return difference;
-      throw new Error(`SQL_TEST_SEED=${seed}, with INTO: ${sqlOf(asked.question)}\n${difference}`);
+      // Most differences are those of the query itself, which can be made smaller.
+      const plain = { question: asked.question, data: asked.data };
+      const compare = async (one: Asked) => await differenceOf(one, ask);
+      const own = await compare(plain);
+      if (own === undefined || own === UNDECIDED)
+        throw new Error(`SQL_TEST_SEED=${seed}, with INTO only: ${sqlOf(asked.question)}\n${difference}`);
+      const text = await told(plain, own, { smallerThan: withSmallerQuestion, differenceOf: compare });
+      throw new Error(`SQL_TEST_SEED=${seed}: ${text}`);
     }),
   );
   const [session] = sessions as readonly [Session];

@@ -31,7 +31,8 @@ export function expectedAnswer(
   const { zone } = options;
   const answer = answerTo(asked, series, { zone, nearly, side: "inside" });
   // With GROUP BY, FILL looks around the range, too.
-  const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !question.items.some(looksAround);
+  const joinsRows = [...question.items, ...hidden.map(({ expression }) => expression)].some(looksAround);
+  const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
   const outside = (side: "before" | "after") =>
     looksOutside ? resultRows(answerTo(asked, series, { zone, nearly, side })) : [];
   const names = answer.names.map((name) => name ?? "");
