@@ -50,3 +50,11 @@ it("rows of the condition's series are no rows of the result, wherever it runs",
     expect((await other.rows(sql)).rows.map(({ time }) => time)).toEqual([1n]);
   }
 });
+
+it.each(["x NOT BETWEEN 2 AND y", "NOT (x BETWEEN y AND 0)", "NOT (time BETWEEN 2 AND y)"])(
+  "one end of %s decides where the device lacks the series of the other",
+  async (condition) => {
+    const { rows } = await cluster.rows(`SELECT x FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`);
+    expect(rows.map(({ time }) => time)).toEqual([1n]);
+  },
+);

@@ -5,6 +5,7 @@ import type { Predicate } from "../model.ts";
 export const TAKES_NULL: readonly FunctionName[] = [
   "and",
   "or",
+  "between",
   "is null",
   "case",
   "case of",
