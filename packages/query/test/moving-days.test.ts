@@ -54,3 +54,15 @@ it("a day that a zone skips has no window", async () => {
     "2012-01-01T10:00 48",
   ]);
 });
+
+it("a window of a month that moves on by hours never ends before the one before it", async () => {
+  const rows = await windows("UTC", "2024-11-29", "(2024-10-30T08:00:00, 2024-11-01T08:00:00], 1mo, 8h");
+  expect(rows.map((row) => row.slice(5, 13))).toEqual([
+    "11-30T08",
+    "11-30T16",
+    "11-30T16",
+    "11-30T16",
+    "11-30T16",
+    "12-01T00",
+  ]);
+});

@@ -233,7 +233,9 @@ function inOrder(
 ): readonly ResultRow[] {
   const staysInDevices = byDevice && !mixesDevices && orderBy.length === 1 && orderBy[0]?.by === "time";
   const keys = staysInDevices ? [{ by: "device", descending: false, nullsFirst: false }, ...orderBy] : orderBy;
-  return rows.toSorted((a, b) => {
+  // Windows of months may have the same label. The last of them comes first then.
+  const isTurned = orderBy.length === 1 && orderBy[0]?.by === "time" && orderBy[0].descending && !mixesDevices;
+  return (isTurned ? rows.toReversed() : rows).toSorted((a, b) => {
     for (const { by, descending, nullsFirst } of keys) {
       const of = (row: ResultRow) => (by === "time" ? row.time : row.values[items.indexOf(by)]);
       const order = compare(of(a) ?? null, of(b) ?? null, nullsFirst);

@@ -38,7 +38,11 @@ export function windowsOf(
     label: shift === 0n ? begin(i) : stop(i) - 1n,
   });
   const whole: Window[] = [];
-  for (let i = 0; begin(i) < to; i++) whole.push(window(i));
+  for (let i = 0; begin(i) < to; i++) {
+    const [own, earlier] = [window(i), whole.at(-1)];
+    const endsTooSoon = earlier !== undefined && own.stop < earlier.stop;
+    whole.push(endsTooSoon ? { ...own, stop: earlier.stop, label: shift === 0n ? own.label : earlier.label } : own);
+  }
   const next = whole.length;
   const isFixed = interval.months === 0 && step.months === 0;
   const isOverlapping = isFixed

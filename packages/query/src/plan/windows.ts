@@ -200,7 +200,9 @@ function listedWindows(
     // A zone that moves across the date line skips a day: its window is empty.
     if (next > begin) {
       firsts.push(begin);
-      ends.push(steps.last(window));
+      // A month from October 31 at 2:00 would end before one from October 30 at 18:00.
+      const end = steps.last(window);
+      ends.push(later(end, ends.at(-1) ?? end));
     }
     begin = next;
   }
