@@ -203,12 +203,13 @@ function filled(
     if (type === BOOLEAN || (isWhole && method === "2.5")) return null;
     return type === INT64 ? 5n : Number(method);
   }
-  const isNear = (other: bigint) => distance === undefined || (other < time ? time - other : other - time) <= distance;
-  if (before === undefined || !isNear(before.time)) return null;
+  // A window before the range can have a later time than a row whose window the range has cut.
+  const isNear = (gap: bigint) => distance === undefined || gap <= distance;
+  if (before === undefined || !isNear(time - before.time)) return null;
   if (method === "previous") return before.value;
   if (after === undefined) return null;
   if (method === "previousUntilLast") return before.value;
-  if (!isNear(after.time) || type === TEXT || type === BOOLEAN) return null;
+  if (!isNear(after.time - time) || type === TEXT || type === BOOLEAN) return null;
   // A line to or from an infinite number is infinite all the way.
   const ends = [before.value, after.value];
   if (ends.includes(Infinity) || ends.includes(-Infinity)) return Number(before.value) + Number(after.value);

@@ -187,10 +187,12 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
   if (levels === undefined) return found;
   const seriesOf = ({ inputs }: Aggregate) => (inputs[0] ?? []).flatMap(seriesTexts)[0] ?? "";
   const joined = Map.groupBy(found, (one) => atLevel(seriesOf(one), levels));
+  // `count(*)` and `count(s)` have columns of one name, and other series where `s` is an alias.
+  const mark = seriesTexts(call).some((text) => text.endsWith("*")) ? NO_ALIAS : "";
   return Array.from(joined, ([path, same]) => ({
     call,
     prefix: 0,
-    name: `${call.function}(${path})`,
+    name: `${call.function}(${path})${mark}`,
     inputs: [...new Map(same.map((one) => [seriesOf(one), one.inputs[0] ?? []])).values()],
   }));
 }
