@@ -58,3 +58,10 @@ it.each(["x NOT BETWEEN 2 AND y", "NOT (x BETWEEN y AND 0)", "NOT (time BETWEEN 
     expect(rows.map(({ time }) => time)).toEqual([1n]);
   },
 );
+
+it.each(["CASE WHEN x > 0 THEN b END", "CASE WHEN c THEN b END AND x > 0"])(
+  "no row passes %s where the device lacks all its values",
+  async (condition) => {
+    expect((await cluster.rows(`SELECT x FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`)).rows).toEqual([]);
+  },
+);

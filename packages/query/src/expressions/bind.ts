@@ -26,6 +26,13 @@ export function programFor(expression: Expression, columns: OperandColumns): Pro
   return compiledFor(expression, columns, programOf);
 }
 
+/** The same for a condition. One that has no value in any row, because series are missing, is a BOOLEAN. */
+export function conditionFor(expression: Expression, columns: OperandColumns): Program {
+  return compiledFor(expression, columns, (bound) =>
+    programOf(bound.kind === "missing" ? { kind: "missing", type: DataType.BOOLEAN } : bound),
+  );
+}
+
 /** The same with a compiler of one's own, which checks the types. */
 export function compiledFor<T>(
   expression: Expression,

@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type Column, DataType } from "@ringtide/tsfile";
-import { programFor } from "../expressions/bind.ts";
+import { conditionFor } from "../expressions/bind.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { compareColumn, type TypedComparison } from "../functions/comparisons.ts";
 import type { ExpressionLeaf } from "../model.ts";
@@ -36,7 +36,7 @@ export function expressionMasks(
     );
   }
   return Array.from(combinationsOf(lists), (columns) => {
-    const program = programFor(
+    const program = conditionFor(
       expression,
       columns.map((column) => column && { ...column, at: column.index }),
     );
