@@ -52,8 +52,8 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
   {
     name: "retry-without-its-sequence",
     file: "packages/client/src/session.ts",
-    pattern: "this.#statement(link, sql, options, sequence, retry),",
-    replacement: "this.#statement(link, sql, options, retry ? 0 : sequence, retry),",
+    pattern: "this.#statement(link, sql, options, sequence, READS",
+    replacement: "this.#statement(link, sql, options, retry ? 0 : sequence, READS",
     what: "a session sends a statement again without the number that makes it take effect once",
   },
   {
