@@ -191,6 +191,11 @@ export class ByteWriter {
     this.#view.setBigInt64(at, value, true);
     return this;
   }
+  f32(value: number): this {
+    const at = this.#reserve(4);
+    this.#view.setFloat32(at, value, true);
+    return this;
+  }
   f64(value: number): this {
     const at = this.#reserve(8);
     this.#view.setFloat64(at, value, true);
@@ -286,6 +291,9 @@ export class ByteReader {
   }
   i64(): bigint {
     return this.#view.getBigInt64(this.#take(8), true);
+  }
+  f32(): number {
+    return this.#view.getFloat32(this.#take(4), true);
   }
   f64(): number {
     return this.#view.getFloat64(this.#take(8), true);

@@ -63,6 +63,8 @@ const FEATURES = {
   exports: 3,
   /** Groups close their newest rows for a backup, and the cluster remembers the last one. */
   backups: 3,
+  /** Single rows as plain values, and one entry for those of several requests. */
+  plainRows: 3,
   /** The cluster can be read-only. */
   mode: 3,
   /** Times to live of any path, and settings of storage groups. */

@@ -42,10 +42,10 @@ export interface CheckedWrite {
 
 /**
  * The outcome of applying a command, the same on every replica. `affected` counts the inserted rows, or the series that
- * were created, deleted or got a deletion.
+ * were created, deleted or got a deletion. `declined` has the places of the plain inserts that were left out.
  */
 export type ApplyOutcome =
-  | { readonly ok: true; readonly affected: number }
+  | { readonly ok: true; readonly affected: number; readonly declined?: readonly number[] }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
 /** Points with times before `from` have expired, in the devices for which the time to live of `path` counts. */

@@ -8,13 +8,16 @@ export {
   encodeCommand,
   encodeWrittenRows,
   isImport,
+  isPlain,
   markAliasesCount,
   markPathsNest,
+  plainInsertBytes,
   takeAliasesMark,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";
 export { beginRange, decodeItems, encodeItems, itemBytes } from "./commands/import.ts";
+export { asPlainRow, blockOfRow, hasSeriesOf } from "./commands/plain-inserts.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";

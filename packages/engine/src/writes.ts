@@ -1,5 +1,5 @@
 import type { RequestId } from "@ringtide/common";
-import type { DataType, Meaning } from "@ringtide/tsfile";
+import type { DataType, Meaning, PlainRow } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { Pairs, SeriesExtras, SeriesProperties } from "./series.ts";
@@ -166,8 +166,15 @@ export interface ReplaceFileCommand {
   readonly by: FileContentIdentity | undefined;
 }
 
-/** A command of a data group's log. It takes effect as a whole or not at all. */
+/** The plain rows of one request. They take effect together, or are declined. */
+export interface PlainInsert {
+  readonly request: RequestId;
+  readonly rows: readonly PlainRow[];
+}
+
+/** A command of a data group's log. It takes effect as a whole or not at all. So does each of several plain inserts. */
 export type Command =
+  | { readonly kind: "insertPlain"; readonly inserts: readonly PlainInsert[] }
   | (Insert & { readonly kind: "insertBlocks"; readonly blocks: readonly DeviceBlock[] })
   | (Insert & { readonly kind: "insertRows"; readonly rows: readonly LooseRow[] })
   | { readonly kind: "createSeries"; readonly series: readonly SeriesDefinition[] }

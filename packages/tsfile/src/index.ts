@@ -64,6 +64,8 @@ export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
 export { mergeBatches } from "./merging.ts";
+export * from "./plain-rows.ts";
+export type { RowLayout } from "./row-layout.ts";
 export { concatBatches, filterRows, reverseBatch, sliceBatch, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
 export {

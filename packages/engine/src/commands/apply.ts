@@ -30,6 +30,7 @@ import { Creations, type NamingRules } from "../schema/creations.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
+import { insertPlain } from "./plain-inserts.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
 
 /**
@@ -244,6 +245,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
  * is the same on every replica.
  */
 export function applyCommand(state: ReplicaState, index: number, command: Command, rules: CreationRules): ApplyOutcome {
+  if (command.kind === "insertPlain") return insertPlain(state, index, command.inserts);
   try {
     return { ok: true, affected: perform(state, index, command, rules) };
   } catch (thrown) {
@@ -253,7 +255,9 @@ export function applyCommand(state: ReplicaState, index: number, command: Comman
   }
 }
 
-function perform(state: ReplicaState, index: number, command: Command, rules: CreationRules): number {
+type WholeCommand = Exclude<Command, { readonly kind: "insertPlain" }>;
+
+function perform(state: ReplicaState, index: number, command: WholeCommand, rules: CreationRules): number {
   switch (command.kind) {
     case "insertBlocks":
       return insertBlocks(state, index, command.blocks, command.isAligned ? { ...rules, isAligned: true } : rules);

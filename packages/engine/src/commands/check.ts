@@ -226,6 +226,11 @@ function* checkWrite(
       if (command.from > command.to)
         throw new RingtideError("TIME_OUT_OF_RANGE", `a range from ${command.from} to ${command.to} has no times`);
       break;
+    case "insertPlain":
+      throw new RingtideError(
+        "FRAME_MALFORMED",
+        "plain inserts are taken or declined one by one, not checked as a whole",
+      );
     case "expireData":
       throw new RingtideError("FRAME_MALFORMED", "leaders delete what has expired, and nobody asks them to");
     case "replaceFile":

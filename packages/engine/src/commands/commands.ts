@@ -1,5 +1,15 @@
 import { ByteReader, ByteWriter, type RequestId, RingtideError } from "@ringtide/common";
-import type { Command, DecodedCommand, DeviceBlock, NumberRules, SeriesDefinition, Write, WrittenRow } from "../api.ts";
+import { plainBytes, readPlainRows, writePlainRows } from "@ringtide/tsfile";
+import type {
+  Command,
+  DecodedCommand,
+  DeviceBlock,
+  NumberRules,
+  PlainInsert,
+  SeriesDefinition,
+  Write,
+  WrittenRow,
+} from "../api.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
@@ -10,6 +20,7 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
  *   an epoch, 16 = new devices are aligned, 32 = aliases count), [u53 session, u53 sequence, u53 acknowledged] if it has a request, [u53 epoch]
  *   if it has one, u8 command kind, body.
+ * Plain inserts have requests of their own: each is u8 flags, the three u53, and a list of plain rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
 const PAYLOAD_VERSION = 1;
@@ -39,6 +50,7 @@ const KIND_CODES = {
   ensureSeries: 14,
   alterSeries: 15,
   deactivateTemplate: 16,
+  insertPlain: 21,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases do not know. */
 const CREATE_EXTENDED = 13;
@@ -83,22 +95,35 @@ export function encodeWrittenRows(
 }
 
 function writeHead(writer: ByteWriter, request: RequestId | undefined, epoch: number, isAligned: boolean): ByteWriter {
-  const requestFlags = request === undefined ? 0 : request.retry ? HAS_REQUEST | IS_RETRY : HAS_REQUEST;
-  writer.u8(PAYLOAD_VERSION).u8(requestFlags | (epoch === 0 ? 0 : HAS_EPOCH) | (isAligned ? IS_ALIGNED : 0));
-  if (request !== undefined) writer.u53(request.session).u53(request.sequence).u53(request.acknowledged);
+  writer.u8(PAYLOAD_VERSION).u8(flagsOf(request) | (epoch === 0 ? 0 : HAS_EPOCH) | (isAligned ? IS_ALIGNED : 0));
+  if (request !== undefined) writeRequest(writer, request);
   return epoch === 0 ? writer : writer.u53(epoch);
+}
+
+function flagsOf(request: RequestId | undefined): number {
+  return request === undefined ? 0 : request.retry ? HAS_REQUEST | IS_RETRY : HAS_REQUEST;
+}
+
+function writeRequest(writer: ByteWriter, { session, sequence, acknowledged }: RequestId): void {
+  writer.u53(session).u53(sequence).u53(acknowledged);
 }
 
 /** Large enough if names are ASCII. So the writer seldom grows, and wastes little memory. */
 function estimateBytes(command: Command): number {
   if (command.kind === "insertRows") return estimateRowBytes(command.rows);
   let bytes = HEAD_BYTES;
+  if (command.kind === "insertPlain") return command.inserts.reduce((sum, one) => sum + plainInsertBytes(one), bytes);
   const items = command.kind === "insertBlocks" ? command.blocks : command.kind === "import" ? command.items : [];
   for (const item of items) {
     bytes += ("block" in item ? item.block.length : 0) + item.device.length + 2 * ITEM_OVERHEAD_BYTES;
     for (const measurement of item.measurements) bytes += measurement.length + 4;
   }
   return bytes;
+}
+
+/** The most bytes that an insert adds to its entry: its flags, its request, and the list of its rows. */
+export function plainInsertBytes({ rows }: Pick<PlainInsert, "rows">): number {
+  return 1 + REQUEST_BYTES + 4 + plainBytes(rows);
 }
 
 function estimateRowBytes(rows: readonly WrittenRow[]): number {
@@ -115,6 +140,9 @@ function writeBody(writer: ByteWriter, command: Command): void {
     case "insertRows":
       writer.u32(command.rows.length);
       for (const row of command.rows) writeRow(writer, row);
+      break;
+    case "insertPlain":
+      writePlainInserts(writer, command.inserts);
       break;
     case "createSeries":
       writeDefinitions(writer, command.series, false);
@@ -154,6 +182,14 @@ function writeBody(writer: ByteWriter, command: Command): void {
   }
 }
 
+function writePlainInserts(writer: ByteWriter, inserts: readonly PlainInsert[]): void {
+  writer.u32(inserts.length);
+  for (const [i, { request, rows }] of inserts.entries()) {
+    writeRequest(writer.u8(flagsOf(request)), request);
+    writePlainRows(writer, rows, inserts[i - 1]?.rows.at(-1));
+  }
+}
+
 function hasMeanings({ meanings }: DeviceBlock): boolean {
   return meanings?.some((meaning) => meaning !== undefined) === true;
 }
@@ -184,6 +220,7 @@ export function addsRows(payload: Uint8Array): boolean {
     kind === KIND_CODES.insertBlocks ||
     kind === BLOCKS_WITH_MEANINGS ||
     kind === KIND_CODES.insertRows ||
+    kind === KIND_CODES.insertPlain ||
     kind === KIND_CODES.import ||
     numbersOf(kind) !== undefined
   );
@@ -192,6 +229,11 @@ export function addsRows(payload: Uint8Array): boolean {
 /** True when the payload comes from another cluster. Does not check it either. */
 export function isImport(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === KIND_CODES.import;
+}
+
+/** True when the payload has plain inserts. Does not check it either. */
+export function isPlain(payload: Uint8Array): boolean {
+  return kindCodeOf(payload) === KIND_CODES.insertPlain;
 }
 
 function kindCodeOf(payload: Uint8Array): number | undefined {
@@ -286,6 +328,8 @@ function readBody(reader: ByteReader, kind: number): Command {
       return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithMeanings) };
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
+    case KIND_CODES.insertPlain:
+      return { kind: "insertPlain", inserts: readPlainInserts(reader) };
     case KIND_CODES.createSeries:
     case CREATE_EXTENDED:
       return { kind: "createSeries", series: readDefinitions(reader, kind === CREATE_EXTENDED) };
@@ -328,6 +372,15 @@ function readList<T>(reader: ByteReader, minBytesEach: number, readItem: (reader
   const items: T[] = [];
   for (let i = 0; i < count; i++) items.push(readItem(reader));
   return items;
+}
+
+function readPlainInserts(reader: ByteReader): PlainInsert[] {
+  const inserts: PlainInsert[] = [];
+  for (let left = reader.count(REQUEST_BYTES); left > 0; left--) {
+    const request = readRequest(reader, reader.u8()) ?? reader.fail("a plain insert without a request");
+    inserts.push({ request, rows: readPlainRows(reader, inserts.at(-1)?.rows.at(-1)) });
+  }
+  return inserts;
 }
 
 function readText(reader: ByteReader): string {

@@ -65,6 +65,8 @@ export class Model {
       case "dropStorageGroup":
         this.apply({ kind: "deleteSeries", patterns: [command.storageGroup] });
         break;
+      case "insertPlain":
+        throw new Error("plain rows are compared with blocks, in plain-inserts.test.ts");
       case "import":
         throw new Error("imports are compared with the group that they come from");
       case "replaceFile":

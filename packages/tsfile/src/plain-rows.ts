@@ -1,0 +1,174 @@
+import { ByteReader, ByteWriter, utf8Text } from "@ringtide/common";
+import { columnFromValues, valueAt } from "./columns.ts";
+import { isDate } from "./dates.ts";
+import { isReadBack, layoutOf, type RowLayout, readLayout } from "./row-layout.ts";
+import { SeriesType } from "./series-types.ts";
+import { timeAt, timesFromBigints } from "./times.ts";
+import type { ColumnBatch, Value } from "./types.ts";
+
+/*
+ * A single row as a block would have a column and statistics for each value. As a plain row it has only
+ *   text device, u32 length and bytes of its layout (none: as in the row before), i64 time, the values.
+ * A BOOLEAN is a u8, a number is as wide as its type, a text has a u32 length. A list of rows begins with a u32 count.
+ */
+
+/** One row of a device, with a value for each measurement. Rows with a null, a NaN or a BLOB travel in blocks. */
+export interface PlainRow {
+  readonly device: string;
+  readonly time: bigint;
+  readonly layout: RowLayout;
+  readonly values: readonly Value[];
+}
+
+/** The most bytes of a row. */
+const MAX_ROW_BYTES = 64 * 1024;
+/** The most bytes of the plain rows of one insert, and of one log entry: they are read without a pause. */
+export const MAX_PLAIN_BYTES = 1024 * 1024;
+/** For the same reason, an insert with more rows has blocks. */
+export const MAX_PLAIN_ROWS = 2000;
+
+/** Two lengths and the time. */
+const FIXED_BYTES = 16;
+/** A number, or the length of a text. */
+const VALUE_BYTES = 8;
+const UTF8_BYTES_PER_UNIT = 3;
+
+/** The most bytes that the rows take. */
+export function plainBytes(rows: readonly PlainRow[]): number {
+  let bytes = 0;
+  for (const { device, layout, values } of rows) {
+    bytes += FIXED_BYTES + UTF8_BYTES_PER_UNIT * device.length + layout.bytes.length + VALUE_BYTES * values.length;
+    for (const value of values) if (typeof value === "string") bytes += UTF8_BYTES_PER_UNIT * value.length;
+  }
+  return bytes;
+}
+
+/** The names of a row, and the types of its values. */
+export interface RowNames {
+  readonly device: string;
+  readonly measurements: readonly string[];
+  readonly types: readonly SeriesType[];
+}
+
+/** Undefined when the row has to travel in a block. The values have to be of the stored types. */
+export function plainRow(names: RowNames, time: bigint, values: readonly (Value | null)[]): PlainRow | undefined {
+  const { device, measurements, types } = names;
+  const layout = layoutOf(measurements, types);
+  if (layout === undefined || values.length !== types.length || !isReadBack(device)) return undefined;
+  if (!values.every((value, i): value is Value => isPlain(value, types[i] as SeriesType))) return undefined;
+  const row = { device, time, layout, values };
+  return plainBytes([row]) <= MAX_ROW_BYTES ? row : undefined;
+}
+
+function isPlain(value: Value | null, type: SeriesType): boolean {
+  if (typeof value === "string") return isReadBack(value);
+  // A JavaScript number need not keep the bits of a NaN.
+  if (typeof value === "number") return type === SeriesType.DATE ? isDate(value) : !Number.isNaN(value);
+  return value !== null;
+}
+
+/** The row of a batch that has only one. Undefined when it has to travel in a block. */
+export function onlyRowOf(names: RowNames, { rows, times, columns }: ColumnBatch): PlainRow | undefined {
+  if (rows !== 1 || times === undefined) return undefined;
+  const values = columns.map((column) => valueAt(column, 0));
+  return plainRow(names, timeAt(times, 0), values);
+}
+
+/** The reverse of `onlyRowOf`. */
+export function batchOfRow({ time, layout, values }: PlainRow): ColumnBatch {
+  const columns = layout.types.map((type, i) => columnFromValues(type, [values[i]]));
+  return { rows: 1, times: timesFromBigints([time]), columns };
+}
+
+export function encodePlainRows(rows: readonly PlainRow[]): Uint8Array {
+  const writer = new ByteWriter(4 + plainBytes(rows));
+  writePlainRows(writer, rows, undefined);
+  return writer.view();
+}
+
+/** FRAME_MALFORMED when the bytes are no list of plain rows. */
+export function decodePlainRows(bytes: Uint8Array): readonly PlainRow[] {
+  const reader = new ByteReader(bytes, "plain rows");
+  if (bytes.length > 4 + MAX_PLAIN_BYTES) reader.fail(`more than ${MAX_PLAIN_BYTES} bytes`);
+  const rows = readPlainRows(reader, undefined);
+  reader.end();
+  return rows;
+}
+
+/** `before` is the row that was written last. */
+export function writePlainRows(writer: ByteWriter, rows: readonly PlainRow[], before: PlainRow | undefined): void {
+  writer.u32(rows.length);
+  let known = before?.layout;
+  for (const { device, time, layout, values } of rows) {
+    writer.text(device);
+    if (layout === known) writer.u32(0);
+    else writer.bytes(layout.bytes);
+    known = layout;
+    writer.i64(time);
+    for (let i = 0; i < values.length; i++) writeValue(writer, layout.types[i] as SeriesType, values[i] as Value);
+  }
+}
+
+function writeValue(writer: ByteWriter, type: SeriesType, value: Value): void {
+  if (typeof value === "string") writer.text(value);
+  else if (typeof value === "bigint") writer.i64(value);
+  else if (typeof value === "boolean") writer.u8(value ? 1 : 0);
+  else if (type === SeriesType.DOUBLE) writer.f64(value);
+  else if (type === SeriesType.FLOAT) writer.f32(value);
+  else writer.u32(value);
+}
+
+/** `before` is the row that was read last. A list has at least one row. */
+export function readPlainRows(reader: ByteReader, before: PlainRow | undefined): readonly PlainRow[] {
+  const count = reader.count(FIXED_BYTES);
+  if (count === 0) reader.fail("no row");
+  const rows: PlainRow[] = [];
+  let layout = before?.layout;
+  for (let i = 0; i < count; i++) {
+    const { offset } = reader;
+    const device = reader.text();
+    const layoutBytes = reader.u32();
+    if (layoutBytes > 0) layout = readLayout(reader.raw(layoutBytes));
+    if (layout === undefined) reader.fail("a first row without a layout");
+    const time = reader.i64();
+    const values = layout.types.map((type) => readValue(reader, type));
+    if (reader.offset - offset > MAX_ROW_BYTES) reader.fail(`a row of more than ${MAX_ROW_BYTES} bytes`);
+    rows.push({ device, time, layout, values });
+  }
+  return rows;
+}
+
+function readValue(reader: ByteReader, type: SeriesType): Value {
+  switch (type) {
+    case SeriesType.DOUBLE:
+    case SeriesType.FLOAT: {
+      const value = type === SeriesType.DOUBLE ? reader.f64() : reader.f32();
+      return Number.isNaN(value) ? reader.fail("a NaN, which travels in a block") : value;
+    }
+    case SeriesType.INT32:
+      return reader.u32() | 0;
+    case SeriesType.DATE: {
+      const value = reader.u32() | 0;
+      return isDate(value) ? value : reader.fail(`${value}, which is no day`);
+    }
+    case SeriesType.INT64:
+    case SeriesType.TIMESTAMP:
+      return reader.i64();
+    case SeriesType.BOOLEAN: {
+      const value = reader.u8();
+      return value <= 1 ? value === 1 : reader.fail(`boolean ${value}`);
+    }
+    case SeriesType.TEXT:
+    case SeriesType.STRING:
+      return readText(reader);
+    case SeriesType.BLOB:
+      return reader.fail("a BLOB, which travels in a block");
+  }
+}
+
+function readText(reader: ByteReader): string {
+  const bytes = reader.bytes();
+  if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
+    reader.fail("a text with a byte order mark, which travels in a block");
+  return utf8Text(bytes);
+}
