@@ -1,4 +1,4 @@
-import { asRingtideError, type Clock, type MessageStream, RingtideError } from "@ringtide/common";
+import { asRingtideError, type Clock, type MessageStream, msText, RingtideError, type Timer } from "@ringtide/common";
 import {
   decodeMessage,
   encodeMessage,
@@ -9,9 +9,17 @@ import {
   InsertResponses,
 } from "@ringtide/proto";
 
+interface InsertStreamOptions {
+  readonly address: string;
+  readonly clock: Clock;
+  /** The longest wait for an answer. */
+  readonly requestTimeoutMs: number;
+}
+
 interface Waiting {
+  readonly untilMs: number;
   resolve(response: InsertResponse): void;
-  reject(error: RingtideError): void;
+  reject(reason: unknown): void;
 }
 
 /** Requests of this size together are sent at once: a larger message would gain nothing. */
@@ -23,17 +31,20 @@ const ENOUGH_BYTES = 64 * 1024;
  */
 export class InsertStream {
   readonly #stream: MessageStream;
-  readonly #clock: Clock;
+  readonly #options: InsertStreamOptions;
+  /** By sequence, the oldest first. */
   readonly #waiting = new Map<number, Waiting>();
+  /** Runs while inserts wait. It is not due later than the oldest of them. */
+  #timer: Timer | undefined;
   #requests: Init<InsertRequest>[] = [];
   #requestBytes = 0;
   #isScheduled = false;
   #ended: RingtideError | undefined;
 
   /** `onEnd` is called once, when this stream takes no more inserts. */
-  constructor(stream: MessageStream, clock: Clock, onEnd: () => void) {
+  constructor(stream: MessageStream, options: InsertStreamOptions, onEnd: () => void) {
     this.#stream = stream;
-    this.#clock = clock;
+    this.#options = options;
     stream.onMessage((message) => this.#answer(message));
     stream.onClose((error) => {
       this.#fail(asRingtideError(error ?? new RingtideError("NET_CLOSED", "the node ended the insert stream")));
@@ -41,14 +52,32 @@ export class InsertStream {
     });
   }
 
-  /** Has no limit of its own: the session's window bounds what is on the way. */
-  send(sequence: number, request: Init<InsertRequest>, sizeBytes: number): Promise<InsertResponse> {
+  /**
+   * Has no limit of its own: the session's window bounds what is on the way. Rejects with NET_TIMEOUT when no answer comes,
+   * and with the reason of the signal when that aborts.
+   */
+  send(
+    sequence: number,
+    request: Init<InsertRequest>,
+    sizeBytes: number,
+    signal?: AbortSignal,
+  ): Promise<InsertResponse> {
+    const answer = this.#send(sequence, request, sizeBytes);
+    if (signal === undefined) return answer;
+    const onAbort = () => this.#take(sequence)?.reject(signal.reason);
+    signal.addEventListener("abort", onAbort, { once: true });
+    return answer.finally(() => signal.removeEventListener("abort", onAbort));
+  }
+
+  #send(sequence: number, request: Init<InsertRequest>, sizeBytes: number): Promise<InsertResponse> {
+    const { clock, requestTimeoutMs } = this.#options;
     return new Promise((resolve, reject) => {
       if (this.#ended !== undefined) {
         reject(this.#ended);
         return;
       }
-      this.#waiting.set(sequence, { resolve, reject });
+      this.#waiting.set(sequence, { untilMs: clock.monotonicMs() + requestTimeoutMs, resolve, reject });
+      this.#timer ??= clock.setTimer(requestTimeoutMs, () => this.#failLate());
       this.#requests.push(request);
       this.#requestBytes += sizeBytes;
       if (this.#requestBytes >= ENOUGH_BYTES) this.#flush();
@@ -59,7 +88,7 @@ export class InsertStream {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#clock.nextTurn(() => {
+    this.#options.clock.nextTurn(() => {
       this.#isScheduled = false;
       this.#flush();
     });
@@ -73,9 +102,30 @@ export class InsertStream {
     this.#stream.write(encodeMessage(InsertRequests, { requests }));
   }
 
-  /** Drops the answer to this insert: its caller no longer waits. */
-  forget(sequence: number): void {
+  #failLate(): void {
+    const { address, clock, requestTimeoutMs } = this.#options;
+    this.#timer = undefined;
+    for (const [sequence, { untilMs }] of this.#waiting) {
+      const leftMs = untilMs - clock.monotonicMs();
+      if (leftMs > 0) {
+        this.#timer = clock.setTimer(Math.ceil(leftMs), () => this.#failLate());
+        return;
+      }
+      const message = `${address} did not answer an insert in ${msText(requestTimeoutMs)}`;
+      this.#take(sequence)?.reject(new RingtideError("NET_TIMEOUT", message));
+    }
+  }
+
+  /** Ends the wait of an insert. Undefined when it has ended before. */
+  #take(sequence: number): Waiting | undefined {
+    const waiting = this.#waiting.get(sequence);
     this.#waiting.delete(sequence);
+    if (this.#waiting.size === 0) {
+      // A timer would keep the program running.
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    }
+    return waiting;
   }
 
   /** Inserts that still wait for answers fail with NET_CLOSED. */
@@ -92,15 +142,11 @@ export class InsertStream {
       this.#stream.close(asRingtideError(error));
       return;
     }
-    for (const response of responses) {
-      this.#waiting.get(response.sequence)?.resolve(response);
-      this.#waiting.delete(response.sequence);
-    }
+    for (const response of responses) this.#take(response.sequence)?.resolve(response);
   }
 
   #fail(error: RingtideError): void {
     this.#ended = error;
-    for (const { reject } of this.#waiting.values()) reject(error);
-    this.#waiting.clear();
+    for (const sequence of this.#waiting.keys()) this.#take(sequence)?.reject(error);
   }
 }

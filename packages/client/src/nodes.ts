@@ -262,6 +262,8 @@ export class NodeLink {
   readonly calls: Connection;
   /** Until this monotonic time the node is passed over, unless all nodes are down. */
   downUntilMs = 0;
+  /** What the node said when the session was last opened there. */
+  takesPlainRows = false;
   readonly #inserts: Connection;
   readonly #settings: LinkSettings;
   #opening: Promise<OpenSessionResponse> | undefined;
@@ -304,6 +306,7 @@ export class NodeLink {
     const opened = decodeMessage(OpenSessionResponse, answer, "answer to open session");
     if (opened.protocol < CLIENT_PROTOCOL.min || opened.protocol > CLIENT_PROTOCOL.max)
       throw new RingtideError("UNSUPPORTED", `${this.address} speaks protocol ${opened.protocol}: update the client`);
+    this.takesPlainRows = opened.takesPlainRows;
     return opened;
   }
 
@@ -317,7 +320,9 @@ export class NodeLink {
   /** The stream for inserts. A new one replaces a broken one. */
   insertStream(): InsertStream {
     if (this.#stream === undefined) {
-      const stream: InsertStream = new InsertStream(this.#inserts.duplex("Insert"), this.#settings.clock, () => {
+      const { clock, requestTimeoutMs } = this.#settings;
+      const options = { address: this.address, clock, requestTimeoutMs };
+      const stream: InsertStream = new InsertStream(this.#inserts.duplex("Insert"), options, () => {
         if (this.#stream === stream) this.#stream = undefined;
       });
       this.#stream = stream;

@@ -1,32 +1,11 @@
-import {
-  asRingtideError,
-  assert,
-  type Clock,
-  deferred,
-  hasInto,
-  msText,
-  type Random,
-  RingtideError,
-} from "@ringtide/common";
-import {
-  CancelRequest,
-  type DeviceBlock,
-  ExecuteRequest,
-  encodeMessage,
-  errorFromWire,
-  type Init,
-  type InsertRequest,
-  type InsertResponse,
-  type NodeAddress,
-  type OpenSessionResponse,
-  type RawTablet as RawMessage,
-} from "@ringtide/proto";
-import { type LargeText, longestText, NEWEST_ENCODER_VERSION, writeTooLarge } from "@ringtide/tsfile";
-import { LeaderHints, type LinkSettings, type NodeLink, NodePool, withRetries } from "./nodes.ts";
-import { RawTablet } from "./raw-tablet.ts";
+import { asRingtideError, assert, type Clock, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
+import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
+import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
+import { type Insertable, Inserts } from "./inserts.ts";
+import { type LinkSettings, type NodeLink, NodePool, withRetries } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
+import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
-import { Tablet, type TabletInput, tabletFor } from "./tablet.ts";
 import { type Precision, precisionOf } from "./time.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
 
@@ -47,9 +26,6 @@ export interface InsertOptions {
   readonly aligned?: boolean;
 }
 
-/** Rows of one device: a tablet, or the input of `tabletFromArrays`. */
-export type Insertable = Tablet | RawTablet | TabletInput;
-
 /** What the node reported about the cluster when the session opened. */
 export type ClusterInfo = Pick<
   OpenSessionResponse,
@@ -62,7 +38,6 @@ export interface SessionSettings extends LinkSettings {
   readonly retryTimeoutMs: number;
 }
 
-const MAX_HINTS = 100_000;
 /**
  * The longest that a call may last. The node enforces the query's time limit, and does not count the time in which it
  * waits for the reader of the result.
@@ -80,29 +55,13 @@ function onlyReads(sql: string): boolean {
   return READS.test(sql) && !hasInto(sql);
 }
 
-interface Content {
-  readonly blocks: readonly DeviceBlock[];
-  readonly raw: readonly Init<RawMessage>[];
-}
-
-/** The part of an insert that all its attempts share. */
-interface Insertion extends Content {
-  readonly sequence: number;
-  readonly sizeBytes: number;
-  /** The first device. The insert is sent to the leader of its group. */
-  readonly device: string;
-  readonly signal: AbortSignal | undefined;
-  readonly aligned: boolean;
-}
-
 /** A session with the cluster. Make it with `connect`. */
 export class Session {
   readonly #settings: SessionSettings;
   readonly #pool: NodePool;
-  readonly #hints = new LeaderHints(MAX_HINTS);
   readonly #sequences = new Sequences();
   #opened: OpenSessionResponse | undefined;
-  #window = new Window(1, 1);
+  #inserts: Inserts | undefined;
   #lastStatement = 0;
   #closed = false;
   readonly #writers = new Set<RowWriter>();
@@ -131,7 +90,7 @@ export class Session {
 
   #welcome(opened: OpenSessionResponse): void {
     this.#opened = opened;
-    this.#window = new Window(opened.insertWindowRequests, opened.insertWindowBytes);
+    this.#inserts = new Inserts(this.#settings.session, this.#sequences, opened);
     for (const node of opened.nodes) this.#pool.add(node.address);
   }
 
@@ -238,76 +197,8 @@ export class Session {
     options: InsertOptions = {},
   ): Promise<{ readonly affected: number }> {
     const policy = this.#policy(options.signal);
-    const all = (Array.isArray(tablets) ? tablets : [tablets]).map((rows) => encoded(rows, this.#precision));
-    const device = all[0]?.device;
-    if (device === undefined) return { affected: 0 };
-    const sizeBytes = all.reduce((sum, tablet) => sum + tablet.sizeBytes, 0);
-    const content = contentOf(all);
-    if (sizeBytes > this.cluster.maxWriteBytes)
-      throw writeTooLarge(sizeBytes, this.cluster.maxWriteBytes, longestTextOf(content.blocks, content.raw));
-    const window = this.#window;
-    await window.enter(sizeBytes);
-    const sequence = this.#sequences.next();
-    const insertion = {
-      sequence,
-      sizeBytes,
-      device,
-      signal: options.signal,
-      aligned: options.aligned === true,
-      ...content,
-    };
-    try {
-      return await withRetries(policy, {
-        preferred: () => this.#hints.get(device),
-        attempt: (link, retry) => this.#insert(link, insertion, retry),
-        failed: (link) => {
-          if (this.#hints.get(device) === link.address) this.#hints.forget(device);
-        },
-        hasEffect: true,
-      });
-    } finally {
-      this.#sequences.answered(sequence);
-      window.leave(sizeBytes);
-    }
-  }
-
-  async #insert(link: NodeLink, insertion: Insertion, retry: boolean): Promise<{ readonly affected: number }> {
-    const { session } = this.#settings;
-    const { sequence, blocks, raw, aligned } = insertion;
-    const request = { session, sequence, acknowledged: this.#sequences.acknowledged, retry, blocks, raw, aligned };
-    const response = await this.#answered(link, request, insertion);
-    this.#follow(insertion.device, response.redirect, link);
-    if (response.error !== null) throw errorFromWire(response.error);
-    return { affected: response.affected };
-  }
-
-  /** Sends an insert and waits for the answer, at most `requestTimeoutMs`. */
-  async #answered(
-    link: NodeLink,
-    request: Init<InsertRequest>,
-    { sequence, sizeBytes, signal }: Insertion,
-  ): Promise<InsertResponse> {
-    const stream = link.insertStream();
-    const { clock, requestTimeoutMs } = this.#settings;
-    const { promise: given, reject } = deferred<never>();
-    const onAbort = (): void => reject(signal?.reason);
-    const timer = clock.setTimer(requestTimeoutMs, () =>
-      reject(
-        new RingtideError("NET_TIMEOUT", `${link.address} did not answer an insert in ${msText(requestTimeoutMs)}`),
-      ),
-    );
-    signal?.addEventListener("abort", onAbort, { once: true });
-    try {
-      return await Promise.race([stream.send(sequence, request, sizeBytes), given]);
-    } finally {
-      timer.cancel();
-      signal?.removeEventListener("abort", onAbort);
-      stream.forget(sequence);
-    }
-  }
-
-  #follow(device: string, redirect: NodeAddress | null, link: NodeLink): void {
-    if (redirect !== null && redirect.address !== link.address) this.#hints.set(device, redirect.address);
+    assert(this.#inserts !== undefined, "a session is open before it is used");
+    return await this.#inserts.insert(Array.isArray(tablets) ? tablets : [tablets], policy, options.aligned === true);
   }
 
   /**
@@ -343,104 +234,5 @@ export class Session {
     if (this.#closed) return;
     this.#closed = true;
     await Promise.all(this.#pool.links.map((link) => link.close()));
-  }
-}
-
-/** Programs without types may pass anything. What holds no rows must fail, not count as an empty insert. */
-function encoded(rows: Insertable, precision: Precision): Tablet | RawTablet {
-  if (!(rows instanceof Tablet || rows instanceof RawTablet)) return tabletFor(rows, precision);
-  if (rows.precision === undefined || rows.precision === precision) return rows;
-  throw new RingtideError(
-    "TIME_OUT_OF_RANGE",
-    `tablet of ${rows.device}: its times were converted to ${rows.precision}, the cluster keeps ${precision}: make it with precision: session.cluster.precision`,
-  );
-}
-
-function contentOf(tablets: readonly (Tablet | RawTablet)[]): Content {
-  const blocks: DeviceBlock[] = [];
-  const raw: Init<RawMessage>[] = [];
-  for (const tablet of tablets) {
-    if (tablet instanceof RawTablet) raw.push(tablet.message);
-    else
-      for (const block of tablet.blocks)
-        blocks.push({ device: tablet.device, measurements: tablet.measurements, block, meanings: tablet.meanings });
-  }
-  return { blocks, raw };
-}
-
-/** The longest text of an insert. It is the likely reason when the insert is too large. */
-function longestTextOf(blocks: readonly DeviceBlock[], raw: readonly Init<RawMessage>[]): LargeText | undefined {
-  let longest = longestText(blocks);
-  for (const { device, columns = [] } of raw)
-    for (const { name, texts = [] } of columns)
-      for (const { length } of texts)
-        if (length > (longest?.sizeBytes ?? 0)) longest = { series: `${device}.${name}`, sizeBytes: length };
-  return longest;
-}
-
-/**
- * Bounds the inserts on the way, by their number and their bytes. Waiting inserts enter in the order in which they
- * asked.
- */
-class Window {
-  readonly #maxRequests: number;
-  readonly #maxBytes: number;
-  #requests = 0;
-  #bytes = 0;
-  #waiting: { readonly sizeBytes: number; readonly enter: () => void }[] = [];
-
-  constructor(maxRequests: number, maxBytes: number) {
-    this.#maxRequests = maxRequests;
-    this.#maxBytes = maxBytes;
-  }
-
-  /** Waits for a place and takes it. A request larger than the whole window is sent alone. */
-  async enter(sizeBytes: number): Promise<void> {
-    if (this.#waiting.length > 0 || !this.#hasRoom(sizeBytes))
-      await new Promise<void>((enter) => this.#waiting.push({ sizeBytes, enter }));
-    else this.#take(sizeBytes);
-  }
-
-  leave(sizeBytes: number): void {
-    this.#requests--;
-    this.#bytes -= sizeBytes;
-    for (let first = this.#waiting[0]; first && this.#hasRoom(first.sizeBytes); first = this.#waiting[0]) {
-      this.#waiting.shift();
-      this.#take(first.sizeBytes);
-      first.enter();
-    }
-  }
-
-  #hasRoom(sizeBytes: number): boolean {
-    if (this.#requests === 0) return true;
-    return this.#requests < this.#maxRequests && this.#bytes + sizeBytes <= this.#maxBytes;
-  }
-
-  #take(sizeBytes: number): void {
-    this.#requests++;
-    this.#bytes += sizeBytes;
-  }
-}
-
-/** Numbers a session's requests from 1 on, and knows the number up to which all are answered. */
-export class Sequences {
-  #last = 0;
-  #floor = 0;
-  readonly #answeredAbove = new Set<number>();
-
-  next(): number {
-    return ++this.#last;
-  }
-
-  /** All requests up to and including this number are answered. */
-  get acknowledged(): number {
-    return this.#floor;
-  }
-
-  /** Call when the caller has its answer or has given up: the request will not be sent again. */
-  answered(sequence: number): void {
-    assert(sequence > this.#floor && sequence <= this.#last, "a sequence is answered once");
-    this.#answeredAbove.add(sequence);
-    while (this.#answeredAbove.delete(this.#floor + 1)) this.#floor++;
   }
 }

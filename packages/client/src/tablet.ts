@@ -1,5 +1,6 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import {
+  batchOfRow,
   blobColumn,
   type Column,
   type ColumnBatch,
@@ -8,6 +9,8 @@ import {
   DataType,
   encodeBlock,
   firstNonDate,
+  onlyRowOf,
+  type PlainRow,
   parseDate,
   SeriesType,
   type SeriesTypeName,
@@ -48,13 +51,13 @@ export class Tablet {
   readonly measurements: readonly string[];
   /** By column: DATE, TIMESTAMP, STRING, or empty. No entries when all are empty. */
   readonly meanings: readonly string[];
-  readonly blocks: readonly Uint8Array[];
   /** Number of rows that will be written. Of rows with the same time, only one is counted. */
   readonly rows: number;
-  /** Size of all blocks together. */
-  readonly sizeBytes: number;
+  /** The only row, if it can be sent without a block. */
+  readonly plainRow: PlainRow | undefined;
   /** The precision to which times were converted. Undefined when they were given in the cluster's precision. */
   readonly precision: Precision | undefined;
+  #blocks: readonly Uint8Array[] | undefined;
 
   constructor(
     device: string,
@@ -68,9 +71,22 @@ export class Tablet {
     this.device = device;
     this.precision = precision;
     this.measurements = measurements;
-    this.blocks = batches.map((batch) => encodeBlock(batch));
+    const [first, second] = batches;
+    const isSingle = first !== undefined && second === undefined && types.length === measurements.length;
+    this.plainRow = isSingle ? onlyRowOf({ device, measurements, types }, first) : undefined;
+    // The arrays belong to the caller, who may change them afterwards.
+    if (this.plainRow === undefined) this.#blocks = batches.map((batch) => encodeBlock(batch));
     this.rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
-    this.sizeBytes = this.blocks.reduce((sum, block) => sum + block.length, 0);
+  }
+
+  get blocks(): readonly Uint8Array[] {
+    this.#blocks ??= this.plainRow === undefined ? [] : [encodeBlock(batchOfRow(this.plainRow))];
+    return this.#blocks;
+  }
+
+  /** Size of all blocks together. */
+  get sizeBytes(): number {
+    return this.blocks.reduce((sum, block) => sum + block.length, 0);
   }
 }
 

@@ -3,7 +3,7 @@ import { checkBlock, openBlock, timeAt, valueAt } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { type Tablet, type TabletColumn, type Times, tabletFromArrays } from "../src/index.ts";
 import { LeaderHints } from "../src/nodes.ts";
-import { Sequences } from "../src/session.ts";
+import { Sequences } from "../src/sequences.ts";
 
 const device = "root.sg.d1";
 

@@ -4,7 +4,7 @@ import { createDisk } from "@ringtide/common/node";
 import { type Command, type DeviceBlock, decodeCommand } from "@ringtide/engine";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import { type DecodedEntry, readLogDirectory } from "@ringtide/raftlog";
-import { openBlock } from "@ringtide/tsfile";
+import { openBlock, type RowLayout, typeName } from "@ringtide/tsfile";
 import { countText } from "./text.ts";
 
 export interface LogEntriesOptions {
@@ -51,6 +51,10 @@ function summaryOf(command: Command | MetaCommand): string {
     }
     case "insertRows":
       return `${command.kind} ${countText(command.rows.length, "row")} of ${listText(command.rows.map(({ device }) => device))}`;
+    case "insertPlain": {
+      const rows = command.inserts.flatMap((insert) => insert.rows);
+      return `${command.kind} ${countText(rows.length, "row")} of ${listText(rows.map(({ device }) => device))}`;
+    }
     case "createSeries":
     case "ensureSeries":
       return `${command.kind} ${listText(command.series.map(({ path }) => path))}`;
@@ -83,9 +87,14 @@ function jsonOf(value: object): string {
   return JSON.stringify(value, (key, part: unknown) => {
     if (key === "credential") return "not shown";
     if (typeof part === "bigint") return String(part);
+    if (key === "layout") return layoutFacts(part as RowLayout);
     if (part instanceof Map) return Object.fromEntries(part);
     return part instanceof Object && "block" in part ? blockFacts(part as DeviceBlock) : part;
   });
+}
+
+function layoutFacts({ measurements, types }: RowLayout): object {
+  return { measurements, types: types.map((type) => typeName(type)) };
 }
 
 /** Rows are encoded, so only their number and times are shown. */

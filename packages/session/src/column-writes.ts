@@ -1,14 +1,31 @@
 import type { Written } from "@ringtide/cluster";
 import { type Clock, type RequestId, yieldTurn } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
-import { type Column, castColumn, type EncoderVersion, encodeBlock, tabletBatches, typeName } from "@ringtide/tsfile";
+import {
+  type Column,
+  castColumn,
+  type EncoderVersion,
+  encodeBlock,
+  MAX_PLAIN_ROWS,
+  type PlainRow,
+  plainRow,
+  seriesTypeOf,
+  tabletBatches,
+  typeName,
+  valueAt,
+} from "@ringtide/tsfile";
 import { type RefusedSeries, writePartially } from "./partial-writes.ts";
+
+/** Rows that have their types. */
+export type Encoded =
+  | { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] }
+  | { readonly kind: "plain"; readonly rows: readonly PlainRow[] };
 
 interface ColumnWriteOptions {
   readonly clock: Clock;
   readonly encoderVersion: EncoderVersion;
   readonly castsNumbers: boolean;
-  readonly write: (blocks: readonly DeviceBlock[], request: RequestId) => Promise<Written>;
+  readonly write: (what: Encoded, request: RequestId) => Promise<Written>;
   readonly nextRequest: () => RequestId;
 }
 
@@ -38,7 +55,7 @@ export interface ColumnsWritten {
 }
 
 /**
- * Writes rows as blocks. Columns that their series cannot take are left out, and named in the result. Where `castsNumbers`,
+ * Writes rows as blocks, or as plain rows. Columns that their series cannot take are left out, and named in the result. Where `castsNumbers`,
  * numbers become those of a wider type if the series has one.
  */
 export async function writeColumns(
@@ -56,7 +73,7 @@ export async function writeColumns(
   const { result } = await writePartially(
     rows,
     without,
-    async (part, request) => write(await encode(part, clock, encoderVersion), request),
+    async (part, request) => write(asPlain(part) ?? (await encode(part, clock, encoderVersion)), request),
     nextRequest,
   );
   return { result, refused };
@@ -102,17 +119,28 @@ class Misfits {
   }
 }
 
+/** Undefined unless each part is a single row that needs no block. */
+function asPlain(parts: readonly DeviceRows[]): Encoded | undefined {
+  if (parts.length > MAX_PLAIN_ROWS) return undefined;
+  const rows: PlainRow[] = [];
+  for (const { device, measurements, times, columns, meanings } of parts) {
+    if (times.length !== 1) return undefined;
+    const types = columns.map(({ type }, i) => seriesTypeOf({ type, meaning: meanings?.[i] }));
+    const values = columns.map((column) => valueAt(column, 0));
+    const row = plainRow({ device, measurements, types }, times[0] as bigint, values);
+    if (row === undefined) return undefined;
+    rows.push(row);
+  }
+  return { kind: "plain", rows };
+}
+
 /** Gives the main loop a turn after each block. */
-async function encode(
-  rows: readonly DeviceRows[],
-  clock: Clock,
-  encoderVersion: EncoderVersion,
-): Promise<readonly DeviceBlock[]> {
+async function encode(rows: readonly DeviceRows[], clock: Clock, encoderVersion: EncoderVersion): Promise<Encoded> {
   const blocks: DeviceBlock[] = [];
   for (const { device, measurements, times, columns, meanings } of rows)
     for (const batch of tabletBatches(times, columns)) {
       if (blocks.length > 0) await yieldTurn(clock);
       blocks.push({ device, measurements, meanings, block: encodeBlock(batch, encoderVersion) });
     }
-  return blocks;
+  return { kind: "blocks", blocks };
 }

@@ -1,14 +1,15 @@
 import { ROOT_USER, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
-import type { DeviceBlock, WrittenRow } from "@ringtide/engine";
+import type { WrittenRow } from "@ringtide/engine";
 import { parseInTurns, type Statement } from "@ringtide/sql";
+import { type PlainRow, plainBytes } from "@ringtide/tsfile";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
 import type { Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
-import { type ColumnsWritten, type SentRows, writeColumns } from "./column-writes.ts";
+import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
@@ -24,6 +25,10 @@ import { TemplateChanges } from "./templates/changes.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
+
+function namesOf({ device, layout }: PlainRow) {
+  return { device, measurements: layout.measurements };
+}
 
 /** Sessions, statements and inserts of a node. Every door translates its protocol to these calls. */
 export class SessionService {
@@ -178,26 +183,23 @@ export class SessionService {
     return execute(statement, { ...this.#executors, session, request, now });
   }
 
-  insert(session: Session, numbering: Numbering | undefined, blocks: readonly DeviceBlock[], isAligned = false) {
-    return this.#insertBlocks(session, session.request(numbering), blocks, isAligned);
+  insert(session: Session, numbering: Numbering | undefined, rows: Encoded, isAligned = false) {
+    return this.#insert(session, session.request(numbering), rows, isAligned);
   }
 
-  #insertBlocks(
-    session: Session,
-    request: RequestId | undefined,
-    blocks: readonly DeviceBlock[],
-    isAligned = false,
-  ): Promise<Written> {
+  #insert(session: Session, request: RequestId | undefined, what: Encoded, isAligned: boolean): Promise<Written> {
     const { principal } = session;
     const { rights, limits } = this.#guard;
-    const missing = () => rights.missingForSeries(principal.name, blocks);
+    const named = what.kind === "blocks" ? what.blocks : what.rows.map(namesOf);
+    const missing = () => rights.missingForSeries(principal.name, named);
     const write = () => {
-      const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", blocks);
-      return this.#options.cluster.data.write({ kind: "blocks", blocks, isAligned, aliasesCount }, request);
+      const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", named);
+      return this.#options.cluster.data.write({ ...what, isAligned, aliasesCount }, request);
     };
     // Most inserts need no more than this.
     if (!limits.limitsCalls && missing() === undefined) return write();
-    const bytes = blocks.reduce((sum, { block }) => sum + block.length, 0);
+    const bytes =
+      what.kind === "plain" ? plainBytes(what.rows) : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
     return rights.require(principal, missing, "an insert").then(() => this.#guard.limited(session, bytes, write));
   }
 
@@ -213,7 +215,7 @@ export class SessionService {
       clock,
       encoderVersion: cluster.metaState.encoderVersion,
       castsNumbers: session.dialect.writes.castsNumbers,
-      write: (blocks, request) => this.#insertBlocks(session, request, blocks, isAligned),
+      write: (what, request) => this.#insert(session, request, what, isAligned),
       nextRequest: () => session.nextRequest(),
     });
   }

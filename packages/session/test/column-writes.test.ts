@@ -24,8 +24,8 @@ async function write(want: string, castsNumbers: boolean) {
     clock: systemClock,
     encoderVersion: NEWEST_ENCODER_VERSION,
     castsNumbers,
-    write: async (blocks, request) => {
-      written.push([request, blocks]);
+    write: async (what, request) => {
+      written.push([request, what.kind === "blocks" ? what.blocks : []]);
       if (written.length > 1) return { affected: 2, redirect: undefined };
       const details = { path: "root.g.d.b", have: "INT32", want };
       throw new RingtideError("TYPE_MISMATCH", `root.g.d.b is ${want}`, { details });

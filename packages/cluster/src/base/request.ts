@@ -42,4 +42,6 @@ export interface GroupRequest {
 export interface Applied {
   readonly index: number;
   readonly affected: number;
+  /** The places of the plain inserts that were left out. */
+  readonly declined?: readonly number[] | undefined;
 }

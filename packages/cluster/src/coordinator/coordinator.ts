@@ -160,6 +160,17 @@ export class Coordinator {
     }
   }
 
+  /** Makes one attempt with a payload that has its own requests, at the leader that this node knows. */
+  writeOnce(group: GroupNumber, payload: Uint8Array, deadline: Deadline): Promise<Applied> {
+    const leader = this.leaderOf(group);
+    if (leader === 0) return Promise.reject(new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`));
+    return this.#requestAt(
+      leader,
+      { group, kind: RequestKind.WRITE, session: 0, sequence: 0, payload },
+      deadline.leftMs,
+    );
+  }
+
   /** Throws `refusal` when too much waits already. A write of any size may wait alone. */
   async #waitForRoom(bytes: number, pauseMs: number, refusal: RingtideError): Promise<void> {
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > MAX_WAITING_BYTES) throw refusal;
@@ -319,7 +330,7 @@ export class Coordinator {
  * The error for the caller. The last attempt may have failed without effect, for example because there was no leader.
  * That says nothing about an earlier attempt with an unknown outcome.
  */
-function unresolved(error: RingtideError, mayHaveArrived: boolean): RingtideError {
+export function unresolved(error: RingtideError, mayHaveArrived: boolean): RingtideError {
   if (!mayHaveArrived || !error.spec.outcomeKnown || error.spec.judges !== undefined) return error;
   return new RingtideError("WRITE_TIMEOUT", `an attempt may have taken effect; the last one failed: ${error.message}`, {
     cause: error,

@@ -6,7 +6,6 @@ import {
   inTurns,
   knows,
   type NodeId,
-  type PathPattern,
   type RequestId,
   RingtideError,
   requireKnownNames,
@@ -15,25 +14,21 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import {
-  type AlterSeriesCommand,
+  blockOfRow,
   type Command,
   checkPayload,
   type DeviceBlock,
   decodeWrite,
-  type EnsureSeriesCommand,
   type Expired,
   encodeCommand,
   encodeWrittenRows,
   fitRows,
-  type ImportCommand,
   isExtended,
   markAliasesCount,
-  type NumberRules,
-  type SeriesDefinition,
+  type SchemaView,
   takeAliasesMark,
-  type WrittenRow,
 } from "@ringtide/engine";
-import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
+import { type LargeText, longestText, MIN_TIME, type PlainRow, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
@@ -42,47 +37,14 @@ import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import type { Coordinator } from "./coordinator.ts";
+import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
 import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
+import { PlainBatches } from "./plain-batches.ts";
+import { PlainWrites } from "./plain-writes.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
 import { sumOf } from "./sum-of-writes.ts";
-
-interface ByAlias {
-  /** True when the writer has rights on the whole of each device. Only then an alias stands for its series. */
-  readonly aliasesCount?: boolean;
-}
-
-interface InsertOptions extends ByAlias {
-  /** True when the devices that the insert creates are aligned. It has no effect until all nodes know that word. */
-  readonly isAligned?: boolean;
-}
-
-/** A write for devices. Each group that has some of them takes its part by itself, as a whole or not at all. */
-export type DeviceWrite =
-  | (InsertOptions & { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] })
-  | (InsertOptions & { readonly kind: "rows"; readonly rows: readonly WrittenRow[]; readonly numbers?: NumberRules })
-  | { readonly kind: "series"; readonly series: readonly SeriesDefinition[] }
-  | EnsureSeriesCommand
-  | (ByAlias & AlterSeriesCommand)
-  /** Needs no request: each group knows what it has of the range. Send the next part once this one has its answer. */
-  | ImportCommand;
-
-/** A deletion of all that patterns match. Times are inclusive. */
-export type PatternDeletion = ByAlias &
-  (
-    | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
-    /** The series that devices have from a template, or from any. Counts devices. */
-    | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
-    | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint }
-  );
-
-/** What a write has done. */
-export interface Written {
-  readonly affected: number;
-  /** The node that would take the next write for these devices without a detour. Undefined: this node, or nobody knows. */
-  readonly redirect: NodeId | undefined;
-}
 
 export interface DataRouterParts {
   readonly self: NodeId;
@@ -93,6 +55,7 @@ export interface DataRouterParts {
   readonly coordinator: Pick<
     Coordinator,
     | "write"
+    | "writeOnce"
     | "writeDeadline"
     | "otherTable"
     | "leaderOf"
@@ -101,6 +64,8 @@ export interface DataRouterParts {
     | "flush"
     | "compactFiles"
   >;
+  /** The schema of this node's replica. Undefined: it has none. */
+  readonly schemaOf: (group: GroupNumber) => SchemaView | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
   readonly expiry: { hidden(): readonly Expired[] };
@@ -124,6 +89,16 @@ interface OfDevice {
   readonly measurements: readonly string[];
 }
 
+type CommandWrite = Exclude<DeviceWrite, { readonly kind: "plain" }>;
+
+interface PerGroupOptions<T> {
+  readonly isOnce?: boolean;
+  /** False for what needs no storage group. */
+  readonly creates?: (item: T) => boolean;
+  /** Default: after the write time-out. */
+  readonly deadline?: Deadline | undefined;
+}
+
 /** What goes to one group. */
 interface GroupWrite {
   readonly group: GroupNumber;
@@ -142,39 +117,55 @@ interface GroupWrite {
 export class DataRouter {
   readonly #parts: DataRouterParts;
   readonly #storageGroups: NewStorageGroups;
+  readonly #plain: PlainWrites;
   /** The last time that this node gave to a row. */
   #lastTime = MIN_TIME;
 
   constructor(parts: DataRouterParts) {
     this.#parts = parts;
     this.#storageGroups = new NewStorageGroups(parts);
+    this.#plain = new PlainWrites({
+      ...parts,
+      batches: new PlainBatches(parts),
+      redirectFor: (group) => this.#redirectFor(group),
+      longWay: (what, request, deadline) => this.#writeCommands(what, request, deadline),
+    });
   }
 
-  async write(given: DeviceWrite, request: RequestId | undefined): Promise<Written> {
-    requireWritable(this.#parts.metaState);
-    const what = knows(this.#parts.metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
+  write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
+    return this.#plain.write(what, request) ?? this.#writeCommands(what, request);
+  }
+
+  async #writeCommands(sent: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
+    const { metaState, clock } = this.#parts;
+    requireWritable(metaState);
+    const given: CommandWrite =
+      sent.kind === "plain"
+        ? { ...sent, kind: "blocks", blocks: await inTurns(clock, this.#blocksOf(sent.rows)) }
+        : sent;
+    const what = knows(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "an insert without blocks");
         const isAligned = this.#isAligned(what);
-        return this.#perGroup(request, what.blocks, (blocks) =>
-          this.#byAlias(what, commandEncoder({ kind: "insertBlocks", blocks, isAligned })),
-        );
+        const encoderOf = (blocks: readonly DeviceBlock[]) =>
+          this.#byAlias(what, commandEncoder({ kind: "insertBlocks", blocks, isAligned }));
+        return this.#perGroup(request, what.blocks, encoderOf, { deadline });
       }
       case "rows":
-        return this.#writeRows(request, what);
+        return this.#writeRows(request, what, deadline);
       case "series":
-        if (what.series.some(isExtended)) this.#requireProperties();
+        if (what.series.some(isExtended)) await this.#requireProperties();
         return this.#perGroup(request, what.series.map(withNames), (series) =>
           commandEncoder({ kind: "createSeries", series }),
         );
       case "ensureSeries":
-        this.#requireProperties();
+        await this.#requireProperties();
         return this.#perGroup(request, what.series.map(withNames), (series) => commandEncoder({ ...what, series }), {
           isOnce: what.existing === "keep",
         });
       case "alterSeries":
-        this.#requireProperties();
+        await this.#requireProperties();
         return this.#perGroup(request, [withNames(what)], () => this.#byAlias(what, commandEncoder(what)), {
           creates: () => false,
         });
@@ -191,8 +182,17 @@ export class DataRouter {
     }
   }
 
+  *#blocksOf(rows: readonly PlainRow[]): Generator<void, readonly DeviceBlock[]> {
+    const blocks: DeviceBlock[] = [];
+    for (const row of rows) {
+      blocks.push(blockOfRow(row, this.#parts.metaState.encoderVersion));
+      yield;
+    }
+    return blocks;
+  }
+
   /** UNSUPPORTED for what the earlier types cannot do. */
-  async #withEarlierTypes(what: DeviceWrite): Promise<DeviceWrite> {
+  async #withEarlierTypes(what: CommandWrite): Promise<CommandWrite> {
     const isLater =
       what.kind === "blocks"
         ? what.blocks.some(blockHasBlobs)
@@ -216,21 +216,20 @@ export class DataRouter {
     return (request, epoch) => markAliasesCount(encode(request, epoch));
   }
 
-  #requireProperties(): void {
-    if (!knows(this.#parts.metaState, "seriesProperties"))
-      throw new RingtideError(
-        "UNSUPPORTED",
-        "series can have properties and templates once all nodes have this version",
-      );
+  #requireProperties(): Promise<void> {
+    return requireFeature(this.#parts, "seriesProperties", "series can have properties and templates");
   }
 
-  #writeRows(request: RequestId | undefined, what: Extract<DeviceWrite, { kind: "rows" }>): Promise<Written> {
+  #writeRows(
+    request: RequestId | undefined,
+    what: Extract<DeviceWrite, { kind: "rows" }>,
+    deadline: Deadline | undefined,
+  ): Promise<Written> {
     const { rows, numbers = "exact" } = what;
     const isAligned = this.#isAligned(what);
-    if (knows(this.#parts.metaState, "writtenRows"))
-      return this.#perGroup(request, rows, (part) =>
-        this.#byAlias(what, (as, epoch) => encodeWrittenRows(as, part, epoch, numbers, isAligned)),
-      );
+    const encoderOf = (part: typeof rows) =>
+      this.#byAlias(what, (as, epoch) => encodeWrittenRows(as, part, epoch, numbers, isAligned));
+    if (knows(this.#parts.metaState, "writtenRows")) return this.#perGroup(request, rows, encoderOf, { deadline });
     const timed = rows.map((row) => ({ ...row, time: row.time ?? this.#ownTime() }));
     return this.#perGroup(request, timed, (part) => commandEncoder({ kind: "insertRows", rows: part }));
   }
@@ -252,7 +251,7 @@ export class DataRouter {
       throw new RingtideError("UNSUPPORTED", "such a path cannot be deleted before all nodes have this version");
     const patterns = what.patterns.map(({ text }) => text);
     requireKnownNames(metaState.clusterVersion, () => patterns);
-    if (what.kind === "template") this.#requireProperties();
+    if (what.kind === "template") await this.#requireProperties();
     const encode = this.#byAlias(what, commandEncoder(deletionCommand(what, patterns)));
     const deadline = coordinator.writeDeadline();
     const send = (groups: readonly GroupNumber[], as: RequestId | undefined): Promise<number> => {
@@ -319,9 +318,9 @@ export class DataRouter {
     request: RequestId | undefined,
     items: readonly T[],
     encoderOf: (items: readonly T[]) => Encode,
-    /** `creates`: false for what needs no storage group. */
-    { isOnce = false, creates = () => true }: { isOnce?: boolean; creates?: (item: T) => boolean } = {},
+    options: PerGroupOptions<T> = {},
   ): Promise<Written> {
+    const { isOnce = false, creates = () => true } = options;
     const { metaState, coordinator } = this.#parts;
     const names = () => items.flatMap(({ device, measurements }) => [device, ...measurements]);
     requireKnownNames(metaState.clusterVersion, names);
@@ -332,7 +331,7 @@ export class DataRouter {
       for (const part of parts.values()) await this.#checkNew(this.#encode(request, encoderOf(part)));
       await Promise.all(orphans.map(({ device }) => this.#storageGroups.createFor(device)));
     }
-    const deadline = coordinator.writeDeadline();
+    const deadline = options.deadline ?? coordinator.writeDeadline();
     const send = (some: readonly T[], as: RequestId | undefined): Promise<number> => {
       const { table } = metaState;
       const writes = Array.from(this.#byGroup(some), ([group, part]) =>

@@ -13,6 +13,7 @@ import {
   addsRows,
   type CheckedWrite,
   isImport,
+  isPlain,
   type ReplicaStorage,
   recoded,
   type SplitPart,
@@ -49,6 +50,7 @@ import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites } from "./leader-writes.ts";
+import { siftPlain } from "./plain-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 
@@ -218,19 +220,28 @@ export class DataGroup implements GroupReplica {
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
-    // Only the check names the columns of a repeat that do not fit, and it cannot do that yet.
-    if (!leaderReady && isImport(request.payload))
+    // Only the check names the columns of a repeat that do not fit, and it cannot do that yet. Nor can it sift rows.
+    if (!leaderReady && (isImport(request.payload) || isPlain(request.payload)))
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
     // The node that sends the write may have been away when the cluster became read-only. The cluster's own writes
     // finish a deletion that was decided before.
     if (request.session !== CLUSTER_SESSION) requireWritable(agreed);
     this.#requireRoom(request.payload);
+    if (isPlain(request.payload)) return this.#writePlain(request.payload, timeoutMs);
     const { schema } = this.storage;
     const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
     if (named === request.payload) return this.#checkAndPropose(request, leaderReady, timeoutMs);
     return this.#checkAndPropose({ ...request, payload: named }, leaderReady, timeoutMs).catch((error: unknown) => {
       throw withAliases(error, request.payload, schema);
     });
+  }
+
+  async #writePlain(sent: Uint8Array, timeoutMs: number): Promise<Applied> {
+    const { schema, appliedIndex } = this.storage;
+    const sifted = siftPlain(sent, schema, this.#parts.agreed.templates);
+    this.#requireSlots(sifted);
+    if (sifted.taken.length === 0) return sifted.answer({ index: appliedIndex, affected: 0 });
+    return sifted.answer(await this.#writes.proposePlain(sifted, timeoutMs));
   }
 
   async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
@@ -275,7 +286,7 @@ export class DataGroup implements GroupReplica {
   }
 
   /** Refuses early what would be refused when it is applied. */
-  #requireSlots({ epoch }: CheckedWrite): void {
+  #requireSlots({ epoch }: Pick<CheckedWrite, "epoch">): void {
     const { storage, isSplitting } = this;
     if (epoch < storage.epoch || (epoch === storage.epoch && isSplitting))
       throw new RingtideError("SLOT_NOT_OWNED", `${groupName(this.group)} has split`);

@@ -35,6 +35,7 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { growingDevices, type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
+import type { Sifted } from "./plain-inserts.ts";
 
 interface LeaderWritesParts {
   readonly raft: RaftGroup;
@@ -57,6 +58,9 @@ interface LeaderWritesParts {
 type Wait = (deadline: Deadline) => Promise<unknown>;
 
 type Sent = Pick<GroupRequest, "session" | "sequence" | "payload">;
+
+/** What later writes have to know of one that is on its way to the log. */
+type Effects = Pick<CheckedWrite, "spans" | "creates" | "deletes">;
 
 /** A write that waits for an entry checks this often whether the replica still leads. */
 const LOOK_AGAIN_MS = 500;
@@ -109,6 +113,13 @@ export class LeaderWrites {
       if (forTemplate !== undefined)
         write = await inTurns(clock, storage().check(request.payload, true, agreed.writeRules));
     }
+  }
+
+  /** Plain inserts wait for nothing: where their series change before them in the log, they are declined. */
+  proposePlain({ taken, payload }: Sifted, timeoutMs: number): Promise<Applied> {
+    this.#requireLeader();
+    const spans = taken.flatMap(({ rows }) => rows.map(({ device, time }) => ({ device, from: time, to: time })));
+    return this.#append({ session: 0, sequence: 0, payload }, { spans, creates: new Set(), deletes: [] }, timeoutMs);
   }
 
   /** The next wait that is necessary before the devices of an insert have the series of their templates. */
@@ -231,8 +242,8 @@ export class LeaderWrites {
       (path): SeriesDefinition => ({ path, type: DataType.FLOAT, encoding: "", compression: "", isAligned }),
     );
     const payload = encodeCommand(undefined, { kind: "createSeries", series }, epoch);
-    const write = { request: undefined, epoch, rows: undefined, numbers: "exact", spans: [], deletes: [] } as const;
-    return this.#append({ session: 0, sequence: 0, payload }, { ...write, creates: new Set(paths) }, timeoutMs);
+    const effects = { spans: [], creates: new Set(paths), deletes: [] };
+    return this.#append({ session: 0, sequence: 0, payload }, effects, timeoutMs);
   }
 
   #settle(rows: readonly WrittenRow[], now: bigint, numbers: NumberRules): LooseRow[] {
@@ -247,7 +258,7 @@ export class LeaderWrites {
     });
   }
 
-  #append({ session, sequence, payload }: Sent, write: CheckedWrite, timeoutMs: number): Promise<Applied> {
+  #append({ session, sequence, payload }: Sent, write: Effects, timeoutMs: number): Promise<Applied> {
     const { raft, storage, agreed, time } = this.#parts;
     markPathsNest(payload, knows(agreed, "nestedSeries"));
     const place: LogPlace = { index: Number.POSITIVE_INFINITY };
@@ -362,7 +373,7 @@ class SchemaChanges {
   /** Deletions in the order of the log. */
   #deletions: { readonly patterns: readonly PathPattern[]; readonly place: LogPlace }[] = [];
 
-  add({ creates, spans, deletes }: CheckedWrite, place: LogPlace, applied: number): void {
+  add({ creates, spans, deletes }: Effects, place: LogPlace, applied: number): void {
     for (const [path, { index }] of this.#creations) {
       if (index > applied) break;
       this.#creations.delete(path);

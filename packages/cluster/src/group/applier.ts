@@ -221,7 +221,7 @@ export class ProposalTable {
         new RingtideError("NOT_LEADER", `${this.#groupName}: another leader's entry took the place of this write`),
       );
     } else if (outcome.ok) {
-      waiting.resolve({ index: entry.index, affected: outcome.affected });
+      waiting.resolve({ index: entry.index, affected: outcome.affected, declined: outcome.declined });
     } else {
       const code: ErrorCode = isErrorCode(outcome.code) ? outcome.code : "INTERNAL";
       waiting.reject(new RingtideError(code, outcome.message));

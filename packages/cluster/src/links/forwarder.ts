@@ -78,7 +78,9 @@ export class Forwarder {
     if (pending === undefined) return; // timed out before
     this.#pending.delete(response.id);
     pending.timer.cancel();
-    if (response.errorCode === "") pending.resolve({ index: response.index, affected: response.affected });
+    const { index, affected, declined } = response;
+    if (response.errorCode === "")
+      pending.resolve(declined.length > 0 ? { index, affected, declined } : { index, affected });
     else pending.reject(errorOf(response));
   }
 

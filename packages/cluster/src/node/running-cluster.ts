@@ -295,9 +295,10 @@ export class RunningCluster implements ClusterFront {
     return this.#statuses.own();
   }
 
-  #dataRouter(parts: Omit<DataRouterParts, "reader" | "expiry" | "clusterStatus">): DataRouter {
+  #dataRouter(parts: Omit<DataRouterParts, "reader" | "expiry" | "clusterStatus" | "schemaOf">): DataRouter {
     const clusterStatus = () => this.clusterStatus();
-    return new DataRouter({ ...parts, clusterStatus, reader: this.coordinator.reader, expiry: this.expiry });
+    const schemaOf = (group: GroupNumber) => this.#replicas.get(group)?.storage?.schema;
+    return new DataRouter({ ...parts, clusterStatus, schemaOf, reader: this.coordinator.reader, expiry: this.expiry });
   }
 
   /** Status of every member. Undefined for a member that does not answer within a second. */

@@ -52,6 +52,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
       for (const retry of attempts) payload(retry);
       throw new RingtideError("SLOT_NOT_OWNED", "the group has split");
     },
+    writeOnce: unexpected,
     writeMeta: unexpected,
     catchUpMetaForWrite: unexpected,
     flush: unexpected,
@@ -61,6 +62,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
     ...{ self: 1, clock: systemClock, metaState, coordinator, time: { nowTicks: () => 1n } },
     expiry: { hidden: () => [] },
     clusterStatus: unexpected,
+    schemaOf: () => undefined,
     reader: { read: unexpected, readsHere: unexpected },
     options: { maxEntryBytes: 1 << 20, allowLateTimes: false, autoCreateSchema: true },
   });

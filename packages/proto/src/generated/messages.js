@@ -389,6 +389,7 @@ export const ringtide = $root.ringtide = (() => {
             OpenSessionResponse.prototype.serverVersion = "";
             OpenSessionResponse.prototype.protocol = 0;
             OpenSessionResponse.prototype.nodes = $util.emptyArray;
+            OpenSessionResponse.prototype.takesPlainRows = false;
 
             OpenSessionResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -420,6 +421,8 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.nodes != null && message.nodes.length)
                     for (let i = 0; i < message.nodes.length; ++i)
                         $root.ringtide.v1.NodeAddress.encode(message.nodes[i], writer.uint32(90).fork(), _depth + 1).ldelim();
+                if (message.takesPlainRows != null && $Object.hasOwnProperty.call(message, "takesPlainRows") && message.takesPlainRows !== false)
+                    writer.uint32(96).bool(message.takesPlainRows);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -546,6 +549,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.nodes && message.nodes.length))
                                 message.nodes = [];
                             message.nodes.push($root.ringtide.v1.NodeAddress.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 12: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesPlainRows = value;
+                            else
+                                delete message.takesPlainRows;
                             continue;
                         }
                     }
@@ -1742,6 +1754,7 @@ export const ringtide = $root.ringtide = (() => {
             InsertRequest.prototype.blocks = $util.emptyArray;
             InsertRequest.prototype.raw = $util.emptyArray;
             InsertRequest.prototype.aligned = false;
+            InsertRequest.prototype.plainRows = $util.newBuffer([]);
 
             InsertRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1766,6 +1779,8 @@ export const ringtide = $root.ringtide = (() => {
                         $root.ringtide.v1.RawTablet.encode(message.raw[i], writer.uint32(50).fork(), _depth + 1).ldelim();
                 if (message.aligned != null && $Object.hasOwnProperty.call(message, "aligned") && message.aligned !== false)
                     writer.uint32(56).bool(message.aligned);
+                if (message.plainRows != null && $Object.hasOwnProperty.call(message, "plainRows") && message.plainRows.length)
+                    writer.uint32(66).bytes(message.plainRows);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1858,6 +1873,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.aligned = value;
                             else
                                 delete message.aligned;
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.plainRows = value;
+                            else
+                                delete message.plainRows;
                             continue;
                         }
                     }
@@ -4589,6 +4613,7 @@ export const ringtide = $root.ringtide = (() => {
         v1.ForwardResponse = (function() {
 
             const ForwardResponse = function (properties) {
+                this.declined = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -4601,6 +4626,7 @@ export const ringtide = $root.ringtide = (() => {
             ForwardResponse.prototype.errorDetails = "";
             ForwardResponse.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardResponse.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ForwardResponse.prototype.declined = $util.emptyArray;
 
             ForwardResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4621,6 +4647,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(40).uint64(message.affected);
                 if (message.index != null && $Object.hasOwnProperty.call(message, "index") && (typeof message.index === "object" ? message.index.low || message.index.high : message.index !== 0))
                     writer.uint32(48).uint64(message.index);
+                if (message.declined != null && message.declined.length)
+                    writer.uint32(58).uint32s(message.declined);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4706,6 +4734,20 @@ export const ringtide = $root.ringtide = (() => {
                                 message.index = value;
                             else
                                 delete message.index;
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType === 2) {
+                                if (!(message.declined && message.declined.length))
+                                    message.declined = [];
+                                reader.uint32s(message.declined);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.declined && message.declined.length))
+                                message.declined = [];
+                            message.declined.push(reader.uint32());
                             continue;
                         }
                     }

@@ -48,6 +48,8 @@ export interface OpenSessionResponse {
   readonly protocol: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
+  /** The node knows `plain_rows` of InsertRequest. */
+  readonly takesPlainRows: boolean;
 }
 export const OpenSessionResponse: MessageType<OpenSessionResponse> = messageType("OpenSessionResponse", ringtide.v1["OpenSessionResponse"] as never);
 
@@ -165,6 +167,8 @@ export interface InsertRequest {
   readonly raw: readonly RawTablet[];
   /** Devices that the insert creates are aligned. */
   readonly aligned: boolean;
+  /** Single rows as plain values (docs/internals/file-format.md), in place of `blocks` and `raw`. */
+  readonly plainRows: Uint8Array;
 }
 export const InsertRequest: MessageType<InsertRequest> = messageType("InsertRequest", ringtide.v1["InsertRequest"] as never);
 
@@ -405,6 +409,8 @@ export interface ForwardResponse {
   readonly affected: number;
   /** log index at which it was applied */
   readonly index: number;
+  /** the places of the plain inserts that were left out */
+  readonly declined: readonly number[];
 }
 export const ForwardResponse: MessageType<ForwardResponse> = messageType("ForwardResponse", ringtide.v1["ForwardResponse"] as never);
 

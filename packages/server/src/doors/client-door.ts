@@ -158,6 +158,7 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
     insertWindowBytes: config.insertWindowBytes,
     serverVersion: VERSION,
     protocol,
+    takesPlainRows: true,
     nodes: members.filter((member) => member.id !== self && member.isLost !== true).map(clientAddressOf),
   });
 }

@@ -1,4 +1,4 @@
-import type { MemberRecord, RunningCluster } from "@ringtide/cluster";
+import type { MemberRecord, RunningCluster, Written } from "@ringtide/cluster";
 import {
   asRingtideError,
   type Clock,
@@ -27,6 +27,7 @@ import type { CallCounts } from "@ringtide/session";
 import {
   type Column,
   DataType,
+  decodePlainRows,
   type EncoderVersion,
   encodeBlock,
   isBytesType,
@@ -99,14 +100,24 @@ export class InsertStream {
     const sizeBytes = sizeOf(request);
     this.#requests++;
     this.#bytes += sizeBytes;
-    this.#insert(request)
-      .then((response) => this.#answer(response))
-      .finally(() => {
-        this.#requests--;
-        this.#bytes -= sizeBytes;
-        this.#flow();
-      })
-      .catch((error: unknown) => this.#stream.close(asRingtideError(error)));
+    const { cluster, calls } = this.#options;
+    const { sequence } = request;
+    const sinceMs = calls.nowMs;
+    const written = ({ affected, redirect }: Written) => {
+      calls.inserted(sinceMs, affected);
+      this.#answer({ sequence, affected, redirect: redirectTo(cluster, redirect) }, sizeBytes);
+    };
+    const failed = (error: unknown) => {
+      calls.failed(error);
+      const known = asClientError(error);
+      const { code, message } = known;
+      this.#answer({ sequence, error: { code, message, detailsJson: detailsJson(known) } }, sizeBytes);
+    };
+    try {
+      this.#insert(request).then(written, failed);
+    } catch (error) {
+      failed(error);
+    }
   }
 
   /** Pauses a client that exceeds its window. A client that keeps to the window is never paused. */
@@ -118,32 +129,31 @@ export class InsertStream {
     this.#stream.pause(full);
   }
 
-  async #insert(request: InsertRequest): Promise<Init<InsertResponse>> {
-    const { sessions, cluster, clock, calls } = this.#options;
-    const sinceMs = calls.nowMs;
-    try {
-      const session = sessions.session(request.session);
-      const { raw } = request;
-      // A spread would lose the fields that were not sent: a message inherits their defaults.
-      const blocks = request.blocks.map(({ device, measurements, block, meanings }) => {
-        return { device, measurements, block, meanings: meaningsOf(device, meanings) };
-      });
-      const all =
-        raw.length === 0 ? blocks : [...blocks, ...(await encodeRaw(raw, clock, cluster.metaState.encoderVersion))];
-      const { affected, redirect } = await sessions.insert(session, request, all, request.aligned);
-      calls.inserted(sinceMs, affected);
-      return { sequence: request.sequence, affected, redirect: redirectTo(cluster, redirect) };
-    } catch (error) {
-      calls.failed(error);
-      const known = asClientError(error);
-      const { code, message } = known;
-      return { sequence: request.sequence, error: { code, message, detailsJson: detailsJson(known) } };
+  #insert(request: InsertRequest): Promise<Written> {
+    const { sessions, cluster, clock } = this.#options;
+    const session = sessions.session(request.session);
+    const { raw, plainRows, aligned } = request;
+    if (plainRows.length > 0) {
+      if (raw.length + request.blocks.length > 0)
+        throw new RingtideError("FRAME_MALFORMED", "an insert with plain rows has no tablets");
+      return sessions.insert(session, request, { kind: "plain", rows: decodePlainRows(plainRows) }, aligned);
     }
+    // A spread would lose the fields that were not sent: a message inherits their defaults.
+    const given = request.blocks.map(({ device, measurements, block, meanings }) => {
+      return { device, measurements, block, meanings: meaningsOf(device, meanings) };
+    });
+    const insert = (blocks: readonly DeviceBlock[]) =>
+      sessions.insert(session, request, { kind: "blocks", blocks }, aligned);
+    if (raw.length === 0) return insert(given);
+    return encodeRaw(raw, clock, cluster.metaState.encoderVersion).then((made) => insert([...given, ...made]));
   }
 
-  #answer(response: Init<InsertResponse>): void {
+  #answer(response: Init<InsertResponse>, sizeBytes: number): void {
     this.#answers.push(response);
     if (this.#answers.length === 1) this.#options.clock.nextTurn(() => this.#sendAnswers());
+    this.#requests--;
+    this.#bytes -= sizeBytes;
+    this.#flow();
   }
 
   #sendAnswers(): void {
@@ -154,8 +164,8 @@ export class InsertStream {
   }
 }
 
-function sizeOf({ blocks, raw }: InsertRequest): number {
-  let bytes = 0;
+function sizeOf({ blocks, raw, plainRows }: InsertRequest): number {
+  let bytes = plainRows.length;
   for (const { block } of blocks) bytes += block.length;
   for (const { times, columns } of raw) {
     bytes += times.length;

@@ -25,11 +25,15 @@ export class RequestCheck {
     this.#watched.add(storage);
     const apply = storage.apply.bind(storage);
     storage.apply = (index, payload) => {
-      const { request } = decodeWrite(payload);
-      const isNew = request !== undefined && storage.isNew(request);
+      const { request, write } = decodeWrite(payload);
+      const requests = write.kind === "insertPlain" ? write.inserts.map((insert) => insert.request) : [request];
+      const fresh = requests.map((one) => (one !== undefined && storage.isNew(one) ? one : undefined));
       const outcome = apply(index, payload);
-      if (isNew && (outcome.ok || outcome.code !== "SLOT_NOT_OWNED"))
-        this.#note(`${request.session}/${request.sequence}`, { group: storage.group, index });
+      if (!outcome.ok && outcome.code === "SLOT_NOT_OWNED") return outcome;
+      const declined = new Set(outcome.ok ? outcome.declined : []);
+      for (const [i, one] of fresh.entries())
+        if (one !== undefined && !declined.has(i))
+          this.#note(`${one.session}/${one.sequence}`, { group: storage.group, index });
       return outcome;
     };
   }

@@ -1,0 +1,92 @@
+import { asRingtideError, type Clock, type Deadline, type GroupNumber, type RingtideError } from "@ringtide/common";
+import { encodeCommand, type PlainInsert, plainInsertBytes } from "@ringtide/engine";
+import { MAX_PLAIN_BYTES } from "@ringtide/tsfile";
+import type { Applied } from "../base/request.ts";
+import type { MetaState } from "../meta/state.ts";
+import type { Coordinator } from "./coordinator.ts";
+
+interface PlainBatchesParts {
+  readonly clock: Clock;
+  readonly options: { readonly maxEntryBytes: number };
+  readonly metaState: Pick<MetaState, "epochOf">;
+  readonly coordinator: Pick<Coordinator, "writeOnce" | "writeDeadline">;
+}
+
+/** Why an insert has to be sent again, and until when. */
+export interface Missed {
+  /** Undefined: the group has declined it. */
+  readonly error: RingtideError | undefined;
+  readonly deadline: Deadline;
+}
+
+/** The inserts of one log entry. */
+interface Batch {
+  readonly epoch: number;
+  readonly inserts: PlainInsert[];
+  readonly answers: ((missed: Missed | undefined) => void)[];
+  sizeBytes: number;
+}
+
+/** Room for what an entry has before its inserts. */
+const HEAD_BYTES = 256;
+
+/** Gathers the plain inserts that arrive together, and sends them as one log entry a group. */
+export class PlainBatches {
+  readonly #parts: PlainBatchesParts;
+  readonly #open = new Map<GroupNumber, Batch>();
+  #underWay = 0;
+
+  constructor(parts: PlainBatchesParts) {
+    this.#parts = parts;
+  }
+
+  /** The most bytes of the inserts of one entry. */
+  get maxBytes(): number {
+    return Math.min(MAX_PLAIN_BYTES, this.#parts.options.maxEntryBytes) - HEAD_BYTES;
+  }
+
+  /** Makes one attempt. `answer` gets undefined when the insert has taken effect, and must not throw. */
+  add(group: GroupNumber, insert: PlainInsert, answer: (missed: Missed | undefined) => void): void {
+    const sizeBytes = plainInsertBytes(insert);
+    const epoch = this.#parts.metaState.epochOf(group);
+    let batch = this.#open.get(group);
+    if (batch === undefined || batch.epoch !== epoch || batch.sizeBytes + sizeBytes > this.maxBytes) {
+      if (this.#open.size === 0) this.#sendSoon();
+      if (batch !== undefined) this.#send(group, batch);
+      batch = { epoch, inserts: [], answers: [], sizeBytes: 0 };
+      this.#open.set(group, batch);
+    }
+    batch.inserts.push(insert);
+    batch.answers.push(answer);
+    batch.sizeBytes += sizeBytes;
+  }
+
+  /** An idle node sends after the present message. A busy one first reads what other connections have brought. */
+  #sendSoon(): void {
+    const sendAll = () => {
+      const open = [...this.#open];
+      this.#open.clear();
+      for (const [group, batch] of open) this.#send(group, batch);
+    };
+    if (this.#underWay === 0) void Promise.resolve().then(sendAll);
+    else this.#parts.clock.nextTurn(sendAll);
+  }
+
+  #send(group: GroupNumber, { epoch, inserts, answers }: Batch): void {
+    const { coordinator } = this.#parts;
+    const deadline = coordinator.writeDeadline();
+    const payload = encodeCommand(undefined, { kind: "insertPlain", inserts }, epoch);
+    this.#underWay++;
+    coordinator.writeOnce(group, payload, deadline).then(
+      ({ declined }: Applied) => {
+        this.#underWay--;
+        const missed = new Set(declined);
+        for (const [i, answer] of answers.entries()) answer(missed.has(i) ? { error: undefined, deadline } : undefined);
+      },
+      (error: unknown) => {
+        this.#underWay--;
+        for (const answer of answers) answer({ error: asRingtideError(error), deadline });
+      },
+    );
+  }
+}

@@ -1,0 +1,107 @@
+import { asRingtideError, type Deadline, type GroupNumber, knows, type RequestId, slotOf } from "@ringtide/common";
+import { asPlainRow, hasSeriesOf, LAST_TICKS, plainInsertBytes, type SchemaView } from "@ringtide/engine";
+import { MAX_PLAIN_ROWS, type PlainRow } from "@ringtide/tsfile";
+import type { MetaState } from "../meta/state.ts";
+import { unresolved } from "./coordinator.ts";
+import type { DeviceWrite, Written } from "./device-write.ts";
+import type { Missed, PlainBatches } from "./plain-batches.ts";
+import { sumOf } from "./sum-of-writes.ts";
+
+/** A write whose rows may travel as plain rows. */
+type RowsWrite = Extract<DeviceWrite, { readonly kind: "plain" | "rows" }>;
+
+interface PlainWritesParts {
+  readonly metaState: MetaState;
+  readonly batches: PlainBatches;
+  /** The schema of this node's replica, which may lag. Undefined: it has none. */
+  readonly schemaOf: (group: GroupNumber) => SchemaView | undefined;
+  readonly redirectFor: (group: GroupNumber) => Written["redirect"];
+  /** Writes by the commands that can do everything, with all their attempts. */
+  readonly longWay: (what: RowsWrite, request: RequestId, deadline: Deadline) => Promise<Written>;
+}
+
+/** The rows of a write that belong to one group. */
+interface Part {
+  readonly group: GroupNumber;
+  readonly rows: PlainRow[];
+  /** Where they stand in the write. */
+  readonly places: number[];
+}
+
+/**
+ * The short way for single rows whose series exist: they share a log entry with the rows of other requests. It has one
+ * attempt. What that does not write takes the long way under the same request, which decides on series, errors and repeats.
+ */
+export class PlainWrites {
+  readonly #parts: PlainWritesParts;
+
+  constructor(parts: PlainWritesParts) {
+    this.#parts = parts;
+  }
+
+  /** Undefined when the write is not for the short way. Nothing has happened then. */
+  write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> | undefined {
+    const { metaState, batches } = this.#parts;
+    if ((what.kind !== "plain" && what.kind !== "rows") || request === undefined || request.retry) return undefined;
+    if (!knows(metaState, "plainRows") || metaState.isReadOnly || what.rows.length > MAX_PLAIN_ROWS) return undefined;
+    const parts = this.#byGroup(what);
+    if (parts === undefined || parts.some((part) => plainInsertBytes(part) > batches.maxBytes)) return undefined;
+    const [only] = parts;
+    if (only === undefined) return undefined;
+    if (parts.length === 1) return this.#send(only, what, request);
+    const writes = parts.map(async (part) => (await this.#send(part, what, request)).affected);
+    return sumOf(writes).then((affected) => ({ affected, redirect: undefined }));
+  }
+
+  #byGroup(what: RowsWrite): readonly Part[] | undefined {
+    const { metaState } = this.#parts;
+    const { table, formation } = metaState;
+    const parts: Part[] = [];
+    for (const [place, { device }] of what.rows.entries()) {
+      if (metaState.storageGroupOf(device) === undefined) return undefined;
+      const group = table.groupOfSlot(slotOf(device, formation.slotStrategy));
+      const row = plainRowAt(what, place, this.#parts.schemaOf(group));
+      if (row === undefined || row.time > LAST_TICKS[formation.precision]) return undefined;
+      const part = parts.find((one) => one.group === group);
+      part?.rows.push(row);
+      part?.places.push(place);
+      if (part === undefined) parts.push({ group, rows: [row], places: [place] });
+    }
+    return parts;
+  }
+
+  #send(part: Part, what: RowsWrite, request: RequestId): Promise<Written> {
+    const { batches, redirectFor } = this.#parts;
+    const { group, rows } = part;
+    return new Promise((resolve) => {
+      batches.add(group, { request, rows }, (missed) => {
+        if (missed === undefined) resolve({ affected: rows.length, redirect: redirectFor(group) });
+        else resolve(this.#again(someOf(what, part.places), request, missed));
+      });
+    });
+  }
+
+  async #again(what: RowsWrite, request: RequestId, { error, deadline }: Missed): Promise<Written> {
+    if (error !== undefined && deadline.isOver) throw error;
+    const retry = error?.spec.outcomeKnown === false;
+    try {
+      return await this.#parts.longWay(what, { ...request, retry }, deadline);
+    } catch (last) {
+      throw unresolved(asRingtideError(last), retry);
+    }
+  }
+}
+
+/** Undefined when this node knows that the group would decline the row, or cannot tell its types. */
+function plainRowAt(what: RowsWrite, place: number, schema: SchemaView | undefined): PlainRow | undefined {
+  if (what.kind === "rows") {
+    const written = what.rows[place];
+    return written && schema && asPlainRow(written, schema, what.numbers);
+  }
+  const row = what.rows[place];
+  return row && (schema === undefined || hasSeriesOf(schema, row)) ? row : undefined;
+}
+
+function someOf<What extends RowsWrite>(what: What, places: readonly number[]): What {
+  return { ...what, rows: places.map((place) => what.rows[place]) };
+}

@@ -1,0 +1,37 @@
+import { RingtideError } from "@ringtide/common";
+import { decodeWrite, encodeCommand, hasSeriesOf, type PlainInsert, type SchemaView } from "@ringtide/engine";
+import { MAX_PLAIN_BYTES, type PlainRow } from "@ringtide/tsfile";
+import type { Applied } from "../base/request.ts";
+import type { KnownTemplates } from "./first-use.ts";
+
+/** What a leader takes of the plain inserts that it was sent. */
+export interface Sifted {
+  readonly epoch: number;
+  readonly taken: readonly PlainInsert[];
+  /** The entry with `taken`. */
+  readonly payload: Uint8Array;
+  /** The answer for all that were sent, from that for `taken`. */
+  readonly answer: (applied: Applied) => Applied;
+}
+
+/**
+ * Keeps out of the log what would be declined there, and rows that make their device use a template. FRAME_MALFORMED when
+ * the payload has anything but plain inserts.
+ */
+export function siftPlain(sent: Uint8Array, schema: SchemaView, templates: KnownTemplates): Sifted {
+  const { request, epoch, write } = decodeWrite(sent);
+  if (write.kind !== "insertPlain" || request !== undefined || sent.length > MAX_PLAIN_BYTES)
+    throw new RingtideError("FRAME_MALFORMED", `plain inserts have own requests, and ${MAX_PLAIN_BYTES} bytes at most`);
+  const beginsUse = ({ device }: PlainRow) =>
+    !templates.isEmpty && templates.setOn(device) !== undefined && schema.factsOf(device)?.template === undefined;
+  const isTaken = ({ rows }: PlainInsert) => rows.every((row) => hasSeriesOf(schema, row) && !beginsUse(row));
+  const { inserts } = write;
+  const taken = inserts.filter(isTaken);
+  if (taken.length === inserts.length) return { epoch, taken, payload: sent, answer: (applied) => applied };
+  const answer = (applied: Applied): Applied => {
+    const declined = new Set(applied.declined);
+    const written = new Set(taken.filter((_, i) => !declined.has(i)));
+    return { ...applied, declined: inserts.flatMap((insert, i) => (written.has(insert) ? [] : [i])) };
+  };
+  return { epoch, taken, payload: encodeCommand(undefined, { kind: "insertPlain", inserts: taken }, epoch), answer };
+}
