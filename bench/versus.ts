@@ -2,10 +2,7 @@
  * The queries, or with `--inserts` three kinds of inserts, at this build and at an earlier one, in turns: a cluster of each
  * runs, and both have the same data. `--before` names a checkout of the earlier build, with its packages installed.
  */
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { parseArgs, promisify } from "node:util";
-import { destroyCluster } from "@ringtide/cli";
+import { parseArgs } from "node:util";
 import { connect, type Session } from "@ringtide/client";
 import { flush } from "./support/checkpoint.ts";
 import { percentile, printTable, short } from "./support/figures.ts";
@@ -13,12 +10,11 @@ import { printHeader } from "./support/header.ts";
 import { INSERTS, type Timed } from "./support/insert-cases.ts";
 import { generate, Loader, type Walks } from "./support/load.ts";
 import { casesOf } from "./support/query-cases.ts";
-import { inRunDirectory } from "./support/run-directory.ts";
 import { timeQuery } from "./support/timing.ts";
 import { type Pair, runBoth } from "./support/turns.ts";
+import { type Build, withTwoBuilds } from "./support/two-builds.ts";
 import { cpuSecondsOfAll, loadAverage } from "./support/usage.ts";
 
-const THIS = join(import.meta.dirname, "..");
 /** For each query. Both sides compile their code meanwhile. */
 const WARM_UP_MS = 5000;
 
@@ -46,13 +42,7 @@ interface Cost {
   readonly cpuMs: number;
 }
 
-async function start(checkout: string, directory: string, walks: Walks): Promise<Side> {
-  const script = join(checkout, "sbin/local-cluster.sh");
-  const { stdout } = await promisify(execFile)(script, ["start", "--dir", directory, "--json"]);
-  const { nodes } = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as {
-    readonly nodes: readonly { readonly pid: number; readonly rpc: string }[];
-  };
-  const addresses = nodes.map(({ rpc }) => rpc);
+async function load({ nodes, addresses }: Build, walks: Walks): Promise<Side> {
   const loader = await Loader.open("query", walks, addresses);
   await loader.pass(0);
   await loader.close();
@@ -99,17 +89,14 @@ function chosen(queries: readonly Timed[], names?: readonly string[]): readonly 
 const meanOf = (ratios: readonly number[]) =>
   Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
 
-async function run(directory: string, before: string): Promise<void> {
+async function run(builds: Pair<Build>): Promise<void> {
   const header = printHeader();
   const walks = generate();
   const reads = casesOf(walks).map(
     (query): Timed => ({ name: query.name, time: (session, turn) => timeQuery(session, query.at(turn)) }),
   );
   const queries = chosen(flags.inserts ? INSERTS : reads, flags.queries?.split(","));
-  const sides = {
-    ours: await start(THIS, join(directory, "ours"), walks),
-    theirs: await start(before, join(directory, "theirs"), walks),
-  };
+  const sides = await runBoth(0, builds, (build) => load(build, walks));
   const ratios: Record<string, Cost> = {};
   for (const query of queries) ratios[query.name] = await compare(sides, query);
   const all = Object.values(ratios);
@@ -117,7 +104,7 @@ async function run(directory: string, before: string): Promise<void> {
     medianMs: meanOf(all.map(({ medianMs }) => medianMs)),
     cpuMs: meanOf(all.map(({ cpuMs }) => cpuMs)),
   };
-  await Promise.all(Object.values(sides).flatMap(({ sessions }) => sessions.map((session) => session.close())));
+  await Promise.all([sides.ours, sides.theirs].flatMap(({ sessions }) => sessions.map((session) => session.close())));
   printTable([
     ["this build / the earlier one", "time, processor time of the nodes"],
     ...Object.entries(ratios).map(
@@ -128,16 +115,4 @@ async function run(directory: string, before: string): Promise<void> {
   if (flags.json) console.log(JSON.stringify({ ...header, ratios }));
 }
 
-const { before } = flags;
-if (before === undefined) throw new Error("name a checkout of the earlier build with --before");
-let directory = "";
-await inRunDirectory(
-  flags.dir,
-  (made) => {
-    directory = made;
-    return run(directory, before);
-  },
-  async () => {
-    for (const side of ["ours", "theirs"]) await destroyCluster(join(directory, side));
-  },
-);
+await withTwoBuilds(flags, run);

@@ -26,7 +26,7 @@ export class RowClients implements PutTarget {
     this.#free = Array.from({ length: clients }, (_, i) => i);
   }
 
-  static async open({ addresses, nodes }: Target, clients: number): Promise<RowClients> {
+  static async open({ addresses, nodes }: Pick<Target, "addresses" | "nodes">, clients: number): Promise<RowClients> {
     const sessions = await Promise.all(
       Array.from({ length: Math.ceil(clients / CLIENTS_A_SESSION) }, (_, i) =>
         connect({ addresses: rotated(addresses, i) }),

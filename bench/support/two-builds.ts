@@ -1,0 +1,38 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { destroyCluster, type LocalNode } from "@ringtide/cli";
+import { inRunDirectory } from "./run-directory.ts";
+import type { Target } from "./target.ts";
+import type { Pair } from "./turns.ts";
+
+const THIS = join(import.meta.dirname, "../..");
+
+/** The cluster of one build. */
+export type Build = Pick<Target, "nodes" | "addresses">;
+
+async function start(checkout: string, directory: string): Promise<Build> {
+  const script = join(checkout, "sbin/local-cluster.sh");
+  const { stdout } = await promisify(execFile)(script, ["start", "--dir", directory, "--json"]);
+  const { nodes } = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as { readonly nodes: readonly LocalNode[] };
+  return { nodes, addresses: nodes.map(({ rpc }) => rpc) };
+}
+
+/** Runs a cluster of this build and one of the checkout `before`, in a new directory below `dir`. */
+export async function withTwoBuilds(
+  { before, dir }: { readonly before?: string | undefined; readonly dir: string },
+  run: (builds: Pair<Build>) => Promise<void>,
+): Promise<void> {
+  if (before === undefined) throw new Error("name a checkout of the earlier build with --before");
+  let directory = "";
+  await inRunDirectory(
+    dir,
+    async (made) => {
+      directory = made;
+      await run({ ours: await start(THIS, join(made, "ours")), theirs: await start(before, join(made, "theirs")) });
+    },
+    async () => {
+      for (const side of ["ours", "theirs"]) await destroyCluster(join(directory, side));
+    },
+  );
+}
