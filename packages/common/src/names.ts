@@ -6,8 +6,10 @@ import { knows } from "./features.ts";
  * cluster. Its results must never change: docs/internals/slots.md has golden vectors.
  */
 export function murmur3(text: string, seed: number): number {
-  const bytes = utf8.encode(text);
-  const blocks = bytes.length & ~3;
+  const isShort = 3 * text.length <= scratch.length;
+  const bytes = isShort ? scratch : utf8.encode(text);
+  const length = isShort ? utf8.encodeInto(text, scratch).written : bytes.length;
+  const blocks = length & ~3;
   let h = seed | 0;
   for (let i = 0; i < blocks; i += 4) {
     const k =
@@ -17,15 +19,17 @@ export function murmur3(text: string, seed: number): number {
     h = (Math.imul(h, 5) + 0xe6546b64) | 0;
   }
   let tail = 0;
-  for (let i = bytes.length - 1; i >= blocks; i--) tail = (tail << 8) | byteAt(bytes, i);
-  if (blocks < bytes.length) h ^= scramble(tail);
-  h ^= bytes.length;
+  for (let i = length - 1; i >= blocks; i--) tail = (tail << 8) | byteAt(bytes, i);
+  if (blocks < length) h ^= scramble(tail);
+  h ^= length;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return (h ^ (h >>> 16)) >>> 0;
 }
 
 const utf8 = new TextEncoder();
+/** For the bytes of a text, at most three for each of its units: new memory would cost more than the hash. */
+const scratch = new Uint8Array(1024);
 
 function byteAt(bytes: Uint8Array, i: number): number {
   return bytes[i] as number;

@@ -1,7 +1,7 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
 import type { ColumnBatch, ColumnStatistics, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
-import type { SchemaView } from "./series.ts";
+import type { OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
@@ -269,6 +269,7 @@ export interface FileSalvage {
 
 /** The storage of one replica. `Engine` (engine.ts) implements it, and `Engine.open(options)` opens one. */
 export interface ReplicaStorage extends EngineReader {
+  readonly schema: OwnSchema;
   /** Empties the node's cache of file indexes. The cache only speeds up reads. */
   clearCache(): void;
   /**

@@ -17,10 +17,10 @@ import type {
   ExpiredDevices,
   FileIdentity,
   ImportCommand,
+  OwnSchema,
   PieceRequest,
   ReplicaStorage,
   ScanRequest,
-  SchemaView,
   SeriesPiece,
   SeriesStatistics,
   SlotRun,
@@ -187,7 +187,7 @@ export class Engine implements ReplicaStorage {
     return new Store(kv, kvPrefix, clock).checkpointIndex();
   }
 
-  get schema(): SchemaView {
+  get schema(): OwnSchema {
     return this.#state.schema;
   }
 

@@ -1,5 +1,5 @@
 import type { PathPattern } from "@ringtide/common";
-import type { DataType, Meaning } from "@ringtide/tsfile";
+import type { DataType, Meaning, RowLayout } from "@ringtide/tsfile";
 
 /** Texts by key. Those of a stored series are in the order of their keys, never empty, and shared with other series. */
 export type Pairs = ReadonlyMap<string, string>;
@@ -71,4 +71,10 @@ export interface SchemaView {
    * order of the series below them.
    */
   matchDevices(pattern: PathPattern): Iterable<string>;
+}
+
+/** The schema of a replica, as its writes see it. */
+export interface OwnSchema extends SchemaView {
+  /** `find` returns undefined unless all series of the layout exist, and have its types. */
+  readonly rowTargets: { find(device: string, layout: RowLayout): object | undefined };
 }

@@ -17,6 +17,7 @@ export type SeriesType = (typeof SeriesType)[SeriesTypeName];
 
 const STORED = { TIMESTAMP: DataType.INT64, DATE: DataType.INT32, STRING: DataType.TEXT } as const;
 
+const CODES: ReadonlyMap<string, SeriesType> = new Map(Object.entries(SeriesType));
 /** By code. */
 const NAMES: SeriesTypeName[] = [];
 const TYPED: Typed[] = [];
@@ -60,8 +61,8 @@ export function typeName(type: SeriesType): SeriesTypeName {
 
 /** The type with this name, in upper or lower case. TYPE_MISMATCH when there is none. */
 export function seriesTypeNamed(name: string): SeriesType {
-  const code = NAMES.indexOf(name.toUpperCase() as SeriesTypeName);
-  if (isSeriesType(code)) return code;
+  const code = CODES.get(name) ?? CODES.get(name.toUpperCase());
+  if (code !== undefined) return code;
   throw new RingtideError("TYPE_MISMATCH", `no data type '${name}': expected one of ${Object.keys(SeriesType)}`);
 }
 

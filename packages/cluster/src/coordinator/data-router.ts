@@ -25,7 +25,7 @@ import {
   fitRows,
   isExtended,
   markAliasesCount,
-  type SchemaView,
+  type OwnSchema,
   takeAliasesMark,
 } from "@ringtide/engine";
 import { type LargeText, longestText, MIN_TIME, type PlainRow, writeTooLarge } from "@ringtide/tsfile";
@@ -65,7 +65,7 @@ export interface DataRouterParts {
     | "compactFiles"
   >;
   /** The schema of this node's replica. Undefined: it has none. */
-  readonly schemaOf: (group: GroupNumber) => SchemaView | undefined;
+  readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
   readonly expiry: { hidden(): readonly Expired[] };

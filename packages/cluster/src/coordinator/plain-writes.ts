@@ -1,5 +1,5 @@
 import { asRingtideError, type Deadline, type GroupNumber, knows, type RequestId, slotOf } from "@ringtide/common";
-import { asPlainRow, hasSeriesOf, LAST_TICKS, plainInsertBytes, type SchemaView } from "@ringtide/engine";
+import { asPlainRow, hasSeriesOf, LAST_TICKS, type OwnSchema, plainInsertBytes } from "@ringtide/engine";
 import { MAX_PLAIN_ROWS, type PlainRow } from "@ringtide/tsfile";
 import type { MetaState } from "../meta/state.ts";
 import { unresolved } from "./coordinator.ts";
@@ -14,7 +14,7 @@ interface PlainWritesParts {
   readonly metaState: MetaState;
   readonly batches: PlainBatches;
   /** The schema of this node's replica, which may lag. Undefined: it has none. */
-  readonly schemaOf: (group: GroupNumber) => SchemaView | undefined;
+  readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly redirectFor: (group: GroupNumber) => Written["redirect"];
   /** Writes by the commands that can do everything, with all their attempts. */
   readonly longWay: (what: RowsWrite, request: RequestId, deadline: Deadline) => Promise<Written>;
@@ -93,7 +93,7 @@ export class PlainWrites {
 }
 
 /** Undefined when this node knows that the group would decline the row, or cannot tell its types. */
-function plainRowAt(what: RowsWrite, place: number, schema: SchemaView | undefined): PlainRow | undefined {
+function plainRowAt(what: RowsWrite, place: number, schema: OwnSchema | undefined): PlainRow | undefined {
   if (what.kind === "rows") {
     const written = what.rows[place];
     return written && schema && asPlainRow(written, schema, what.numbers);

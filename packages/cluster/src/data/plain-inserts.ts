@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { decodeWrite, encodeCommand, hasSeriesOf, type PlainInsert, type SchemaView } from "@ringtide/engine";
+import { decodeWrite, encodeCommand, hasSeriesOf, type OwnSchema, type PlainInsert } from "@ringtide/engine";
 import { MAX_PLAIN_BYTES, type PlainRow } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { KnownTemplates } from "./first-use.ts";
@@ -18,7 +18,7 @@ export interface Sifted {
  * Keeps out of the log what would be declined there, and rows that make their device use a template. FRAME_MALFORMED when
  * the payload has anything but plain inserts.
  */
-export function siftPlain(sent: Uint8Array, schema: SchemaView, templates: KnownTemplates): Sifted {
+export function siftPlain(sent: Uint8Array, schema: OwnSchema, templates: KnownTemplates): Sifted {
   const { request, epoch, write } = decodeWrite(sent);
   if (write.kind !== "insertPlain" || request !== undefined || sent.length > MAX_PLAIN_BYTES)
     throw new RingtideError("FRAME_MALFORMED", `plain inserts have own requests, and ${MAX_PLAIN_BYTES} bytes at most`);

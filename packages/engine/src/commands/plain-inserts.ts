@@ -1,4 +1,4 @@
-import { hasCode } from "@ringtide/common";
+import { assert, hasCode } from "@ringtide/common";
 import {
   batchOfRow,
   type EncoderVersion,
@@ -11,19 +11,9 @@ import {
   seriesTypeOf,
   typedAs,
 } from "@ringtide/tsfile";
-import type {
-  ApplyOutcome,
-  DeviceBlock,
-  LooseValue,
-  NumberRules,
-  PlainInsert,
-  SchemaView,
-  Series,
-  WrittenRow,
-} from "../api.ts";
+import type { ApplyOutcome, DeviceBlock, LooseValue, NumberRules, OwnSchema, PlainInsert, WrittenRow } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import type { Device } from "../schema/schema.ts";
-import { castLoose, fitRows } from "./values.ts";
+import { castLoose, fitExactly, fitLoose } from "./values.ts";
 
 /*
  * Plain rows are only for series that exist and have the same types. An insert with any other row is declined: nothing
@@ -31,15 +21,9 @@ import { castLoose, fitRows } from "./values.ts";
  * values that do not fit stand in one place.
  */
 
-type KnownSeries = Pick<SchemaView, "find">;
-
 /** True when all series of the row exist, and have its types. */
-export function hasSeriesOf(schema: KnownSeries, { device, layout }: PlainRow): boolean {
-  return layout.measurements.every((measurement, i) => isOfType(schema.find(device, measurement), layout.types[i]));
-}
-
-function isOfType(series: Series | undefined, type: SeriesType | undefined): boolean {
-  return series !== undefined && seriesTypeOf(series) === type;
+export function hasSeriesOf({ rowTargets }: OwnSchema, { device, layout }: PlainRow): boolean {
+  return rowTargets.find(device, layout) !== undefined;
 }
 
 /** Applies each insert by itself. A repeat counts as taken if its first attempt was. */
@@ -49,9 +33,9 @@ export function insertPlain(state: ReplicaState, index: number, inserts: readonl
   let affected = 0;
   const add = (rows: readonly PlainRow[]): ApplyOutcome => {
     for (const { device: path, time, layout, values } of rows) {
-      const device = schema.device(path) as Device;
-      const series = layout.measurements.map((measurement) => device.byName.get(measurement) as Series);
-      memtable.addRow(device, index, { time, series, values });
+      const target = schema.rowTargets.find(path, layout);
+      assert(target !== undefined, "the series of a plain row were found before");
+      memtable.addRow(target.device, index, { time, series: target.series, values });
     }
     affected += rows.length;
     return { ok: true, affected: rows.length };
@@ -67,7 +51,7 @@ export function insertPlain(state: ReplicaState, index: number, inserts: readonl
  * A row of a statement with the values that its series would store. Undefined when it has no time, or when a series is
  * missing or does not take its value. `schema` may be outdated, because the types are compared again in the log.
  */
-export function asPlainRow(row: WrittenRow, schema: KnownSeries, numbers?: NumberRules): PlainRow | undefined {
+export function asPlainRow(row: WrittenRow, schema: OwnSchema, numbers: NumberRules = "exact"): PlainRow | undefined {
   const { device, time, measurements, values } = row;
   if (time === undefined || !isInt64(time) || measurements.length !== values.length) return undefined;
   if (values.some((value) => value.kind === "integer" && !isInt64(value.value))) return undefined;
@@ -78,8 +62,8 @@ export function asPlainRow(row: WrittenRow, schema: KnownSeries, numbers?: Numbe
     types.push(seriesTypeOf(series));
   }
   try {
-    const fitted = fitRows([row], schema, numbers)[0]?.values ?? [];
-    const stored = types.map((type, i) => castLoose(fitted[i] as LooseValue, type, device) ?? null);
+    const fit = numbers === "exact" ? fitExactly : fitLoose;
+    const stored = types.map((type, i) => castLoose(fit(values[i] as LooseValue, type, device), type, device) ?? null);
     return plainRow({ device, measurements, types }, time, stored);
   } catch (error) {
     // The leader refuses the row, if its schema says the same.

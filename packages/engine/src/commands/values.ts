@@ -111,6 +111,13 @@ export function fitLoose(value: LooseValue, seriesType: SeriesType, path: string
   return fitting;
 }
 
+/** Like `fitLoose`, and VALUE_OUT_OF_RANGE for a number that its series would change. */
+export function fitExactly(value: LooseValue, type: SeriesType, path: string): LooseValue {
+  const fitted = fitLoose(value, type, path);
+  refuseChange(fitted, type, path);
+  return fitted;
+}
+
 /** Whole numbers beyond 64 bits arrive as decimals. */
 function isHugeInteger(value: LooseValue): value is Extract<LooseValue, { readonly kind: "decimal" }> {
   return (
@@ -285,9 +292,7 @@ export function fitRows(
       if (known === undefined) created.set(path, type);
       if (numbers !== "exact") return misfits.fit(value, type, path, time);
       if (known === undefined && isWrittenAsTime(value)) throw noSeriesForTime(path);
-      const fitted = fitLoose(value, type, path);
-      refuseChange(fitted, type, path);
-      return fitted;
+      return fitExactly(value, type, path);
     });
     return { ...row, values };
   });

@@ -5,6 +5,7 @@ import {
   type ColumnBatch,
   columnFromValues,
   type EncoderVersion,
+  ERA_SPAN,
   encodeBlock,
   eraOf,
   MAX_BLOCK_COLUMNS,
@@ -47,6 +48,7 @@ const TEXT_UNIT_BYTES = 2;
 /** Collects single rows of one device and one era, in the order of arrival, until they are encoded as a block. */
 class RowBuffer {
   readonly #base: bigint;
+  readonly #end: bigint;
   /** Times, as offsets from the start of the era. */
   #offsets: number[] = [];
   #first = Number.POSITIVE_INFINITY;
@@ -59,6 +61,7 @@ class RowBuffer {
   /** `base` is the start of the era. */
   constructor(base: bigint) {
     this.#base = base;
+    this.#end = base + ERA_SPAN;
   }
 
   /** Estimated memory of the buffer. */
@@ -80,7 +83,7 @@ class RowBuffer {
    * a block, even if most cells are empty.
    */
   accepts(row: Row): boolean {
-    if (eraOf(row.time) !== this.#base || this.#sizeBytes + rowBytes(row) > MAX_BYTES) return false;
+    if (row.time < this.#base || row.time >= this.#end || this.#sizeBytes + rowBytes(row) > MAX_BYTES) return false;
     const known = this.#series?.size ?? this.#runs[0]?.series.length ?? 0;
     if (this.#fits(known + row.series.length)) return true;
     const ids = new Set(this.series.map(({ id }) => id));
@@ -189,6 +192,7 @@ function columnIn(run: Run, id: number, guess: number): number | undefined {
 }
 
 function hasSameSeries(run: Run, series: readonly Wanted[]): boolean {
+  if (run.series === series) return true;
   if (run.series.length !== series.length) return false;
   for (let i = 0; i < series.length; i++) if (run.series[i]?.id !== series[i]?.id) return false;
   return true;

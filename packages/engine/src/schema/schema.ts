@@ -1,7 +1,8 @@
 import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } from "@ringtide/common";
-import type { DeviceFacts, Pairs, SchemaView, Series, SeriesProperties, TagFilter } from "../api.ts";
+import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
 import { type Device, DeviceOrder, inPathOrder } from "./devices.ts";
 import { SharedPairs } from "./pairs.ts";
+import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
 
 export type { Device };
@@ -31,9 +32,10 @@ class SharedTexts {
 }
 
 /** The devices and series of one replica in memory, and the ids that the next ones get. */
-export class Schema implements SchemaView {
+export class Schema implements OwnSchema {
   readonly #strategy: SlotStrategy;
   readonly #devices = new Map<string, Device>();
+  readonly rowTargets = new RowTargets(this.#devices);
   readonly #order = new DeviceOrder();
   readonly #texts = new SharedTexts();
   readonly #pairs = new SharedPairs();
@@ -193,6 +195,7 @@ export class Schema implements SchemaView {
   /** Call it once `byName` no longer has this object. */
   #unlink(device: Device, series: Series): void {
     device.seriesIds = undefined;
+    this.rowTargets.forget(device);
     this.#seriesCount--;
     this.#tags.removed(series);
     if (series.alias !== undefined && device.byAlias?.delete(series.alias)) this.#aliasCount--;
