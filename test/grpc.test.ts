@@ -14,6 +14,7 @@ import {
   OpenSessionRequest,
   OpenSessionResponse,
 } from "@ringtide/proto";
+import { encodePlainRows } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "./support/cluster.ts";
 
@@ -78,6 +79,32 @@ it("answers all inserts of a stock client that sends them and ends its side", as
   expect(answers).toHaveLength(50);
   expect(answers.filter(({ error }) => error !== null)).toEqual([]);
   expect(answers.map(({ affected }) => affected)).toEqual(answers.map(() => rows));
+});
+
+it("refuses malformed plain rows, and takes those that came with them", async () => {
+  const { plainRow } = tabletFromArrays({
+    device: "root.grpc.plain",
+    times: [1],
+    columns: [{ name: "s", type: "BOOLEAN", values: [true] }],
+  });
+  const good = encodePlainRows(plainRow === undefined ? [] : [plainRow]);
+  const contents = [
+    { plainRows: good },
+    { plainRows: good.with(-1, 2) },
+    { plainRows: good.subarray(0, -1) },
+    { plainRows: good, blocks: [{ device: "root.grpc.plain" }] },
+    { plainRows: good },
+  ];
+  const requests = contents.map((content) => ({ session: SESSION, sequence: ++sequence, ...content }));
+  const call = insertStream();
+  call.end(bytesOf(encodeMessage(InsertRequests, { requests })));
+  const answers: InsertResponse[] = [];
+  for await (const message of call)
+    answers.push(...decodeMessage(InsertResponses, message as Buffer, "answers").responses);
+  const outcomes = answers
+    .toSorted((a, b) => a.sequence - b.sequence)
+    .map(({ error, affected }) => error?.code ?? affected);
+  expect(outcomes).toEqual([1, "FRAME_MALFORMED", "FRAME_MALFORMED", "FRAME_MALFORMED", 1]);
 });
 
 it("names a missing series to a stock client, however many paths there are", async () => {

@@ -36,6 +36,20 @@ export const MIXED_CASES: readonly MixedCase[] = [
     read: [...SERIES, "SELECT LAST * FROM $d", "SELECT d FROM $d WHERE i > 2 OR d < 3 ORDER BY TIME DESC LIMIT 2"],
   },
   {
+    name: "single rows for series that exist, also after these got other types",
+    write: [
+      "CREATE TIMESERIES $d.f FLOAT",
+      "INSERT INTO $d(time, f, d, b, t) VALUES (1, 0.1, 0.1, true, 'one')",
+      "INSERT INTO $d(time, f, d, b, t) VALUES (2, 2, -0.0, false, '\\u00e4')",
+      "INSERT INTO $d(time, f, d, b, t) VALUES (1, 0.3, 3, false, '')",
+      "DELETE TIMESERIES $d.f",
+      "CREATE TIMESERIES $d.f INT32",
+      "INSERT INTO $d(time, f, d, b, t) VALUES (3, 4.5, 4, true, 'refused')",
+      "INSERT INTO $d(time, f, d, b, t) VALUES (4, 5, 5, true, 'five')",
+    ],
+    read: SERIES,
+  },
+  {
     name: "series that are dropped and come back",
     write: [
       "INSERT INTO $d(time, s) VALUES (1, 'text')",

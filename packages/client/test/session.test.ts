@@ -1,6 +1,13 @@
 import { hasCode, RingtideError, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
-import { columnFromValues, DataType, encodeBlock, openBlock, timesFromNumbers } from "@ringtide/tsfile";
+import {
+  columnFromValues,
+  DataType,
+  decodePlainRows,
+  encodeBlock,
+  openBlock,
+  timesFromNumbers,
+} from "@ringtide/tsfile";
 import { afterEach, describe, expect, it } from "vitest";
 import { connect, type Session, type Tablet, tabletFromArrays } from "../src/index.ts";
 import { FakeNode, refusal } from "./fake-node.ts";
@@ -110,6 +117,39 @@ describe("insert", () => {
       answers[i]?.();
     }
     await Promise.all(all);
+  });
+
+  it("sends a single row as plain values, and as a block to a node that does not know those", async () => {
+    const [newer, older] = [await node(), await node()];
+    newer.welcome = { takesPlainRows: true };
+    newer.onInsert = ({ sequence }) => ({ sequence, affected: 1, redirect: { nodeId: 2, address: older.address } });
+    const opened = await session([newer.address]);
+    const values = Float64Array.of(1.5);
+    const row = tabletFromArrays({
+      device: "root.sg.d1",
+      times: [1],
+      columns: [{ name: "s", type: "DOUBLE", values }],
+    });
+    values[0] = 2; // the tablet has what was there when it was made
+    await opened.insert(row);
+    await opened.insert(row);
+    const [plain, blocks] = [newer.inserts[0], older.inserts[0]];
+    expect(decodePlainRows(plain?.plainRows ?? new Uint8Array())).toMatchObject([{ time: 1n, values: [1.5] }]);
+    expect([plain?.blocks.length, blocks?.plainRows.length]).toEqual([0, 0]);
+    expect(blocks?.blocks.map((one) => openBlock(one.block).first(0))).toEqual([1.5]);
+  });
+
+  it("gives each insert its own time to be answered", async () => {
+    const home = await node();
+    home.onInsert = () => undefined;
+    const opened = await session([home.address], { requestTimeoutMs: 200, retryTimeoutMs: 1 });
+    const waitedMs = async (pauseMs: number) => {
+      await sleep(systemClock, pauseMs);
+      const sinceMs = performance.now();
+      expect(await codeOf(opened.insert(tablet()))).toBe("OUTCOME_UNKNOWN");
+      return performance.now() - sinceMs;
+    };
+    expect(Math.min(...(await Promise.all([0, 50, 120].map(waitedMs))))).toBeGreaterThanOrEqual(200);
   });
 
   it("sends tablets of several devices as one request", async () => {

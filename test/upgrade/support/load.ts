@@ -13,8 +13,9 @@ const ATTEMPTS = 5;
 const wait = (ms: number) => new Promise((done) => setTimeout(done, ms));
 
 /**
- * Writes, again and again: tablets with the rows 1, 2, 3, …; a point with the number of the last row; and a row without
- * a time. Reads at the same time. Only this client writes to its devices, so every answer can be judged.
+ * Writes, again and again: tablets with the rows 1, 2, 3, …, every twentieth alone; a point with the number of the last row;
+ * and a row without a time. Reads at the same time.
+ * Only this client writes to its devices, so every answer can be judged.
  */
 export class Load {
   readonly name: string;
@@ -57,15 +58,15 @@ export class Load {
 
   async #round(): Promise<void> {
     const times = Array.from({ length: ROWS }, (_, i) => this.#sentRows + i + 1);
-    const values = times.map(valueOfRow);
     const round = this.#sentRounds + 1;
     this.#sentRows += ROWS;
     this.#sentRounds = round;
     const { tabletFromArrays } = this.#client;
-    const columns = [{ name: "v", type: "DOUBLE" as const, values }];
-    await this.#write("a tablet", () =>
-      this.#session.insert(tabletFromArrays({ device: `root.load.${this.name}`, times, columns })),
-    );
+    for (const part of [times.slice(0, -1), times.slice(-1)]) {
+      const columns = [{ name: "v", type: "DOUBLE" as const, values: part.map(valueOfRow) }];
+      const tablet = tabletFromArrays({ device: `root.load.${this.name}`, times: part, columns });
+      await this.#write("a tablet", () => this.#session.insert(tablet));
+    }
     const last = `INSERT INTO root.load.${this.name}_last(time, v) VALUES (1, ${round})`;
     await this.#write(last, () => this.#session.execute(last));
     const now = `INSERT INTO root.load.${this.name}_now(v) VALUES (${round})`;

@@ -90,7 +90,7 @@ export class WorkloadClient {
 
   #writeTablet(session: WorkloadSession): Promise<void> {
     const { client, recorder, random, nextValue } = this.#options;
-    const points = this.#keys.pickOfDevice(random, 2 + random.below(MAX_TABLET_POINTS - 1));
+    const points = this.#keys.pickOfDevice(random, 1 + random.below(MAX_TABLET_POINTS));
     const values = points.map(nextValue);
     const pending = points.map((key, i) => recorder.begin(client, "write", keyText(key), values[i] ?? null));
     return this.#change(pending, (signal) => writePoints(session, points, values, signal));

@@ -19,6 +19,13 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
     what: "a copy of a request that comes when its outcome was forgotten takes effect again",
   },
   {
+    name: "plain-row-not-remembered",
+    file: `${SRC}/commands/plain-inserts.ts`,
+    pattern: "requests.once(request, () => add(rows))",
+    replacement: "requests.once(undefined, () => add(rows))",
+    what: "a row that shares its entry with others leaves no trace of its request, so a repeat takes effect again",
+  },
+  {
     name: "request-table-not-in-the-checkpoint",
     file: `${SRC}/memory/state.ts`,
     pattern: "requests: this.requests.encodeWithTexts(),",

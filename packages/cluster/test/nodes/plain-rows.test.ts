@@ -1,0 +1,173 @@
+import type { ClusterNode } from "@ringtide/cluster";
+import { asRingtideError, type RequestId } from "@ringtide/common";
+import { encodeCommand, type WrittenRow } from "@ringtide/engine";
+import { DataType, MAX_TIME, MIN_TIME, type PlainRow, plainRow, timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import { expect, it } from "vitest";
+import { replicaOf } from "../support/nodes.ts";
+import { VirtualNodes } from "../support/virtual-nodes.ts";
+import { GROUP, insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
+
+let lastSequence = 0;
+const nextRequest = (): RequestId => ({ session: 2 ** 40, sequence: ++lastSequence, acknowledged: 0, retry: false });
+
+function rowOf(device: string, time: number | bigint, value: Value, type: DataType = DataType.DOUBLE): PlainRow {
+  return plainRow({ device, measurements: ["s"], types: [type] }, BigInt(time), [value]) as PlainRow;
+}
+
+/** The rows that were written, or the code of the error. */
+function write({ cluster }: ClusterNode, ...rows: readonly PlainRow[]): Promise<number | string> {
+  return cluster.data.write({ kind: "plain", rows }, nextRequest()).then(
+    ({ affected }) => affected,
+    (error: unknown) => asRingtideError(error).code,
+  );
+}
+
+function devicesOf({ cluster }: ClusterNode, isWanted = (group: number) => group === GROUP): readonly string[] {
+  const all = Array.from({ length: 60 }, (_, i) => `root.sg.d${i}`);
+  return all.filter((device) => isWanted(cluster.data.placeOf(device).group));
+}
+
+async function pointsOf(nodes: VirtualNodes, device: string): Promise<readonly (readonly [bigint, unknown])[]> {
+  const { storage } = replicaOf(leaderOf(nodes), leaderOf(nodes).cluster.data.placeOf(device).group);
+  const request = { device, measurements: ["s"], range: { from: MIN_TIME, to: MAX_TIME }, descending: false };
+  const batches = await nodes.during(
+    Array.fromAsync(storage.scan({ ...request, signal: new AbortController().signal })),
+  );
+  return batches.flatMap(({ rows, times, columns: [column] }) =>
+    Array.from(
+      { length: rows },
+      (_, row) => [times ? timeAt(times, row) : 0n, column && valueAt(column, row)] as const,
+    ),
+  );
+}
+
+/** A cluster in which three devices of the group have a DOUBLE `s`, with a point at 0. */
+async function prepared() {
+  const nodes = await startNodes();
+  const leader = leaderOf(nodes);
+  const follower = [...nodes.running.values()].find((node) => node !== leader) as ClusterNode;
+  const [a = "", b = "", c = "", fresh = ""] = devicesOf(leader);
+  expect(await nodes.during(write(leader, ...[a, b, c].map((device) => rowOf(device, 0, 0))))).toBe(3);
+  await nodes.pass(500);
+  return { nodes, leader, follower, a, b, c, fresh, lastIndex: () => replicaOf(leader, GROUP).raft.status().lastIndex };
+}
+
+it.each(["leader", "follower"] as const)("rows that reach the %s together share one log entry", async (role) => {
+  const { nodes, a, b, lastIndex, ...roles } = await prepared();
+  const before = lastIndex();
+  const typed: WrittenRow = { device: b, time: 1n, measurements: ["s"], values: [{ kind: "integer", value: 7n }] };
+  const statement = roles[role].cluster.data.write({ kind: "rows", rows: [typed] }, nextRequest());
+  const writes = Array.from({ length: 50 }, (_, i) => write(roles[role], rowOf(a, i + 1, i)));
+  expect(await nodes.during(Promise.all(writes))).toEqual(writes.map(() => 1));
+  expect(await statement).toEqual({ affected: 1, redirect: role === "leader" ? undefined : roles.leader.cluster.self });
+  expect(lastIndex()).toBe(before + 1);
+  expect(await pointsOf(nodes, a)).toHaveLength(51);
+  expect(await pointsOf(nodes, b)).toEqual([
+    [0n, 0],
+    [1n, 7],
+  ]);
+});
+
+it("each row has its own outcome", async () => {
+  const { nodes, follower, a, b, c, fresh } = await prepared();
+  const rows = [
+    rowOf(a, 1, 1),
+    rowOf(b, 1, "text", DataType.TEXT),
+    rowOf(fresh, 1, 1),
+    rowOf(c, 2n ** 60n, 1),
+    rowOf("no path", 1, 1),
+    rowOf(c, 1, 1),
+  ];
+  const outcomes = await nodes.during(Promise.all(rows.map((row) => write(follower, row))));
+  expect(outcomes).toEqual([1, "TYPE_MISMATCH", 1, "TIME_OUT_OF_RANGE", "PATH_INVALID", 1]);
+});
+
+it("the rows of one request reach all their groups", async () => {
+  const { nodes, follower } = await prepared();
+  const devices = devicesOf(follower, () => true);
+  for (const time of [1, 2]) {
+    expect(await nodes.during(write(follower, ...devices.map((device) => rowOf(device, time, time))))).toBe(60);
+    await nodes.pass(500);
+    for (const device of devices) expect((await pointsOf(nodes, device)).at(-1)).toEqual([BigInt(time), time]);
+  }
+});
+
+it.each([0, 1, 2, 4, 8])(
+  "a row meets its series as the log has it, %i ms after a deletion and another type began",
+  async (afterMs) => {
+    const { nodes, leader, follower, a, b, c } = await prepared();
+    const series = [{ path: `${b}.s`, type: DataType.INT32, encoding: "", compression: "" }];
+    const changes = [
+      encodeCommand(undefined, { kind: "deleteSeries", patterns: [a, b] }),
+      encodeCommand(undefined, { kind: "createSeries", series }),
+    ];
+    const changed = Promise.all(
+      changes.map((payload) => leader.cluster.coordinator.write(GROUP, undefined, () => payload)),
+    );
+    await nodes.pass(afterMs);
+    const writes = [a, c, b].map((device) => write(follower, rowOf(device, 1, 1.5)));
+    expect(await nodes.during(Promise.all(writes))).toEqual([1, 1, "TYPE_MISMATCH"]);
+    await nodes.during(changed);
+    expect([await pointsOf(nodes, a), await pointsOf(nodes, b)]).toEqual([[[1n, 1.5]], []]);
+    expect(await pointsOf(nodes, c)).toHaveLength(2);
+  },
+);
+
+it("a row makes its device use a template that was set later", async () => {
+  const { nodes, leader, a, c } = await prepared();
+  const series = [{ measurement: "t", type: DataType.INT32, encoding: "", compression: "" }];
+  const { coordinator } = leader.cluster;
+  await nodes.during(coordinator.writeMeta(undefined, { kind: "createTemplate", name: "n", isAligned: false, series }));
+  await nodes.during(coordinator.writeMeta(undefined, { kind: "setTemplate", name: "n", path: a }));
+  expect(await nodes.during(Promise.all([a, c].map((device) => write(leader, rowOf(device, 1, 1)))))).toEqual([1, 1]);
+  expect(replicaOf(leader, GROUP).storage.schema.find(a, "t")).toMatchObject({ template: "n" });
+  expect([await pointsOf(nodes, a), await pointsOf(nodes, c)].map(({ length }) => length)).toEqual([2, 2]);
+});
+
+it("a row without a time gets none that a plain row has", async () => {
+  const { nodes, leader, a } = await prepared();
+  const untimed = () => nodes.during(insertRow(leader, a, undefined, { s: { kind: "decimal", value: -1 } }));
+  await untimed();
+  const soon = leader.cluster.time.nowTicks() + 1n;
+  await nodes.during(write(leader, ...Array.from({ length: 500 }, (_, i) => rowOf(a, soon + BigInt(i), 1))));
+  await untimed();
+  expect(await pointsOf(nodes, a)).toHaveLength(503);
+});
+
+it("a row whose leader dies before it answers takes effect once", async () => {
+  const { nodes, leader, follower, a } = await prepared();
+  const grew: boolean[] = [];
+  const { storage } = replicaOf(follower, GROUP);
+  const apply = storage.apply.bind(storage);
+  storage.apply = (index, payload) => {
+    const before = storage.memtableBytes;
+    const outcome = apply(index, payload);
+    grew.push(storage.memtableBytes > before);
+    return outcome;
+  };
+  replicaOf(leader, GROUP).storage.apply = () => {
+    nodes.kill(leader.cluster.self);
+    return { ok: true, affected: 0 };
+  };
+  expect(await nodes.during(write(follower, rowOf(a, 1, 1)))).toBe(1);
+  await nodes.pass(500);
+  expect(grew, "the row and its repeat").toEqual([true, false]);
+});
+
+it("without a majority, a row ends within the write time-out, and its outcome is unknown", async () => {
+  const { nodes, leader, a } = await prepared();
+  for (const node of [...nodes.running.values()]) if (node !== leader) nodes.kill(node.cluster.self);
+  expect(await nodes.during(write(leader, rowOf(a, 1, 1)), 10_100)).toBe("WRITE_TIMEOUT");
+});
+
+it("while a member has an earlier version, rows are written as blocks, each in its entry", async () => {
+  const nodes = new VirtualNodes({ clusterVersion: 2 });
+  const [node] = (await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))))) as [ClusterNode];
+  const [a = ""] = devicesOf(node);
+  expect(await nodes.during(write(node, rowOf(a, 0, 0)))).toBe(1);
+  await nodes.pass(5000);
+  const { raft } = replicaOf(leaderOf(nodes), GROUP);
+  const before = raft.status().lastIndex;
+  expect(await nodes.during(Promise.all([1, 2, 3].map((time) => write(node, rowOf(a, time, 1)))))).toEqual([1, 1, 1]);
+  expect(raft.status().lastIndex).toBe(before + 3);
+});

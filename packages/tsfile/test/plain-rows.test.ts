@@ -1,0 +1,131 @@
+import { ByteWriter, hasCode, hexBytes, hexText } from "@ringtide/common";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import {
+  batchOfRow,
+  decodePlainRows,
+  encodeBlock,
+  encodePlainRows,
+  onlyRowOf,
+  type PlainRow,
+  plainBytes,
+  plainRow,
+  SeriesType,
+  type Value,
+} from "../src/index.ts";
+
+const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, STRING, DATE, TIMESTAMP, BLOB } = SeriesType;
+
+function rowOf(
+  device: string,
+  time: bigint,
+  cells: readonly (readonly [SeriesType, Value | null])[],
+  names?: readonly string[],
+) {
+  const measurements = names ?? cells.map((_, i) => `s${i}`);
+  return plainRow(
+    { device, measurements, types: cells.map(([type]) => type) },
+    time,
+    cells.map(([, value]) => value),
+  );
+}
+
+const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
+const text = fc.string({ unit: "binary" }).map((some) => `t${some}`);
+const cell = fc.oneof(
+  fc.tuple(fc.constant(BOOLEAN), fc.boolean()),
+  fc.tuple(fc.constant(INT32), fc.integer()),
+  fc.tuple(fc.constantFrom(INT64, TIMESTAMP), int64),
+  fc.tuple(fc.constant(FLOAT), fc.float({ noNaN: true })),
+  fc.tuple(fc.constant(DOUBLE), fc.double({ noNaN: true })),
+  fc.tuple(fc.constantFrom(TEXT, STRING), text),
+  fc.tuple(fc.constant(DATE), fc.constantFrom(1000_01_01, 2024_02_29, 9999_12_31)),
+);
+const row = fc
+  .tuple(text, int64, fc.array(cell, { minLength: 1, maxLength: 3 }))
+  .map((parts) => rowOf(...parts) as PlainRow);
+const rows = fc.array(row, { minLength: 1 });
+
+it("rows of all types come back as they were, from their bytes and from a batch", () => {
+  fc.assert(
+    fc.property(rows, (sent) => {
+      const bytes = encodePlainRows(sent);
+      expect(decodePlainRows(bytes)).toEqual(sent);
+      expect(bytes.length).toBeLessThanOrEqual(4 + plainBytes(sent));
+      for (const one of sent) expect(onlyRowOf({ device: one.device, ...one.layout }, batchOfRow(one))).toEqual(one);
+    }),
+  );
+});
+
+it("a row has these bytes, and the next one does not repeat its layout", () => {
+  const cells = [
+    [DOUBLE, 1.5],
+    [TEXT, "ä"],
+  ] as const;
+  const sent = [rowOf("root.a", 1n, cells), rowOf("root.b", -1n, cells)] as PlainRow[];
+  const values = "000000000000f83f" + "02000000c3a4";
+  const layout = "0e000000" + "02000000733004" + "02000000733105";
+  const first = `06000000726f6f742e61${layout}0100000000000000${values}`;
+  const second = `06000000726f6f742e6200000000ffffffffffffffff${values}`;
+  expect(hexText(encodePlainRows(sent))).toBe(`02000000${first}${second}`);
+});
+
+it.each([
+  ["a null", [[DOUBLE, null]]],
+  ["a NaN, whose bits a number need not keep", [[FLOAT, Number.NaN]]],
+  ["a BLOB", [[BLOB, "0x00"]]],
+  ["a number that is no day", [[DATE, 2023_02_29]]],
+  ["a text with a byte order mark", [[TEXT, "\uFEFFa"]]],
+  ["half of a character", [[TEXT, "\uD83D"]]],
+  ["a long text", [[TEXT, "a".repeat(30_000)]]],
+  ["no value", []],
+  ["more values than a block has columns", Array.from({ length: 4097 }, () => [BOOLEAN, true] as const)],
+] as const)("a row with %s needs a block", (_, cells) => {
+  expect(rowOf("root.a", 1n, cells)).toBeUndefined();
+});
+
+it("so does a row that names a measurement twice", () => {
+  expect(
+    rowOf(
+      "root.a",
+      1n,
+      [
+        [INT32, 1],
+        [INT32, 2],
+      ],
+      ["s", "s"],
+    ),
+  ).toBeUndefined();
+});
+
+it.each([
+  ["a NaN", "010000007304", "000000000000f87f"],
+  ["a BLOB", "01000000730a", "00000000"],
+  ["an unknown type", "010000007306", "00"],
+  ["a boolean of 2", "010000007300", "02"],
+  ["a number that is no day", "010000007309", "01000000"],
+  ["a text that is no UTF-8", "010000007305", "01000000ff"],
+  ["a byte order mark", "010000007305", "03000000efbbbf"],
+  ["a measurement twice", "010000007300010000007300", "0101"],
+  ["no layout", "", "01"],
+  ["too many bytes", "010000007305", `00000100${"61".repeat(65_536)}`],
+])("a row that arrives with %s is refused", (_, layout, values) => {
+  const bytes = new ByteWriter().u32(1).text("root.a").bytes(hexBytes(layout)).i64(1n).raw(hexBytes(values)).view();
+  expect(() => decodePlainRows(bytes)).toThrow(expect.objectContaining({ code: "FRAME_MALFORMED" }));
+});
+
+it("changed bytes are refused, or are rows of which a block can be made", () => {
+  fc.assert(
+    fc.property(rows, fc.nat(), fc.nat(255), (sent, place, byte) => {
+      const bytes = encodePlainRows(sent);
+      bytes[place % bytes.length] = byte;
+      try {
+        for (const one of decodePlainRows(bytes)) encodeBlock(batchOfRow(one));
+        return true;
+      } catch (error) {
+        return hasCode(error, "FRAME_MALFORMED");
+      }
+    }),
+    { numRuns: 1000 },
+  );
+});
