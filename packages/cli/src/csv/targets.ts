@@ -1,5 +1,6 @@
+import { inLanes } from "@ringtide/backup";
 import { type Session, sql } from "@ringtide/client";
-import { allEnded, asRingtideError, hasCode, splitPath, splitSeries } from "@ringtide/common";
+import { asRingtideError, hasCode, splitPath, splitSeries } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import { Refusal, shown } from "./options.ts";
@@ -51,7 +52,7 @@ export class Targets {
   async learn(records: readonly CsvRecord[]): Promise<void> {
     if (this.#known.size > MAX_KNOWN_DEVICES) this.#known.clear();
     const keys = new Set(records.map((record) => this.#keyOf(record)).filter((key) => !this.#known.has(key)));
-    await someAtOnce([...keys], async (key) => {
+    await inLanes(keys, QUERIES_AT_ONCE, async (key) => {
       // A part of a text would keep the whole piece of the file in memory.
       const copy = Buffer.from(key).toString();
       this.#known.set(copy, await this.#find(copy));
@@ -72,11 +73,15 @@ export class Targets {
     const named = deviceAt === undefined ? "" : deviceOf(key.trim(), this.#parts.into);
     if (named instanceof Refusal) return named;
     const targets: Target[] = [];
-    await someAtOnce([...Map.groupBy(columns, ({ device }) => device ?? named)], async ([device, own]) => {
-      const types = own.every(({ type }) => type !== undefined) ? undefined : await this.#typesOf(device);
-      const columns = own.map((column) => this.#column(column, types?.get(`${device}.${column.measurement}`)));
-      targets.push({ device, columns });
-    });
+    await inLanes(
+      Map.groupBy(columns, ({ device }) => device ?? named),
+      QUERIES_AT_ONCE,
+      async ([device, own]) => {
+        const types = own.every(({ type }) => type !== undefined) ? undefined : await this.#typesOf(device);
+        const columns = own.map((column) => this.#column(column, types?.get(`${device}.${column.measurement}`)));
+        targets.push({ device, columns });
+      },
+    );
     return targets;
   }
 
@@ -127,8 +132,4 @@ function deviceOf(text: string, into: string | undefined): string | Refusal {
   } catch (error) {
     return new Refusal(asRingtideError(error).message);
   }
-}
-
-async function someAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  for (let i = 0; i < items.length; i += QUERIES_AT_ONCE) await allEnded(items.slice(i, i + QUERIES_AT_ONCE).map(work));
 }
