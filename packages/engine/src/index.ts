@@ -9,10 +9,8 @@ export {
   encodeWrittenRows,
   isImport,
   isPlain,
-  markAliasesCount,
   markPathsNest,
   plainInsertBytes,
-  takeAliasesMark,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";

@@ -3,7 +3,7 @@ import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import type { Command, SeriesDefinition } from "../src/api.ts";
 import { withoutAliases } from "../src/commands/aliases.ts";
-import { encodeCommand, markAliasesCount, takeAliasesMark } from "../src/commands/commands.ts";
+import { encodeCommand } from "../src/commands/commands.ts";
 import { Schema } from "../src/schema/schema.ts";
 import { encodeDevice } from "../src/store/records.ts";
 import { block, range } from "./support/blocks.ts";
@@ -54,8 +54,7 @@ it("never lets an alias in an entry stand for its series", async () => {
   expect(host.apply(insert)).toMatchObject({ code: "SERIES_EXISTS" });
   expect(await rows(host)).toEqual([]);
 
-  const payload = markAliasesCount(encodeCommand(undefined, insert));
-  expect([takeAliasesMark(payload), takeAliasesMark(payload)]).toEqual([true, false]);
+  const payload = encodeCommand(undefined, insert);
   expect(host.append(withoutAliases(payload, host.engine.schema))).toEqual({ ok: true, affected: 1 });
   expect(await rows(host)).toEqual([[1n, 5]]);
 });

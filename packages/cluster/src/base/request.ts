@@ -36,6 +36,8 @@ export interface GroupRequest {
   readonly session: number;
   readonly sequence: number;
   readonly payload: Uint8Array;
+  /** True when the writer may name series by their aliases. */
+  readonly aliasesCount?: boolean | undefined;
 }
 
 /** Where in the log a request was applied, and how many rows or series it affected. */

@@ -53,6 +53,8 @@ export interface WriteOptions {
   readonly isOnce?: boolean;
   /** Waits where there is no room for the moment, in place of saying so. Default: as the request says. */
   readonly waitsForRoom?: boolean;
+  /** See GroupRequest. */
+  readonly aliasesCount?: boolean | undefined;
 }
 
 /** What a program asks that copies a group's rows elsewhere. */
@@ -137,6 +139,7 @@ export class Coordinator {
         session: request?.session ?? 0,
         sequence: request?.sequence ?? 0,
         payload: payload(retry),
+        aliasesCount: options.aliasesCount,
       };
       try {
         return await this.#requestAt(this.#target(group, attempt), asked, leftMs);

@@ -24,9 +24,7 @@ import {
   encodeWrittenRows,
   fitRows,
   isExtended,
-  markAliasesCount,
   type OwnSchema,
-  takeAliasesMark,
 } from "@ringtide/engine";
 import { type LargeText, longestText, MIN_TIME, type PlainRow, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
@@ -91,7 +89,7 @@ interface OfDevice {
 
 type CommandWrite = Exclude<DeviceWrite, { readonly kind: "plain" }>;
 
-interface PerGroupOptions<T> {
+interface PerGroupOptions<T> extends ByAlias {
   readonly isOnce?: boolean;
   /** False for what needs no storage group. */
   readonly creates?: (item: T) => boolean;
@@ -100,7 +98,7 @@ interface PerGroupOptions<T> {
 }
 
 /** What goes to one group. */
-interface GroupWrite {
+interface GroupWrite extends ByAlias {
   readonly group: GroupNumber;
   readonly request: RequestId | undefined;
   readonly encode: Encode;
@@ -149,8 +147,8 @@ export class DataRouter {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "an insert without blocks");
         const isAligned = this.#isAligned(what);
         const encoderOf = (blocks: readonly DeviceBlock[]) =>
-          this.#byAlias(what, commandEncoder({ kind: "insertBlocks", blocks, isAligned }));
-        return this.#perGroup(request, what.blocks, encoderOf, { deadline });
+          commandEncoder({ kind: "insertBlocks", blocks, isAligned });
+        return this.#perGroup(request, what.blocks, encoderOf, { deadline, aliasesCount: what.aliasesCount });
       }
       case "rows":
         return this.#writeRows(request, what, deadline);
@@ -166,7 +164,8 @@ export class DataRouter {
         });
       case "alterSeries":
         await this.#requireProperties();
-        return this.#perGroup(request, [withNames(what)], () => this.#byAlias(what, commandEncoder(what)), {
+        return this.#perGroup(request, [withNames(what)], () => commandEncoder(what), {
+          aliasesCount: what.aliasesCount,
           creates: () => false,
         });
       case "import":
@@ -211,11 +210,6 @@ export class DataRouter {
     return isAligned === true && knows(this.#parts.metaState, "seriesProperties");
   }
 
-  #byAlias({ aliasesCount }: ByAlias, encode: Encode): Encode {
-    if (aliasesCount !== true || !knows(this.#parts.metaState, "seriesProperties")) return encode;
-    return (request, epoch) => markAliasesCount(encode(request, epoch));
-  }
-
   #requireProperties(): Promise<void> {
     return requireFeature(this.#parts, "seriesProperties", "series can have properties and templates");
   }
@@ -225,11 +219,14 @@ export class DataRouter {
     what: Extract<DeviceWrite, { kind: "rows" }>,
     deadline: Deadline | undefined,
   ): Promise<Written> {
-    const { rows, numbers = "exact" } = what;
+    const { rows, numbers = "exact", aliasesCount } = what;
     const isAligned = this.#isAligned(what);
-    const encoderOf = (part: typeof rows) =>
-      this.#byAlias(what, (as, epoch) => encodeWrittenRows(as, part, epoch, numbers, isAligned));
-    if (knows(this.#parts.metaState, "writtenRows")) return this.#perGroup(request, rows, encoderOf, { deadline });
+    const encoderOf =
+      (part: typeof rows): Encode =>
+      (as, epoch) =>
+        encodeWrittenRows(as, part, epoch, numbers, isAligned);
+    if (knows(this.#parts.metaState, "writtenRows"))
+      return this.#perGroup(request, rows, encoderOf, { deadline, aliasesCount });
     const timed = rows.map((row) => ({ ...row, time: row.time ?? this.#ownTime() }));
     return this.#perGroup(request, timed, (part) => commandEncoder({ kind: "insertRows", rows: part }));
   }
@@ -252,13 +249,14 @@ export class DataRouter {
     const patterns = what.patterns.map(({ text }) => text);
     requireKnownNames(metaState.clusterVersion, () => patterns);
     if (what.kind === "template") await this.#requireProperties();
-    const encode = this.#byAlias(what, commandEncoder(deletionCommand(what, patterns)));
+    const encode = commandEncoder(deletionCommand(what, patterns));
+    const { aliasesCount } = what;
     const deadline = coordinator.writeDeadline();
     const send = (groups: readonly GroupNumber[], as: RequestId | undefined): Promise<number> => {
       const { table } = metaState;
       const writes = groups.map((group) => {
         const again = (retry: RequestId | undefined) => send(metaState.table.heirsOf(group, table), retry);
-        return this.#write({ group, request: as, encode, isOnce: false, table, deadline, again });
+        return this.#write({ group, request: as, encode, isOnce: false, aliasesCount, table, deadline, again });
       });
       return sumOf(writes);
     };
@@ -320,7 +318,7 @@ export class DataRouter {
     encoderOf: (items: readonly T[]) => Encode,
     options: PerGroupOptions<T> = {},
   ): Promise<Written> {
-    const { isOnce = false, creates = () => true } = options;
+    const { isOnce = false, creates = () => true, aliasesCount } = options;
     const { metaState, coordinator } = this.#parts;
     const names = () => items.flatMap(({ device, measurements }) => [device, ...measurements]);
     requireKnownNames(metaState.clusterVersion, names);
@@ -336,7 +334,7 @@ export class DataRouter {
       const { table } = metaState;
       const writes = Array.from(this.#byGroup(some), ([group, part]) =>
         this.#write({
-          ...{ group, request: as, encode: encoderOf(part), table, deadline, isOnce },
+          ...{ group, request: as, encode: encoderOf(part), table, deadline, isOnce, aliasesCount },
           again: (retry) => send(part, retry),
         }),
       );
@@ -369,7 +367,6 @@ export class DataRouter {
     const { metaState, options, clock } = this.#parts;
     const timeLimit = options.allowLateTimes ? undefined : metaState.formation.precision;
     const { maxEntryBytes } = options;
-    takeAliasesMark(payload);
     const check = checkPayload(payload, NO_SERIES, {
       ...{ maxEntryBytes, timeLimit, isCurrent: true },
       rules: metaState.writeRules,
@@ -379,7 +376,8 @@ export class DataRouter {
   }
 
   /** Writes to a group. When that has split, only what it refused goes to the groups that have the slots now. */
-  async #write({ group, request, encode, isOnce, table, deadline, again }: GroupWrite): Promise<number> {
+  async #write({ group, request, encode, table, again, ...how }: GroupWrite): Promise<number> {
+    const { deadline } = how;
     const { coordinator } = this.#parts;
     const epoch = table.plan(group)?.epoch ?? 0;
     let mayHaveArrived = false;
@@ -388,7 +386,7 @@ export class DataRouter {
       return this.#encode(request && { ...request, retry }, encode, epoch);
     };
     try {
-      return (await coordinator.write(group, request, payload, { deadline, isOnce })).affected;
+      return (await coordinator.write(group, request, payload, how)).affected;
     } catch (error) {
       if (!hasCode(error, "SLOT_NOT_OWNED")) throw error;
       if (deadline.isOver)
@@ -427,7 +425,6 @@ function commandEncoder(command: Command): Encode {
 
 /** The longest text in an encoded write: the likely reason when the write is too large. */
 function longestTextOf(payload: Uint8Array): LargeText | undefined {
-  takeAliasesMark(payload);
   const { write } = decodeWrite(payload);
   if (write.kind === "insertBlocks") return longestText(write.blocks);
   if (write.kind !== "insertRows") return undefined;

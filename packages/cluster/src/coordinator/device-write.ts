@@ -12,7 +12,7 @@ import type { PlainRow } from "@ringtide/tsfile";
 
 export interface ByAlias {
   /** True when the writer has rights on the whole of each device. Only then an alias stands for its series. */
-  readonly aliasesCount?: boolean;
+  readonly aliasesCount?: boolean | undefined;
 }
 
 export interface InsertOptions extends ByAlias {

@@ -17,7 +17,6 @@ import {
   type ReplicaStorage,
   recoded,
   type SplitPart,
-  takeAliasesMark,
   type WriteRules,
   withAliases,
   withoutAliases,
@@ -216,7 +215,7 @@ export class DataGroup implements GroupReplica {
         `${groupName(this.group)}: memory for writes is used up until files are closed`,
       );
     }
-    const aliasesCount = takeAliasesMark(request.payload);
+    const aliasesCount = request.aliasesCount === true && knows(agreed, "seriesProperties");
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();

@@ -122,10 +122,10 @@ function errorOf(response: ForwardResponse): RingtideError {
 }
 
 async function served(
-  { group, kind, session, sequence, payload }: ForwardRequest,
+  { group, kind, session, sequence, payload, aliasesCount }: ForwardRequest,
   serve: (request: GroupRequest) => Promise<Applied>,
 ): Promise<Applied> {
-  return serve({ group, kind: requestKindOf(kind), session, sequence, payload });
+  return serve({ group, kind: requestKindOf(kind), session, sequence, payload, aliasesCount });
 }
 
 /** The leader's side: answers each request of a peer's stream. A request that cannot be decoded ends the stream. */

@@ -18,8 +18,8 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
 /*
  * Payload of a log entry:
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
- *   an epoch, 16 = new devices are aligned, 32 = aliases count), [u53 session, u53 sequence, u53 acknowledged] if it has a request, [u53 epoch]
- *   if it has one, u8 command kind, body.
+ *   an epoch, 16 = new devices are aligned), [u53 session, u53 sequence, u53 acknowledged] if it has a request,
+ *   [u53 epoch] if it has one, u8 command kind, body.
  * Plain inserts have requests of their own: each is u8 flags, the three u53, and a list of plain rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
@@ -30,8 +30,6 @@ const PATHS_NEST = 4;
 /** Groups that have never split have epoch 0, which is left out. */
 const HAS_EPOCH = 8;
 const IS_ALIGNED = 16;
-/** Only on the way to a leader, never in the log. */
-const ALIASES_COUNT = 32;
 /** Three u53. */
 const REQUEST_BYTES = 24;
 /** One u53. */
@@ -249,20 +247,6 @@ function numbersOf(kind: number | undefined): NumberRules | undefined {
 export function markPathsNest(payload: Uint8Array, pathsNest: boolean): void {
   const flags = payload[1] ?? 0;
   payload[1] = pathsNest ? flags | PATHS_NEST : flags & ~PATHS_NEST;
-}
-
-/** Tells the leader that the writer may name series by their aliases. */
-export function markAliasesCount(payload: Uint8Array): Uint8Array {
-  payload[1] = (payload[1] ?? 0) | ALIASES_COUNT;
-  return payload;
-}
-
-/** Removes that mark, which no entry has. True when it was there. */
-export function takeAliasesMark(payload: Uint8Array): boolean {
-  const flags = payload[1] ?? 0;
-  if ((flags & ALIASES_COUNT) === 0) return false;
-  payload[1] = flags & ~ALIASES_COUNT;
-  return true;
 }
 
 /**

@@ -4483,6 +4483,7 @@ export const ringtide = $root.ringtide = (() => {
             ForwardRequest.prototype.kind = 0;
             ForwardRequest.prototype.session = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardRequest.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ForwardRequest.prototype.aliasesCount = false;
 
             ForwardRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4503,6 +4504,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(40).uint64(message.session);
                 if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && (typeof message.sequence === "object" ? message.sequence.low || message.sequence.high : message.sequence !== 0))
                     writer.uint32(48).uint64(message.sequence);
+                if (message.aliasesCount != null && $Object.hasOwnProperty.call(message, "aliasesCount") && message.aliasesCount !== false)
+                    writer.uint32(56).bool(message.aliasesCount);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4588,6 +4591,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.sequence = value;
                             else
                                 delete message.sequence;
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.aliasesCount = value;
+                            else
+                                delete message.aliasesCount;
                             continue;
                         }
                     }

@@ -397,6 +397,8 @@ export interface ForwardRequest {
   readonly kind: number;
   readonly session: number;
   readonly sequence: number;
+  /** the writer may name series by their aliases */
+  readonly aliasesCount: boolean;
 }
 export const ForwardRequest: MessageType<ForwardRequest> = messageType("ForwardRequest", ringtide.v1["ForwardRequest"] as never);
 
