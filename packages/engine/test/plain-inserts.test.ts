@@ -74,11 +74,8 @@ it("each insert of an entry is taken or declined by itself, with all its rows", 
 
 it("a request takes effect once, in whichever form it comes again, also after a restart", async () => {
   const host = await start();
-  const [first, second, third] = [1, 2, 3].map((n) => ({ request: request(n), rows: [double("root.sg.a", 1, n)] })) as [
-    PlainInsert,
-    PlainInsert,
-    PlainInsert,
-  ];
+  const nth = (n: number) => ({ request: request(n), rows: [double("root.sg.a", 1, n)] });
+  const [first, second, third] = [nth(1), nth(2), nth(3)];
   insertBlocks(host, first);
   expect(insertPlain(host, second, third, second, first)).toEqual({ ok: true, affected: 2, declined: [] });
   host.append("close");

@@ -22,7 +22,10 @@ function write({ cluster }: ClusterNode, ...rows: readonly PlainRow[]): Promise<
   );
 }
 
-function devicesOf({ cluster }: ClusterNode, isWanted = (group: number) => group === GROUP): readonly string[] {
+function devicesOf(
+  { cluster }: ClusterNode,
+  isWanted = (group: number): boolean => group === GROUP,
+): readonly string[] {
   const all = Array.from({ length: 60 }, (_, i) => `root.sg.d${i}`);
   return all.filter((device) => isWanted(cluster.data.placeOf(device).group));
 }
