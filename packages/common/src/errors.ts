@@ -383,5 +383,10 @@ export function parseDetails(json: string): Readonly<Record<string, unknown>> {
 
 /** Checks an invariant, in production too. Throws INTERNAL when it does not hold. */
 export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new RingtideError("INTERNAL", `assertion failed: ${message}`);
+  if (!condition) throw failedAssertion(message);
+}
+
+/** What `assert` throws. For checks of each row or entry, where making a message in advance would cost too much. */
+export function failedAssertion(message: string): RingtideError {
+  return new RingtideError("INTERNAL", `assertion failed: ${message}`);
 }

@@ -131,14 +131,11 @@ export class DiskWatch {
 
 /** The same disk, which also calls `onFull` when something does not fit. */
 function noteFull(inner: Disk, onFull: () => void): Disk {
-  const noted = async <T>(call: Promise<T>): Promise<T> => {
-    try {
-      return await call;
-    } catch (error) {
-      if (hasCode(error, "DISK_FULL")) onFull();
-      throw error;
-    }
+  const note = (error: unknown): never => {
+    if (hasCode(error, "DISK_FULL")) onFull();
+    throw error;
   };
+  const noted = <T>(call: Promise<T>): Promise<T> => call.catch(note);
   return wrapDisk(inner, {
     open: async (path, mode) => {
       const file = await noted(inner.open(path, mode));
@@ -267,18 +264,21 @@ export class SyncWatch {
    * removed.
    */
   #sync(call: () => Promise<void>, file?: string): Promise<void> {
-    return this.#timed(async () => {
-      try {
-        await call();
-      } catch (error) {
+    const pending = { sinceMs: this.#options.clock.monotonicMs() };
+    const called = call();
+    this.#pending.add(pending);
+    return called.then(
+      () => void this.#pending.delete(pending),
+      async (error: unknown) => {
         try {
           if (file?.startsWith(`${this.#options.resumedDirectory}/`)) await this.#options.disk.unlink(file);
         } finally {
+          this.#pending.delete(pending);
           this.#endNodeUnlessFull(error);
         }
         throw error;
-      }
-    });
+      },
+    );
   }
 
   #endNodeUnlessFull(error: unknown): void {

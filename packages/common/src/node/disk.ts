@@ -1,4 +1,4 @@
-import { constants } from "node:fs";
+import { constants, writev } from "node:fs";
 import {
   access,
   type FileHandle,
@@ -13,7 +13,7 @@ import {
   unlink,
 } from "node:fs/promises";
 import { dirname } from "node:path";
-import { RingtideError } from "../errors.ts";
+import { asRingtideError, RingtideError } from "../errors.ts";
 import type { Disk, DiskFile, DiskStat, OpenMode } from "../ports/index.ts";
 import { diskError, guarded, hasErrno, spaceOf } from "./disk-errors.ts";
 
@@ -30,6 +30,11 @@ class NodeFile implements DiskFile {
   readonly #observer: FsyncObserver | undefined;
   /** A second handle of the file. Writes through it are on the disk when they return. */
   #durable: Promise<FileHandle> | undefined;
+  /** That handle, once it is open. */
+  #durableFile: FileHandle | undefined;
+  /** The descriptor must stay open while writes use it, or they could go to another file. */
+  #durableWrites = 0;
+  #onWritten: (() => void) | undefined;
   #syncFailure: RingtideError | undefined;
   #closed = false;
 
@@ -72,29 +77,45 @@ class NodeFile implements DiskFile {
 
   async datasync(): Promise<void> {
     this.#checkUsable("datasync");
-    await this.#sync("datasync", () => this.#handle.datasync());
-  }
-
-  async writeDurably(parts: readonly Uint8Array[], position: number): Promise<void> {
-    this.#checkUsable("write");
-    this.#durable ??= open(this.#path, constants.O_WRONLY | constants.O_DSYNC);
-    const file = await guarded("open", this.#path, () => this.#durable as Promise<FileHandle>);
-    await this.#sync("durable write", () => writeAll(file, parts, position));
-  }
-
-  async #sync(operation: string, call: () => Promise<void>): Promise<void> {
     const ended = this.#observer?.(this.#path);
     try {
-      await call();
+      await this.#handle.datasync();
     } catch (error) {
-      const failure = diskError(operation, this.#path, error);
-      // After DISK_FULL, a durable write may be repeated: it writes all of its bytes again, so their pages count as
-      // changed again.
-      if (operation === "datasync" || failure.code !== "DISK_FULL") this.#syncFailure = failure;
-      ended?.(failure);
-      throw failure;
+      this.#syncFailure = diskError("datasync", this.#path, error);
+      ended?.(this.#syncFailure);
+      throw this.#syncFailure;
     }
     ended?.();
+  }
+
+  /** Each commit of the log comes here. So it uses Node's callbacks, which cost less than its promises. */
+  writeDurably(parts: readonly Uint8Array[], position: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#checkUsable("write");
+      const write = (file: FileHandle) => {
+        this.#durableFile = file;
+        this.#writeThrough(file, parts, position, (failure) => (failure === undefined ? resolve() : reject(failure)));
+      };
+      if (this.#durableFile !== undefined) write(this.#durableFile);
+      else {
+        this.#durable ??= guarded("open", this.#path, () => open(this.#path, constants.O_WRONLY | constants.O_DSYNC));
+        this.#durable.then(write).catch(reject);
+      }
+    });
+  }
+
+  #writeThrough({ fd }: FileHandle, parts: readonly Uint8Array[], position: number, done: Written): void {
+    const ended = this.#observer?.(this.#path);
+    this.#durableWrites++;
+    writeAllTo(fd, parts, position, (error) => {
+      const failure = error && diskError("durable write", this.#path, error);
+      // After DISK_FULL, a durable write may be repeated: it writes all of its bytes again, so their pages count as
+      // changed again.
+      if (failure !== undefined && failure.code !== "DISK_FULL") this.#syncFailure = failure;
+      if (--this.#durableWrites === 0) this.#onWritten?.();
+      ended?.(failure);
+      done(failure);
+    });
   }
 
   async truncate(sizeBytes: number): Promise<void> {
@@ -112,7 +133,9 @@ class NodeFile implements DiskFile {
     this.#closed = true;
     await guarded("close", this.#path, async () => {
       await this.#handle.close();
-      await (await this.#durable?.catch(() => undefined))?.close();
+      await this.#durable?.catch(() => undefined);
+      if (this.#durableWrites > 0) await new Promise<void>((resolve) => (this.#onWritten = resolve));
+      await this.#durableFile?.close();
     });
   }
 }
@@ -127,10 +150,26 @@ async function writeAll(file: FileHandle, parts: readonly Uint8Array[], position
   }
 }
 
+type Written = (error?: Error) => void;
+
+/** Like `writeAll`. Never throws. */
+function writeAllTo(fd: number, parts: readonly Uint8Array[], position: number, done: Written): void {
+  try {
+    writev(fd, parts, position, (error, bytesWritten) => {
+      const left = error === null ? withoutFirst(parts, bytesWritten) : [];
+      if (left.length > 0) writeAllTo(fd, left, position + bytesWritten, done);
+      else done(error ?? undefined);
+    });
+  } catch (error) {
+    done(asRingtideError(error));
+  }
+}
+
 /** What is left to write after the first `count` bytes of `parts`. */
-function withoutFirst(parts: Uint8Array[], count: number): Uint8Array[] {
+function withoutFirst(parts: readonly Uint8Array[], count: number): Uint8Array[] {
   let left = count;
-  for (const [i, part] of parts.entries()) {
+  for (let i = 0; i < parts.length; i++) {
+    const part = parts[i] as Uint8Array;
     if (left < part.length) return [part.subarray(left), ...parts.slice(i + 1)];
     left -= part.length;
   }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { Counter as PromCounter, Gauge as PromGauge, type Histogram as PromHistogram, Registry } from "prom-client";
-import { assert } from "../errors.ts";
+import { assert, failedAssertion } from "../errors.ts";
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../ports/index.ts";
 
 type BucketLabels = Readonly<Record<string, string>>;
@@ -144,11 +144,19 @@ class PromMetrics implements Metrics {
 
   counter(options: MetricOptions): Counter {
     return this.#once("counter", options, () => {
-      const metric = new PromCounter(this.#configuration(options));
+      // Amounts without labels are summed up here until somebody asks. prom-client checks and hashes at each call.
+      let unlabelled = 0;
+      const collect = () => {
+        if (unlabelled > 0) metric.inc(unlabelled);
+        unlabelled = 0;
+      };
+      const metric: PromCounter = new PromCounter({ ...this.#configuration(options), collect });
       return {
-        add(amount: number, labels: Labels = {}) {
-          assert(amount >= 0, `counter ${options.name} only grows, not by ${amount}`);
-          metric.inc(labels, amount);
+        add(amount: number, labels?: Labels) {
+          if (!(amount >= 0 && amount < Number.POSITIVE_INFINITY))
+            throw failedAssertion(`counter ${options.name} only grows, not by ${amount}`);
+          if (labels === undefined) unlabelled += amount;
+          else metric.inc(labels, amount);
         },
       };
     });
