@@ -6,6 +6,7 @@ function quickClock(pausesMs: number[]): Clock {
   return {
     monotonicMs: () => 0,
     wallMs: () => 0,
+    endOfTurn: queueMicrotask,
     nextTurn: (callback) => queueMicrotask(callback),
     shouldYield: () => false,
     setTimer: (delayMs, callback) => {

@@ -120,6 +120,9 @@ export class ManualClock implements Clock {
     this.#timers.add(timer);
     return { cancel: () => void this.#timers.delete(timer) };
   }
+  endOfTurn(callback: () => void): void {
+    setImmediate(callback);
+  }
   nextTurn(callback: () => void): void {
     setImmediate(callback);
   }

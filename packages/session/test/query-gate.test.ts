@@ -17,6 +17,7 @@ class Callers {
   readonly #clock: Clock = {
     monotonicMs: () => this.nowMs,
     wallMs: () => 0,
+    endOfTurn: queueMicrotask,
     nextTurn: queueMicrotask,
     shouldYield: () => false,
     setTimer: () => ({ cancel: () => undefined }),

@@ -8,6 +8,7 @@ it("rows that arrive after a query was given up start no timer: it would keep th
   const clock: Clock = {
     monotonicMs: () => 0,
     wallMs: () => 0,
+    endOfTurn: queueMicrotask,
     nextTurn: queueMicrotask,
     shouldYield: () => false,
     setTimer: () => {

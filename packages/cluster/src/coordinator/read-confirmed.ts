@@ -22,8 +22,7 @@ export async function readConfirmed(
 ): Promise<AsyncGenerator<Uint8Array>> {
   const confirmed = confirmHere(raft, clock, timeoutMs, signal);
   confirmed.catch(() => undefined); // awaited below
-  // The question to the others is written in the next turn, and leaves at the beginning of the one after that.
-  await yieldTurn(clock);
+  // The question to the others is written at the end of this turn, and leaves in the next one.
   await yieldTurn(clock);
   const { leaderReady, applied, commit } = raft.status();
   if (!leaderReady || applied < commit) {

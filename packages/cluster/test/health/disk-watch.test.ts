@@ -26,6 +26,10 @@ class HandClock implements Clock {
     };
   }
 
+  endOfTurn(callback: () => void): void {
+    setImmediate(callback);
+  }
+
   nextTurn(callback: () => void): void {
     setImmediate(callback);
   }

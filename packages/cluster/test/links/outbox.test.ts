@@ -9,6 +9,8 @@ class HandClock implements Clock {
   monotonicMs = () => this.#nowMs;
   wallMs = () => this.#nowMs;
   nextTurn = (callback: () => void) => queueMicrotask(callback);
+
+  endOfTurn = (callback: () => void) => queueMicrotask(callback);
   shouldYield = () => false;
   setTimer(delayMs: number, callback: () => void) {
     const timer = { dueMs: this.#nowMs + delayMs, callback };

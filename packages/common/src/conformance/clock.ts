@@ -95,6 +95,17 @@ function timers(given: () => ClockFixture): void {
     expect(fired).toBe(true);
   });
 
+  it("runs what waits for the end of a turn in order, and after the promises of the present work", async () => {
+    const { clock } = given();
+    const ran: string[] = [];
+    clock.endOfTurn(() => ran.push("first"));
+    clock.endOfTurn(() => ran.push("second"));
+    await Promise.resolve();
+    ran.push("promise");
+    await yieldTurn(clock);
+    expect(ran).toEqual(["promise", "first", "second"]);
+  });
+
   it("wakes a sleeper with the reason of its signal", async () => {
     const abort = new AbortController();
     const asleep = sleep(given().clock, 60_000, abort.signal);

@@ -55,6 +55,9 @@ function clockOf(holdsProcess: boolean): Clock {
     nextTurn(callback) {
       setImmediate(() => setImmediate(callback));
     },
+    endOfTurn(callback) {
+      setImmediate(callback);
+    },
     shouldYield: (sinceMs) => performance.now() - sinceMs > LONGEST_WORK_MS,
   };
 }

@@ -14,6 +14,11 @@ export interface Clock {
   /** Runs `callback` after the sockets that are readable now have been read (one turn of the main loop). */
   nextTurn(callback: () => void): void;
   /**
+   * Runs `callback` when the sockets and files that this turn of the main loop has found ready are dealt with. For
+   * gathering what comes together. It is sooner and cheaper than `nextTurn`, but timers may not have had their turn.
+   */
+  endOfTurn(callback: () => void): void;
+  /**
    * True when work that began at `sinceMs` (monotonic) has held the main loop long enough, and should continue in the
    * next turn.
    */

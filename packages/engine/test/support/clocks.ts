@@ -38,6 +38,10 @@ export class HastyClock implements Clock {
     });
   }
 
+  endOfTurn(callback: () => void): void {
+    systemClock.endOfTurn(callback);
+  }
+
   nextTurn(callback: () => void): void {
     systemClock.nextTurn(callback);
   }

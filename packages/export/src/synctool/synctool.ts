@@ -126,6 +126,7 @@ export class SyncTool {
       wallMs: () => clock.monotonicMs() + this.#offsetMs,
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       nextTurn: (callback) => clock.nextTurn(callback),
+      endOfTurn: (callback) => clock.endOfTurn(callback),
       shouldYield: (sinceMs) => clock.shouldYield(sinceMs),
     };
   }

@@ -66,6 +66,10 @@ export class SimClock implements Clock {
     return new ClockTimer(this, this.#owner, this.monotonicMs() + Math.max(0, delayMs) + LATE_MS, callback);
   }
 
+  endOfTurn(callback: () => void): void {
+    this.nextTurn(callback);
+  }
+
   nextTurn(callback: () => void): void {
     const workMs = this.#hasWorked ? this.#slowWorkMs : undefined;
     this.#hasWorked = false;

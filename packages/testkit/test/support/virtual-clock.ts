@@ -31,6 +31,10 @@ export class VirtualClock implements Clock {
     };
   }
 
+  endOfTurn(callback: () => void): void {
+    this.nextTurn(callback);
+  }
+
   nextTurn(callback: () => void): void {
     this.setTimer(0, callback);
   }
