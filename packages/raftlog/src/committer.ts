@@ -1,9 +1,7 @@
 import {
   asRingtideError,
-  assert,
   type Clock,
   type Disk,
-  type GroupNumber,
   hasCode,
   type Logger,
   type Metrics,
@@ -12,10 +10,10 @@ import {
   type Timer,
   utf8Bytes,
 } from "@ringtide/common";
-import type { Entry, HardState } from "@ringtide/raft";
+import { Batch } from "./batch.ts";
 import type { CutFile } from "./cut-marks.ts";
+import { FillerPlan } from "./filler.ts";
 import type { HardStateFile, HardStates } from "./hard-state-file.ts";
-import { encodeRecord, HEADER_BYTES, RecordKind, recordBytes, writeEntryHeader } from "./record.ts";
 import { Segment, type SegmentList } from "./segment.ts";
 
 const SYNC_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -32,173 +30,6 @@ export function logMetrics(metrics: Metrics) {
       buckets: SYNC_BUCKETS,
     }),
   };
-}
-
-/** Payloads up to this size are copied next to their header. That is cheaper than another part of a gathered write. */
-const COPY_UP_TO_BYTES = 4096;
-const BUFFER_BYTES = 256 * 1024;
-/** Empty buffers that are kept for the next batch. */
-const KEPT_BUFFERS = 16;
-
-const spare: Buffer[] = [];
-
-interface Buffer {
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-}
-
-/** The bytes of one batch, in order. Small parts are copied together, and large payloads stay views. */
-class StagedParts {
-  readonly #buffers: Buffer[] = [];
-  readonly #parts: Uint8Array[] = [];
-  /** The bytes [sealed, used) of the last buffer are not in `#parts` yet. */
-  #sealed = 0;
-  #used = BUFFER_BYTES;
-
-  /** Reserves `length` bytes, which the caller must fill at once: in `bytes` or `view`, from `at` on. */
-  reserve(length: number): { readonly bytes: Uint8Array; readonly view: DataView; readonly at: number } {
-    assert(length <= BUFFER_BYTES, `${length} bytes at once`);
-    if (this.#used + length > BUFFER_BYTES) {
-      this.#seal();
-      this.#buffers.push(spare.pop() ?? newBuffer());
-      this.#sealed = 0;
-      this.#used = 0;
-    }
-    const { bytes, view } = this.#buffers.at(-1) as Buffer;
-    const at = this.#used;
-    this.#used = at + length;
-    return { bytes, view, at };
-  }
-
-  /** Adds a payload, which must not change any more. */
-  add(payload: Uint8Array): void {
-    if (payload.length <= COPY_UP_TO_BYTES) {
-      const { bytes, at } = this.reserve(payload.length);
-      bytes.set(payload, at);
-      return;
-    }
-    this.#seal();
-    this.#parts.push(payload);
-  }
-
-  #seal(): void {
-    const last = this.#buffers.at(-1);
-    if (last !== undefined && this.#used > this.#sealed)
-      this.#parts.push(last.bytes.subarray(this.#sealed, this.#used));
-    this.#sealed = this.#used;
-  }
-
-  parts(): readonly Uint8Array[] {
-    this.#seal();
-    return this.#parts;
-  }
-
-  /** Called when the parts are written and nobody reads them any more. */
-  release(): void {
-    for (const buffer of this.#buffers) if (spare.length < KEPT_BUFFERS) spare.push(buffer);
-    this.#buffers.length = 0;
-    this.#parts.length = 0;
-  }
-}
-
-function newBuffer(): Buffer {
-  const bytes = new Uint8Array(BUFFER_BYTES);
-  return { bytes, view: new DataView(bytes.buffer) };
-}
-
-const NO_BODY = new Uint8Array(0);
-
-/**
- * What one write and one fdatasync commit. A batch lies in one segment and begins with a mark. The mark is written only
- * after the batch before it is durable. So it tells recovery that everything before it is durable.
- */
-export class Batch {
-  readonly segment: Segment;
-  /** The position of its first byte. */
-  readonly start: number;
-  /** The segment's file must be created first. */
-  readonly opensSegment: boolean;
-  readonly openedMs: number;
-  #end: number;
-  readonly #staged = new StagedParts();
-  readonly #done = Promise.withResolvers<void>();
-  #carriesHardState = false;
-  /** The batch has the first record of some group. */
-  beginsGroup = false;
-
-  constructor(segment: Segment, identity: Uint8Array, openedMs: number) {
-    this.segment = segment;
-    this.start = segment.end;
-    this.opensSegment = segment.end === segment.base;
-    this.openedMs = openedMs;
-    this.#end = segment.end;
-    // A failure is reported to the callers that wait, and to onFailure. If nobody waits for this batch, its rejection
-    // must not count as unhandled.
-    this.#done.promise.catch(() => undefined);
-    if (this.opensSegment) this.#add(encodeRecord(segmentHeader(segment), identity));
-    this.#add(encodeRecord(mark(segment.end, this.start), NO_BODY));
-  }
-
-  /** Resolves when the batch is durable. */
-  get done(): Promise<void> {
-    return this.#done.promise;
-  }
-  get carriesHardState(): boolean {
-    return this.#carriesHardState;
-  }
-  /** The position after its last byte. */
-  get end(): number {
-    return this.#end;
-  }
-  get sizeBytes(): number {
-    return this.#end - this.start;
-  }
-  get parts(): readonly Uint8Array[] {
-    return this.#staged.parts();
-  }
-
-  /** Returns the position of the record, as `addEntry` does. */
-  addHardState(group: GroupNumber, { term, vote }: HardState): number {
-    this.#carriesHardState = true;
-    const fields = { kind: RecordKind.HARD_STATE, group, term, index: vote, session: 0, sequence: 0 };
-    return this.#add(encodeRecord(fields, NO_BODY));
-  }
-
-  addEntry(group: GroupNumber, entry: Entry): number {
-    const { bytes, view, at } = this.#staged.reserve(HEADER_BYTES);
-    writeEntryHeader(bytes, view, at, group, entry);
-    this.#staged.add(entry.payload);
-    return this.#advance(recordBytes(entry));
-  }
-
-  #add(record: Uint8Array): number {
-    this.#staged.add(record);
-    return this.#advance(record.length);
-  }
-
-  #advance(length: number): number {
-    const position = this.#end;
-    this.#end = position + length;
-    this.segment.end = this.#end;
-    return position;
-  }
-
-  succeed(): void {
-    this.#staged.release();
-    this.#done.resolve();
-  }
-
-  fail(error: Error): void {
-    this.#done.reject(error);
-  }
-}
-
-function segmentHeader({ base, sequence }: Segment) {
-  return { kind: RecordKind.SEGMENT, group: 0, term: 0, index: base, session: 0, sequence };
-}
-
-function mark(position: number, durableUpTo: number) {
-  return { kind: RecordKind.MARK, group: 0, term: durableUpTo, index: position, session: 0, sequence: 0 };
 }
 
 /** The pauses between two attempts to write to a full disk. */
@@ -238,6 +69,7 @@ export class Committer {
   readonly #options: CommitterOptions;
   readonly #identity: Uint8Array;
   readonly #room: RoomWait;
+  readonly #filler: FillerPlan;
   /** While the log is being opened, a full disk is an error. */
   #isOpening = true;
   /** Aborting it ends all waiting for room. */
@@ -250,6 +82,7 @@ export class Committer {
   /** Nothing was appended after the last mark. */
   #isMarked = true;
   #idleTimer: Timer | undefined;
+  #committedMs = 0;
   #failure: RingtideError | undefined;
   #isClosing = false;
 
@@ -263,6 +96,7 @@ export class Committer {
       onFull: ({ message }) =>
         options.logger.warn("the disk is full, the log waits for room", { code: "DISK_FULL", reason: message }),
     });
+    this.#filler = new FillerPlan(options.segmentBytes);
     this.#durable = options.segments.last.end;
   }
 
@@ -348,6 +182,17 @@ export class Committer {
     this.endWaitForRoom();
     await Promise.allSettled([marked]);
     await this.#running;
+    if (this.#failure === undefined && this.#filler.end > this.#durable) await this.#cutFiller();
+  }
+
+  /** A closed log ends with its last record. Earlier releases would warn of filler as of a torn tail. */
+  async #cutFiller(): Promise<void> {
+    const { file, base } = this.#options.segments.last;
+    try {
+      await file.truncate(this.#durable - base);
+    } catch (error) {
+      this.#options.logger.warn("the log's filler stays until the next start", { reason: String(error) });
+    }
   }
 
   #begin(): Batch {
@@ -365,58 +210,87 @@ export class Committer {
 
   /** Never rejects. Failures are reported to the callers that wait, and to onFailure. */
   async #run(): Promise<void> {
-    this.#idleTimer?.cancel();
     while (this.#waiting.length > 0 && this.#failure === undefined) {
       // Appends that the last commit caused, or that come in the same turn, join this batch.
       await Promise.resolve();
       const batch = this.#waiting.shift() as Batch;
       this.#committing = batch;
       try {
+        const startedMs = this.#options.clock.monotonicMs();
         await this.#commit(batch);
-        this.#durable = batch.end;
-        this.#committing = undefined;
-        batch.succeed();
+        this.#committed(batch, startedMs);
       } catch (error) {
         this.#fail(asRingtideError(error));
       }
     }
     this.#isRunning = false;
-    if (!this.#isMarked && !this.#isClosing && this.#failure === undefined)
-      this.#idleTimer = this.#options.clock.setTimer(IDLE_MARK_MS, () => this.#markIdle());
+    if (this.#idleTimer === undefined) this.#markWhenIdle();
   }
 
-  #markIdle(): void {
-    if (this.#isRunning || this.#isMarked || this.#isClosing) return;
+  /** The timer runs on while batches come and go: to set one for each of them would cost more. */
+  #markWhenIdle(): void {
+    this.#idleTimer = undefined;
+    if (this.#isRunning || this.#isMarked || this.#isClosing || this.#failure !== undefined) return;
+    const { clock } = this.#options;
+    const leftMs = this.#committedMs + IDLE_MARK_MS - clock.monotonicMs();
+    if (leftMs > 0) {
+      this.#idleTimer = clock.setTimer(leftMs, () => this.#markWhenIdle());
+      return;
+    }
     this.#isMarked = true;
     this.#begin();
   }
 
-  async #commit(batch: Batch): Promise<void> {
-    const { clock, metrics, hardStateFile, hardStates } = this.#options;
-    const startedMs = clock.monotonicMs();
-    const steps = [this.#commitToSegment(batch)];
+  /** Most batches need only one write. It begins at once. */
+  #commit(batch: Batch): Promise<void> {
+    const isPlain = !batch.carriesHardState && !batch.opensSegment && !batch.beginsGroup;
+    return isPlain ? this.#write(batch) : this.#commitWithFiles(batch);
+  }
+
+  async #commitWithFiles(batch: Batch): Promise<void> {
+    const { cutFile, hardStateFile, hardStates } = this.#options;
+    const steps = [batch.opensSegment ? this.#openSegment(batch) : this.#write(batch)];
     if (batch.carriesHardState) steps.push(hardStateFile.write(hardStates(), (write) => this.#whenRoom(write)));
     // All steps must end before the files may be closed, even if one fails.
     for (const result of await Promise.allSettled(steps)) if (result.status === "rejected") throw result.reason;
-    await this.#register(batch);
-    metrics.commits.add(1);
-    metrics.written.add(batch.sizeBytes);
-    metrics.commitSeconds.observe((clock.monotonicMs() - startedMs) / 1000);
+    this.#noteForCuts(batch);
+    // Without a new segment or a new group in `cuts`, a later start could not notice their loss.
+    if (batch.opensSegment || batch.beginsGroup) await this.#whenRoom(() => cutFile.write());
   }
 
-  async #commitToSegment({ segment, start, opensSegment, parts }: Batch): Promise<void> {
+  async #openSegment(batch: Batch): Promise<void> {
     const { disk, directory } = this.#options;
-    if (opensSegment) await this.#whenRoom(() => segment.create(disk));
-    await this.#whenRoom(() => segment.file.writeDurably(parts, start - segment.base));
-    if (opensSegment) await disk.syncDir(directory);
+    await this.#whenRoom(() => batch.segment.create(disk));
+    await this.#write(batch);
+    await disk.syncDir(directory);
   }
 
-  /** Registers a new segment or a new group in `cuts`. Without that, a later start could not notice their loss. */
-  async #register({ segment, end, opensSegment, beginsGroup }: Batch): Promise<void> {
+  /** A disk that has no room for the filler may have room for the batch alone. */
+  #write({ segment, start, end, parts }: Batch): Promise<void> {
+    const filler = this.#filler.behind(segment.base, start, end);
+    const write = (all: readonly Uint8Array[]) => segment.file.writeDurably(all, start - segment.base);
+    return write(filler === undefined ? parts : [...parts, filler]).catch((error: unknown) => {
+      if (!hasCode(error, "DISK_FULL")) throw error;
+      return this.#whenRoom(() => write(parts));
+    });
+  }
+
+  #noteForCuts({ segment, end }: Batch): void {
     const { cutFile } = this.#options;
     cutFile.durable = end;
     cutFile.lastSegment = segment.sequence;
-    if (opensSegment || beginsGroup) await this.#whenRoom(() => cutFile.write());
+  }
+
+  #committed(batch: Batch, startedMs: number): void {
+    const { clock, metrics } = this.#options;
+    this.#noteForCuts(batch);
+    this.#durable = batch.end;
+    this.#committing = undefined;
+    this.#committedMs = clock.monotonicMs();
+    metrics.commits.add(1);
+    metrics.written.add(batch.sizeBytes);
+    metrics.commitSeconds.observe((this.#committedMs - startedMs) / 1000);
+    batch.succeed();
   }
 
   #fail(error: RingtideError): void {

@@ -1,4 +1,4 @@
-import { assert, type GroupNumber, groupName } from "@ringtide/common";
+import { assert, failedAssertion, type GroupNumber, groupName } from "@ringtide/common";
 import { type Entry, type HardState, TermRuns } from "@ringtide/raft";
 import type { PositionRange } from "./cut-marks.ts";
 import type { RecoveredGroup } from "./options.ts";
@@ -76,7 +76,7 @@ class EntryIndex {
 
   #chunk(index: number): Chunk {
     const chunk = this.#chunks[Math.floor(index / CHUNK) - this.#firstChunk];
-    assert(chunk !== undefined, `index ${index} outside of [${this.#first}, ${this.#next})`);
+    if (chunk === undefined) throw failedAssertion(`index ${index} outside of [${this.#first}, ${this.#next})`);
     return chunk;
   }
 
@@ -187,30 +187,29 @@ export class GroupLog {
 
   /** Throws unless the hard state and the entries may follow what the group has. */
   check(hardState: HardState | undefined, entries: readonly Entry[]): void {
-    const name = groupName(this.group);
-    assert(!this.isResetting, `append to ${name} while it is reset`);
+    if (this.isResetting) throw this.#misfit("it is being reset");
     if (hardState !== undefined) {
       const { term, vote } = this.hardState;
       const follows = hardState.term > term || (hardState.term === term && (vote === 0 || vote === hardState.vote));
-      assert(
-        follows,
-        `hard state of ${name} going back from (${term}, ${vote}) to (${hardState.term}, ${hardState.vote})`,
-      );
+      if (!follows)
+        throw this.#misfit(`hard state going back from (${term}, ${vote}) to (${hardState.term}, ${hardState.vote})`);
     }
     const first = entries[0];
     if (first === undefined) return;
-    assert(
-      first.index >= this.firstIndex && first.index <= this.lastIndex + 1,
-      `append to ${name} at ${first.index} outside of [${this.firstIndex}, ${this.lastIndex + 1}]`,
-    );
+    if (first.index < this.firstIndex || first.index > this.lastIndex + 1)
+      throw this.#misfit(`${first.index} is outside of [${this.firstIndex}, ${this.lastIndex + 1}]`);
     let index = first.index;
     let term = this.term(index - 1) ?? 0;
     for (const entry of entries) {
-      assert(entry.index === index, `entry ${entry.index} of ${name} in the place of ${index}`);
-      assert(entry.term >= term, `entry ${index} of ${name} has term ${entry.term} after ${term}`);
+      if (entry.index !== index) throw this.#misfit(`entry ${entry.index} in the place of ${index}`);
+      if (entry.term < term) throw this.#misfit(`entry ${index} has term ${entry.term} after ${term}`);
       index++;
       term = entry.term;
     }
+  }
+
+  #misfit(problem: string): Error {
+    return failedAssertion(`append to ${groupName(this.group)}: ${problem}`);
   }
 
   /** Takes the record of an entry at `position`. The entry replaces all entries from `index` on. */

@@ -1,7 +1,8 @@
 import { assert, type GroupNumber, groupName, hasCode, RingtideError } from "@ringtide/common";
 import type { Entry } from "@ringtide/raft";
+import type { Batch } from "./batch.ts";
 import { findDamage, type SegmentCheck } from "./check-segments.ts";
-import { type Batch, Committer, logMetrics } from "./committer.ts";
+import { Committer, logMetrics } from "./committer.ts";
 import { Cutter } from "./cutter.ts";
 import { GroupLog, NO_CUT } from "./group-log.ts";
 import type { AppendBatch, RaftLogOptions, RecoveredGroup } from "./options.ts";
@@ -214,7 +215,16 @@ export class RaftLog {
    * Nothing is refused because a disk is slow or full: a group cannot continue without the entries that its core handed
    * over. The cores limit the entries that are not applied yet, and so also what waits here.
    */
-  async append(group: GroupNumber, { hardState, entries }: AppendBatch): Promise<void> {
+  append(group: GroupNumber, batch: AppendBatch): Promise<void> {
+    try {
+      return this.#append(group, batch);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** All appends of a batch share its promise. */
+  #append(group: GroupNumber, { hardState, entries }: AppendBatch): Promise<void> {
     if (hardState === undefined && entries.length === 0) return this.#committer.settled();
     for (const entry of entries) this.#checkSize(group, entry);
     this.#committer.checkOpen();
@@ -229,7 +239,7 @@ export class RaftLog {
     }
     for (const entry of entries) log.put(entry.index, entry.term, batch.addEntry(group, entry), recordBytes(entry));
     log.appendedUpTo = batch.end;
-    await batch.done;
+    return batch.done;
   }
 
   /** Begins a new group. Nothing that is in the log so far belongs to it, so damage there does not concern it. */

@@ -1,4 +1,5 @@
 import { type Disk, RingtideError } from "@ringtide/common";
+import { isFiller } from "./filler.ts";
 import { type DecodedEntry, decodeEntry, RecordKind, readFields } from "./record.ts";
 import { segmentSequence } from "./segment.ts";
 import { findMark, scanRecords } from "./segment-walk.ts";
@@ -44,6 +45,7 @@ async function* readSegment(disk: Disk, path: string): AsyncGenerator<DecodedEnt
       yield* entries;
       from = reached;
       if (left <= 0 || from >= sizeBytes) continue;
+      if (await isFiller(file, from, sizeBytes)) return;
       // A mark behind the damage proves its own position. Without the position of the segment there is no such proof.
       const next = base === undefined ? undefined : await findMark(file, from, sizeBytes, base, -1);
       yield { path, fromByte: from, toByte: next ?? sizeBytes };

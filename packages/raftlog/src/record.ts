@@ -1,4 +1,4 @@
-import { assert, crc32c, type GroupNumber, RingtideError } from "@ringtide/common";
+import { crc32c, failedAssertion, type GroupNumber, RingtideError } from "@ringtide/common";
 import { type Entry, EntryKind, type EntryRecord, LogEntry } from "@ringtide/raft";
 
 /**
@@ -146,6 +146,12 @@ export function encodeRecord(fields: RecordFields, body: Uint8Array): Uint8Array
   return record;
 }
 
+/** Writes a mark, which is at `position` of the log, to into[at, at + HEADER_BYTES). */
+export function writeMark(into: Uint8Array, view: DataView, at: number, position: number, durableUpTo: number): void {
+  writeHeader(view, at, RecordKind.MARK, 0, durableUpTo, position, 0, 0, 0);
+  writeCrc(view, at, crc32c(into.subarray(at + CRC_BYTES, at + HEADER_BYTES)));
+}
+
 /** What is known of the entry's record in this group. Undefined when nothing is known. */
 function knownRecord(group: GroupNumber, entry: Entry): EntryRecord | undefined {
   const record = entry instanceof LogEntry ? entry.record : undefined;
@@ -157,6 +163,14 @@ export function recordBytes(entry: Entry): number {
   return HEADER_BYTES + entry.payload.length;
 }
 
+function roomForHeaders() {
+  const bytes = new Uint8Array(256 * HEADER_BYTES);
+  return { bytes, view: new DataView(bytes.buffer), used: 0 };
+}
+
+/** Headers for messages share their memory: to allocate it costs more than to write one. No place is used twice. */
+let headers = roomForHeaders();
+
 /**
  * The entry's record, as it is in the log and travels to followers. It comes in consecutive parts, so that the payload is
  * not copied. A node computes the checksum only once, however often it encodes the entry. The payload must not change
@@ -165,9 +179,11 @@ export function recordBytes(entry: Entry): number {
 export function encodeEntryParts(group: GroupNumber, entry: Entry): readonly Uint8Array[] {
   const known = knownRecord(group, entry)?.bytes;
   if (known !== undefined) return [known];
-  const header = new Uint8Array(HEADER_BYTES);
-  writeEntryHeader(header, new DataView(header.buffer), 0, group, entry);
-  return [header, entry.payload];
+  if (headers.used === headers.bytes.length) headers = roomForHeaders();
+  const { bytes, view, used } = headers;
+  headers.used += HEADER_BYTES;
+  writeEntryHeader(bytes, view, used, group, entry);
+  return [bytes.subarray(used, used + HEADER_BYTES), entry.payload];
 }
 
 /** Writes the header, checksum included, to into[at, at + HEADER_BYTES). */
@@ -201,7 +217,7 @@ export interface DecodedEntry {
  * fails. FORMAT_UNKNOWN when a later version wrote it.
  */
 export function decodeEntry(bytes: Uint8Array, offset: number): DecodedEntry {
-  assert(offset >= 0 && offset <= bytes.length, `offset ${offset} outside of ${bytes.length} bytes`);
+  if (offset < 0 || offset > bytes.length) throw failedAssertion(`offset ${offset} outside of ${bytes.length} bytes`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const left = bytes.length - offset;
   const length = left < HEADER_BYTES ? 0 : recordLength(view, offset);
@@ -210,7 +226,8 @@ export function decodeEntry(bytes: Uint8Array, offset: number): DecodedEntry {
   if (!isKnown(view, offset)) throw unknownFormat(view, offset, `log entry at byte ${offset}`);
   const { kind, group, term, index, session, sequence } = readFields(view, offset);
   if (!isEntryKind(kind)) throw malformed(`a record of kind ${kind} is no entry`, offset);
-  const record = { group, checksum: view.getUint32(offset, true), bytes: bytes.subarray(offset, offset + length) };
+  const own = length === bytes.length ? bytes : bytes.subarray(offset, offset + length);
+  const record = { group, checksum: view.getUint32(offset, true), bytes: own };
   const payload = record.bytes.subarray(HEADER_BYTES);
   const entry = new LogEntry({ index, term, kind, session, sequence, payload }, record);
   return { group, entry, nextOffset: offset + length };

@@ -1,5 +1,6 @@
 import { type Disk, type DiskFile, type Logger, RingtideError, utf8Text } from "@ringtide/common";
 import type { Cuts } from "./cut-marks.ts";
+import { isFiller } from "./filler.ts";
 import {
   checksumHolds,
   HEADER_BYTES,
@@ -232,7 +233,7 @@ export interface WalkOptions {
 /**
  * Replays the segments in order. If records are damaged or missing, it tells the replay of the hole and continues at
  * the next mark or segment. Damage at the end of the log, after everything that is known to be durable, is a torn tail,
- * which is cut.
+ * which is cut. So is filler there, without a warning.
  */
 export class SegmentWalk {
   readonly #options: WalkOptions;
@@ -331,7 +332,7 @@ export class SegmentWalk {
       if (offset > 0) this.#reached = base + offset;
       if (offset === limit && offset > 0) return limit;
       if (isLast && (await this.#isTorn(found, segment, offset, limit))) {
-        if (offset > 0) this.#warnOfTail(path, offset, found.sizeBytes);
+        if (offset > 0 && !(await isFiller(file, offset, limit))) this.#warnOfTail(path, offset, found.sizeBytes);
         return offset;
       }
       this.#openHole ??= { path, offset };

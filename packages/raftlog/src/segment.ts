@@ -1,4 +1,4 @@
-import { assert, type Clock, type Disk, type DiskFile, type Logger, sleep } from "@ringtide/common";
+import { assert, type Clock, type Disk, type DiskFile, failedAssertion, type Logger, sleep } from "@ringtide/common";
 
 const STEP_BYTES = 1024 * 1024;
 const PAUSE_MS = 10;
@@ -95,7 +95,7 @@ export class Segment {
   }
 
   get file(): DiskFile {
-    assert(this.#file !== undefined, `${this.path} is not open`);
+    if (this.#file === undefined) throw failedAssertion(`${this.path} is not open`);
     return this.#file;
   }
 

@@ -6,8 +6,8 @@ export const RAFTLOG_MUTATIONS: readonly Mutation[] = [
   {
     name: "log-fsync-skipped",
     file: `${SRC}/committer.ts`,
-    pattern: "segment.file.writeDurably(parts,",
-    replacement: "segment.file.write(parts,",
+    pattern: "segment.file.writeDurably(all,",
+    replacement: "segment.file.write(all,",
     what: "the log says that a batch is durable when it is only written",
   },
   {

@@ -1,0 +1,168 @@
+import { assert, type GroupNumber } from "@ringtide/common";
+import type { Entry, HardState } from "@ringtide/raft";
+import { encodeRecord, HEADER_BYTES, RecordKind, recordBytes, writeEntryHeader, writeMark } from "./record.ts";
+import type { Segment } from "./segment.ts";
+
+/** Payloads up to this size are copied next to their header. That is cheaper than another part of a gathered write. */
+const COPY_UP_TO_BYTES = 4096;
+const BUFFER_BYTES = 256 * 1024;
+/** Empty buffers that are kept for the next batch. */
+const KEPT_BUFFERS = 16;
+
+const spare: Buffer[] = [];
+
+interface Buffer {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+/** The bytes of one batch, in order. Small parts are copied together, and large payloads stay views. */
+class StagedParts {
+  readonly #buffers: Buffer[] = [];
+  readonly #parts: Uint8Array[] = [];
+  /** The bytes [sealed, used) of the last buffer are not in `#parts` yet. */
+  #sealed = 0;
+  #used = BUFFER_BYTES;
+
+  /** Reserves `length` bytes, which the caller must fill at once: in `bytes` or `view`, from `at` on. */
+  reserve(length: number): { readonly bytes: Uint8Array; readonly view: DataView; readonly at: number } {
+    assert(length <= BUFFER_BYTES, "what is reserved fits into one buffer");
+    if (this.#used + length > BUFFER_BYTES) {
+      this.#seal();
+      this.#buffers.push(spare.pop() ?? newBuffer());
+      this.#sealed = 0;
+      this.#used = 0;
+    }
+    const { bytes, view } = this.#buffers.at(-1) as Buffer;
+    const at = this.#used;
+    this.#used = at + length;
+    return { bytes, view, at };
+  }
+
+  /** Adds a payload, which must not change any more. */
+  add(payload: Uint8Array): void {
+    if (payload.length <= COPY_UP_TO_BYTES) {
+      const { bytes, at } = this.reserve(payload.length);
+      bytes.set(payload, at);
+      return;
+    }
+    this.#seal();
+    this.#parts.push(payload);
+  }
+
+  #seal(): void {
+    const last = this.#buffers.at(-1);
+    if (last !== undefined && this.#used > this.#sealed)
+      this.#parts.push(last.bytes.subarray(this.#sealed, this.#used));
+    this.#sealed = this.#used;
+  }
+
+  parts(): readonly Uint8Array[] {
+    this.#seal();
+    return this.#parts;
+  }
+
+  /** Called when the parts are written and nobody reads them any more. */
+  release(): void {
+    for (const buffer of this.#buffers) if (spare.length < KEPT_BUFFERS) spare.push(buffer);
+    this.#buffers.length = 0;
+    this.#parts.length = 0;
+  }
+}
+
+function newBuffer(): Buffer {
+  const bytes = new Uint8Array(BUFFER_BYTES);
+  return { bytes, view: new DataView(bytes.buffer) };
+}
+
+const NO_BODY = new Uint8Array(0);
+
+/**
+ * What one write and one fdatasync commit. A batch lies in one segment and begins with a mark. The mark is written only
+ * after the batch before it is durable. So it tells recovery that everything before it is durable.
+ */
+export class Batch {
+  readonly segment: Segment;
+  /** The position of its first byte. */
+  readonly start: number;
+  /** The segment's file must be created first. */
+  readonly opensSegment: boolean;
+  readonly openedMs: number;
+  #end: number;
+  readonly #staged = new StagedParts();
+  readonly #done = Promise.withResolvers<void>();
+  #carriesHardState = false;
+  /** The batch has the first record of some group. */
+  beginsGroup = false;
+
+  constructor(segment: Segment, identity: Uint8Array, openedMs: number) {
+    this.segment = segment;
+    this.start = segment.end;
+    this.opensSegment = segment.end === segment.base;
+    this.openedMs = openedMs;
+    this.#end = segment.end;
+    if (this.opensSegment) this.#add(encodeRecord(segmentHeader(segment), identity));
+    const { bytes, view, at } = this.#staged.reserve(HEADER_BYTES);
+    writeMark(bytes, view, at, this.#advance(HEADER_BYTES), this.start);
+  }
+
+  /** Resolves when the batch is durable. */
+  get done(): Promise<void> {
+    return this.#done.promise;
+  }
+  get carriesHardState(): boolean {
+    return this.#carriesHardState;
+  }
+  /** The position after its last byte. */
+  get end(): number {
+    return this.#end;
+  }
+  get sizeBytes(): number {
+    return this.#end - this.start;
+  }
+  get parts(): readonly Uint8Array[] {
+    return this.#staged.parts();
+  }
+
+  /** Returns the position of the record, as `addEntry` does. */
+  addHardState(group: GroupNumber, { term, vote }: HardState): number {
+    this.#carriesHardState = true;
+    const fields = { kind: RecordKind.HARD_STATE, group, term, index: vote, session: 0, sequence: 0 };
+    return this.#add(encodeRecord(fields, NO_BODY));
+  }
+
+  addEntry(group: GroupNumber, entry: Entry): number {
+    const { bytes, view, at } = this.#staged.reserve(HEADER_BYTES);
+    writeEntryHeader(bytes, view, at, group, entry);
+    this.#staged.add(entry.payload);
+    return this.#advance(recordBytes(entry));
+  }
+
+  #add(record: Uint8Array): number {
+    this.#staged.add(record);
+    return this.#advance(record.length);
+  }
+
+  #advance(length: number): number {
+    const position = this.#end;
+    this.#end = position + length;
+    this.segment.end = this.#end;
+    return position;
+  }
+
+  succeed(): void {
+    this.#staged.release();
+    this.#done.resolve();
+  }
+
+  fail(error: Error): void {
+    // A failure is reported to the callers that wait, and to onFailure. If nobody waits for this batch, its rejection
+    // must not count as unhandled.
+    this.#done.promise.catch(() => undefined);
+    this.#done.reject(error);
+  }
+}
+
+function segmentHeader({ base, sequence }: Segment) {
+  return { kind: RecordKind.SEGMENT, group: 0, term: 0, index: base, session: 0, sequence };
+}
