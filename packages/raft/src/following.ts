@@ -106,7 +106,18 @@ function appendResponse(
   answer: Pick<AppendResponse, "reject" | "index" | "hintTerm" | "rejectedPrevIndex">,
 ): AppendResponse {
   const { group, self } = state.options;
-  return { type: "appendResponse", group, from: self, to, term: state.term, ...answer };
+  const { reject, index, hintTerm, rejectedPrevIndex } = answer;
+  return {
+    type: "appendResponse",
+    group,
+    from: self,
+    to,
+    term: state.term,
+    reject,
+    index,
+    hintTerm,
+    rejectedPrevIndex,
+  };
 }
 
 /** Tells a leader of an older term about the current term, so that it steps down. */

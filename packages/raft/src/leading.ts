@@ -30,7 +30,8 @@ function handleAcknowledgement(state: RaftState, leading: Leading, peer: Progres
   } else {
     peer.becomeReplicate();
   }
-  leading.pumpDue = true;
+  // The answer of the slower follower mostly leaves nothing to do, and the host need not come for a Ready.
+  leading.pumpDue ||= peer.next <= state.log.lastIndex || leading.transfer !== undefined || isNoticeDue(state, peer);
   if (grew) moveCommit(state, leading);
 }
 
@@ -176,8 +177,12 @@ function replicate(state: RaftState, peer: Progress): void {
     }
     sendEntries(state, peer, entries);
   }
-  if (lacksCommit(state, peer) && state.tick - peer.streamTick >= options.commitNoticeTicks)
-    sendAppend(state, peer, peer.match, log.term(peer.match) as number, []);
+  if (isNoticeDue(state, peer)) sendAppend(state, peer, peer.match, log.term(peer.match) as number, []);
+}
+
+/** True when the peer has waited long enough for entries that would bring it the commit index. */
+function isNoticeDue(state: RaftState, peer: Progress): boolean {
+  return lacksCommit(state, peer) && state.tick - peer.streamTick >= state.options.commitNoticeTicks;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { assert } from "@ringtide/common";
+import { assert, failedAssertion } from "@ringtide/common";
 import type { Entry, HardState, InitialLog, LogView, TermRun } from "./types.ts";
 
 /**
@@ -176,7 +176,8 @@ export class MemoryLog implements LogView {
 
   /** Bytes of the entries [from, to), which must be in memory. */
   bytesOf(from: number, to: number): number {
-    assert(from >= this.#memoryFirstIndex && to <= this.lastIndex + 1, `entries ${from} … ${to - 1} are not in memory`);
+    if (from < this.#memoryFirstIndex || to > this.lastIndex + 1)
+      throw failedAssertion(`entries ${from} … ${to - 1} are not in memory`);
     let sum = 0;
     for (let at = from; at < to; at++) sum += entryBytes(this.#entries[at - this.#memoryFirstIndex] as Entry);
     return sum;
@@ -188,7 +189,8 @@ export class MemoryLog implements LogView {
     let term = this.lastTerm;
     for (let at = skip; at < entries.length; at++) {
       const entry = entries[at] as Entry;
-      assert(entry.index === this.lastIndex + 1, `entry ${entry.index} does not follow ${this.lastIndex}`);
+      if (entry.index !== this.lastIndex + 1)
+        throw failedAssertion(`entry ${entry.index} does not follow ${this.lastIndex}`);
       if (entry.term !== term) {
         assert(entry.term > term, `term ${entry.term} at index ${entry.index} follows term ${term}`);
         term = entry.term;

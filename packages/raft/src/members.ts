@@ -67,7 +67,14 @@ export type VoteResult = "won" | "lost" | "pending";
 /** The highest index that a majority of `voters` has. An empty list does not restrict it. */
 function majorityIndex(voters: readonly NodeId[], matchOf: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
-  const matches = voters.map(matchOf).sort((a, b) => b - a);
+  // Sorted by insertion, the highest first. This runs for each answer, and `sort` is slow for so few.
+  const matches: number[] = [];
+  for (const id of voters) {
+    const match = matchOf(id);
+    let at = matches.length;
+    for (; at > 0 && (matches[at - 1] as number) < match; at--) matches[at] = matches[at - 1] as number;
+    matches[at] = match;
+  }
   return matches[Math.floor(voters.length / 2)] as number;
 }
 

@@ -1,4 +1,4 @@
-import { assert, type NodeId } from "@ringtide/common";
+import { assert, failedAssertion, type NodeId } from "@ringtide/common";
 import { startCampaign } from "./election.ts";
 import { acknowledgeDurable, type HeldSnapshot, needsSnapshot, offerSnapshot } from "./following.ts";
 import { handleUnreachable, pump, sendSupplied } from "./leading.ts";
@@ -44,6 +44,8 @@ function peerStatus(peer: Progress): PeerStatus {
 /** A copy, which does not change with the core. */
 function statusOf(state: RaftState): RaftStatus {
   const { options, log, leading } = state;
+  const peers: PeerStatus[] = [];
+  if (leading !== undefined) for (const peer of leading.peers.values()) peers.push(peerStatus(peer));
   return {
     group: options.group,
     self: options.self,
@@ -62,7 +64,7 @@ function statusOf(state: RaftState): RaftStatus {
     unappliedBytes: state.unappliedBytes,
     configuration: state.configurations.current,
     configurationIndex: state.configurations.index,
-    peers: leading === undefined ? [] : Array.from(leading.peers.values(), peerStatus),
+    peers,
     allMatch: leading === undefined ? state.following.allMatch : allMatchOf(state, leading),
     leaderReady: leading !== undefined && state.applied >= leading.emptyIndex,
     leaseUntilMs: leaseUntilMs(state),
@@ -269,7 +271,7 @@ export class RaftCore {
   /** The state machine has applied all committed entries up to `index`. They must have been handed out. */
   appliedTo(index: number): void {
     const state = this.#changing;
-    assert(index <= state.handedOut, `applied ${index} was not handed out, only ${state.handedOut}`);
+    if (index > state.handedOut) throw failedAssertion(`applied ${index} was not handed out, only ${state.handedOut}`);
     if (index <= state.applied) return;
     state.unappliedBytes -= state.log.bytesOf(state.applied + 1, index + 1);
     state.applied = index;

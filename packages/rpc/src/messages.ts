@@ -67,7 +67,7 @@ export class MessageReader {
   readonly #onMessage: ((message: Uint8Array) => void) | undefined;
   readonly #onTrailers: ((lines: Uint8Array) => void) | undefined;
   #isTrailers = false;
-  readonly #head = new Uint8Array(HEAD_BYTES);
+  readonly #head = new DataView(new ArrayBuffer(HEAD_BYTES));
   #headBytes = 0;
   #lengthBytes = 0;
   #message = EMPTY;
@@ -100,7 +100,7 @@ export class MessageReader {
     let at = 0;
     while (at < piece.length) {
       if (this.#headBytes < HEAD_BYTES) {
-        this.#head[this.#headBytes++] = piece[at++] as number;
+        this.#head.setUint8(this.#headBytes++, piece[at++] as number);
         if (this.#headBytes < HEAD_BYTES) continue;
         this.#begin();
       }
@@ -112,13 +112,13 @@ export class MessageReader {
   }
 
   #begin(): void {
-    const [flag = 0, a = 0, b = 0, c = 0, d = 0] = this.#head;
+    const flag = this.#head.getUint8(0);
     if (flag === 1)
       throw new RingtideError("UNSUPPORTED", "a compressed message: send it as it is (grpc-encoding identity)");
     this.#isTrailers = flag === TRAILERS_FLAG && this.#onTrailers !== undefined;
     if (flag !== 0 && !this.#isTrailers)
       throw new RingtideError("FRAME_MALFORMED", `a message with the unknown flag ${flag}`);
-    this.#lengthBytes = a * 0x1000000 + ((b << 16) | (c << 8) | d);
+    this.#lengthBytes = this.#head.getUint32(1);
     const maxBytes = this.#isTrailers ? MAX_TRAILERS_BYTES : this.#maxMessageBytes;
     if (this.#lengthBytes > maxBytes)
       throw new RingtideError(

@@ -1,16 +1,6 @@
-import {
-  asRingtideError,
-  type Clock,
-  type ErrorCode,
-  isErrorCode,
-  msText,
-  type NodeId,
-  RingtideError,
-  type Timer,
-} from "@ringtide/common";
+import { asRingtideError, type Clock, RingtideError } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { Entry } from "@ringtide/raft";
-import type { Applied } from "../base/request.ts";
 
 /**
  * The state that a group replicates. `apply` is synchronous and deterministic. When it throws, the group stops on this
@@ -58,6 +48,12 @@ export class Applier {
   enqueue(entries: readonly Entry[]): void {
     for (const entry of entries) this.#queue.push(entry);
     this.proceed();
+  }
+
+  /** Like `enqueue`, but lets the work begin first that waits in promises, such as a write of the log. */
+  enqueueBehind(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#queue.push(entry);
+    void Promise.resolve().then(() => this.proceed());
   }
 
   /** Applies queued entries, unless `mustWait` forbids it. */
@@ -165,84 +161,5 @@ class AppliedWaiters {
 
   failAll(error: Error): void {
     for (const waiter of this.#waiters) waiter.reject(error);
-  }
-}
-
-interface Settle {
-  readonly resolve: (applied: Applied) => void;
-  readonly reject: (error: Error) => void;
-}
-
-/** Proposals that are in the log and wait to be applied, by log index. */
-export class ProposalTable {
-  readonly #clock: Clock;
-  readonly #groupName: string;
-  readonly #waiting = new Map<number, Settle & { readonly term: number }>();
-
-  constructor(clock: Clock, groupName: string) {
-    this.#clock = clock;
-    this.#groupName = groupName;
-  }
-
-  /** Wraps `resolve` and `reject` so that the promise settles after `timeoutMs` at the latest, with WRITE_TIMEOUT. */
-  withTimeout(timeoutMs: number, resolve: (applied: Applied) => void, reject: (error: Error) => void): Settle {
-    let timer: Timer | undefined = this.#clock.setTimer(timeoutMs, () => {
-      timer = undefined;
-      reject(
-        new RingtideError("WRITE_TIMEOUT", `${this.#groupName} did not commit a write within ${msText(timeoutMs)}`),
-      );
-    });
-    return {
-      resolve: (applied) => {
-        timer?.cancel();
-        resolve(applied);
-      },
-      reject: (error) => {
-        timer?.cancel();
-        reject(error);
-      },
-    };
-  }
-
-  add(index: number, term: number, settle: Settle): void {
-    this.#waiting.set(index, { term, resolve: settle.resolve, reject: settle.reject });
-  }
-
-  /**
-   * Settles the proposal that waits for this entry. If the entry has another term, another leader's entry took the
-   * place of the proposal, which had no effect.
-   */
-  applied(entry: Entry, outcome: ApplyOutcome): void {
-    const waiting = this.#waiting.get(entry.index);
-    if (waiting === undefined) return;
-    this.#waiting.delete(entry.index);
-    if (waiting.term !== entry.term) {
-      waiting.reject(
-        new RingtideError("NOT_LEADER", `${this.#groupName}: another leader's entry took the place of this write`),
-      );
-    } else if (outcome.ok) {
-      waiting.resolve({ index: entry.index, affected: outcome.affected, declined: outcome.declined });
-    } else {
-      const code: ErrorCode = isErrorCode(outcome.code) ? outcome.code : "INTERNAL";
-      waiting.reject(new RingtideError(code, outcome.message));
-    }
-  }
-
-  /**
-   * The next leader may still commit what was appended: the outcome is unknown, and callers with a session may repeat.
-   */
-  leadershipLost(leader: NodeId): void {
-    if (this.#waiting.size === 0) return;
-    this.failAll(
-      new RingtideError("LEADERSHIP_LOST", `${this.#groupName}: leadership was lost while the write was under way`, {
-        details: { leader },
-      }),
-    );
-  }
-
-  failAll(error: RingtideError): void {
-    const waiting = [...this.#waiting.values()];
-    this.#waiting.clear();
-    for (const settle of waiting) settle.reject(error);
   }
 }

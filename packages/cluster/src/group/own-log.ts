@@ -49,15 +49,21 @@ export class LogTrust {
   }
 }
 
+interface Step {
+  isDone: boolean;
+  /** Undefined after a failure or a reset. */
+  next: (() => void) | undefined;
+  /** Callers that wait until this step and all earlier ones have ended, in whatever way. */
+  ended: PromiseWithResolvers<void> | undefined;
+}
+
 /** The appends of one group to the node's log. Their callbacks run in the order of the appends. */
 export class AppendQueue {
   readonly #log: RaftLog;
   readonly #group: GroupNumber;
   readonly #onFailure: (error: unknown) => void;
-  #tail: Promise<void> = Promise.resolve();
-  #pending = 0;
-  /** Callbacks that were added before a reset do not run. */
-  #generation = 0;
+  /** The oldest first. The first one is under way. */
+  readonly #steps: Step[] = [];
 
   constructor(log: RaftLog, group: GroupNumber, onFailure: (error: unknown) => void) {
     this.#log = log;
@@ -77,33 +83,43 @@ export class AppendQueue {
 
   /** Calls `then` when all earlier batches are durable: at once when none is under way. */
   whenDurable(then: () => void): void {
-    if (this.#pending > 0) this.#after(Promise.resolve(), then);
+    if (this.#steps.length > 0) this.#steps.push({ isDone: true, next: then, ended: undefined });
     else then();
   }
 
-  #after(append: Promise<void>, then: () => void): void {
-    const generation = this.#generation;
-    this.#pending++;
-    this.#tail = Promise.all([this.#tail, append]).then(
-      () => {
-        this.#pending--;
-        if (generation === this.#generation) then();
-      },
+  #after(append: Promise<void>, next: () => void): void {
+    const step: Step = { isDone: false, next, ended: undefined };
+    this.#steps.push(step);
+    append.then(
+      () => this.#done(step),
       (error: unknown) => {
-        this.#pending--;
+        step.next = undefined;
         this.#onFailure(error);
+        this.#done(step);
       },
     );
   }
 
+  #done(step: Step): void {
+    step.isDone = true;
+    for (let first = this.#steps[0]; first?.isDone === true; first = this.#steps[0]) {
+      this.#steps.shift();
+      first.next?.();
+      first.ended?.resolve();
+    }
+  }
+
   /** Drops the callbacks. Resolves when no append is under way. */
   reset(): Promise<void> {
-    this.#generation++;
-    return this.#tail;
+    for (const step of this.#steps) step.next = undefined;
+    return this.idle();
   }
 
   /** Resolves when no append is under way. */
   idle(): Promise<void> {
-    return this.#tail;
+    const last = this.#steps.at(-1);
+    if (last === undefined) return Promise.resolve();
+    last.ended ??= Promise.withResolvers();
+    return last.ended.promise;
   }
 }

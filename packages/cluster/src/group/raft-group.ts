@@ -1,9 +1,10 @@
 import { asRingtideError, type GroupNumber, groupName, hasCode, type NodeId, RingtideError } from "@ringtide/common";
 import type { Message, RaftCore, RaftStatus, Ready } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
-import { Applier, ProposalTable } from "./applier.ts";
+import { Applier } from "./applier.ts";
 import { EntryAdmission } from "./entry-admission.ts";
 import { AppendQueue, LogTrust } from "./own-log.ts";
+import { ProposalTable } from "./proposal-table.ts";
 import type { Proposal, RaftGroupOptions } from "./raft-group-options.ts";
 import { ReadRounds } from "./read-rounds.ts";
 import { Reconciliation } from "./reconciliation.ts";
@@ -23,11 +24,6 @@ export class RaftGroup {
   readonly #proposals: ProposalTable;
   readonly #reads: ReadRounds;
   #core: RaftCore;
-  #drafts: {
-    readonly proposal: Proposal;
-    readonly resolve: (applied: Applied) => void;
-    readonly reject: (error: Error) => void;
-  }[] = [];
   #scheduled = false;
   #declinesLeadership = false;
   /** The state of this replica is being replaced: no messages or calls are taken, and none are sent. */
@@ -127,10 +123,8 @@ export class RaftGroup {
   propose(proposal: Proposal, timeoutMs: number): Promise<Applied> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
     if (this.#suspended) return Promise.reject(this.#suspendedError());
-    return new Promise((resolve, reject) => {
-      this.#drafts.push({ proposal, ...this.#proposals.withTimeout(timeoutMs, resolve, reject) });
-      this.#schedule();
-    });
+    this.#schedule();
+    return this.#proposals.draft(proposal, timeoutMs);
   }
 
   /**
@@ -170,7 +164,7 @@ export class RaftGroup {
     const admitted = this.#admission.admit(message);
     if (admitted === undefined) return;
     this.#core.step(admitted);
-    this.#schedule();
+    if (this.#core.hasReady()) this.#schedule();
   }
 
   tick(): void {
@@ -273,9 +267,7 @@ export class RaftGroup {
    * still leave together, in one write and one message for each peer.
    */
   #proposeDrafts(): void {
-    const drafts = this.#drafts;
-    this.#drafts = [];
-    for (const draft of drafts) {
+    for (const draft of this.#proposals.takeDrafts()) {
       try {
         const { firstIndex, term } = this.#core.propose([draft.proposal]);
         this.#proposals.add(firstIndex, term, draft);
@@ -293,7 +285,7 @@ export class RaftGroup {
     if (ready.losesVote) this.#appends.add(this.#trust.lost());
     this.#persist(ready);
     for (const read of ready.diskReads) this.#readForPeer(read.to, read.fromIndex, read.throughIndex);
-    if (ready.committed.length > 0) this.#applier.enqueue(ready.committed);
+    if (ready.committed.length > 0) this.#apply(ready);
     for (const { context, index } of ready.readStates) this.#reads.confirmed(context, index);
     for (const { to } of ready.snapshotsNeeded) this.#offerSnapshot(to);
     for (const { from, index } of ready.snapshotOffers) this.#options.onSnapshotOffer(this.group, from, index);
@@ -308,11 +300,11 @@ export class RaftGroup {
     if (hardState !== undefined || entries.length > 0) {
       const last = entries.at(-1);
       this.#reconciliation.appending(entries);
-      this.#appends.append({ entries, ...(hardState === undefined ? {} : { hardState }) }, () => {
+      this.#appends.append(hardState === undefined ? { entries } : { entries, hardState }, () => {
         if (this.#stopped !== undefined) return;
         if (last !== undefined) this.#core.persisted(last.index, last.term);
         send();
-        this.#schedule();
+        if (this.#core.hasReady()) this.#schedule();
       });
     } else if (messagesAfterPersist.length > 0) {
       // These messages may tell about earlier entries whose append is not durable yet.
@@ -320,6 +312,12 @@ export class RaftGroup {
         if (this.#stopped === undefined) send();
       });
     }
+  }
+
+  /** New entries go to the disk first, so that it works while older ones are applied. */
+  #apply({ entries, committed }: Ready): void {
+    if (entries.length > 0) this.#applier.enqueueBehind(committed);
+    else this.#applier.enqueue(committed);
   }
 
   #readForPeer(to: NodeId, fromIndex: number, throughIndex: number): void {
@@ -403,12 +401,8 @@ export class RaftGroup {
   }
 
   #failPending(error: RingtideError): void {
-    for (const draft of this.#drafts) draft.reject(error);
-    this.#drafts = [];
+    this.#proposals.failAll(error);
     this.#reads.failAll(error);
-    this.#proposals.failAll(
-      new RingtideError("LEADERSHIP_LOST", `${error.message}, while the write was under way`, { cause: error }),
-    );
   }
 
   /**

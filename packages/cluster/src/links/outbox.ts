@@ -33,6 +33,9 @@ interface Leaving {
   endBytes: number;
 }
 
+/** Queues a microtask at less cost than Node's `queueMicrotask`, which makes a context for each. */
+const NOW = Promise.resolve();
+
 const REOPEN_MIN_MS = 50;
 const REOPEN_MAX_MS = 1000;
 /**
@@ -129,7 +132,7 @@ export class Outbox<T> {
     this.#queuedBytes += this.#options.sizeOf(item);
     if (!this.#flushing) {
       this.#flushing = true;
-      queueMicrotask(() => this.#flush());
+      void NOW.then(() => this.#flush());
     }
   }
 

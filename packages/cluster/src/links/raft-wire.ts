@@ -5,11 +5,14 @@ import { decodeEntry, encodeEntryParts } from "@ringtide/raftlog";
 
 /** Encodes a message of the core. Entries travel as the records of the sender's log. */
 export function toWire(message: Message): Init<RaftMessage> {
-  const envelope = { group: message.group, from: message.from, to: message.to, term: message.term };
+  const { group, from, to, term } = message;
   switch (message.type) {
     case "append":
       return {
-        ...envelope,
+        group,
+        from,
+        to,
+        term,
         type: Type.APPEND,
         index: message.prevIndex,
         logTerm: message.prevTerm,
@@ -19,13 +22,25 @@ export function toWire(message: Message): Init<RaftMessage> {
       };
     case "appendResponse":
       return {
-        ...envelope,
+        group,
+        from,
+        to,
+        term,
         type: Type.APPEND_RESPONSE,
         reject: message.reject,
         index: message.index,
         logTerm: message.hintTerm,
         otherIndex: message.rejectedPrevIndex,
       };
+    default:
+      return otherToWire(message);
+  }
+}
+
+/** Messages that do not come with each entry, and can afford to spread their envelope. */
+function otherToWire(message: Exclude<Message, { type: "append" | "appendResponse" }>): Init<RaftMessage> {
+  const envelope = { group: message.group, from: message.from, to: message.to, term: message.term };
+  switch (message.type) {
     case "vote":
       return {
         ...envelope,
@@ -74,11 +89,14 @@ export function toWire(message: Message): Init<RaftMessage> {
  * peer would not send.
  */
 export function fromWire(wire: RaftMessage): Message {
-  const envelope = { group: wire.group, from: wire.from, to: wire.to, term: wire.term };
+  const { group, from, to, term } = wire;
   switch (wire.type) {
     case Type.APPEND:
       return {
-        ...envelope,
+        group,
+        from,
+        to,
+        term,
         type: "append",
         prevIndex: wire.index,
         prevTerm: wire.logTerm,
@@ -88,13 +106,24 @@ export function fromWire(wire: RaftMessage): Message {
       };
     case Type.APPEND_RESPONSE:
       return {
-        ...envelope,
+        group,
+        from,
+        to,
+        term,
         type: "appendResponse",
         reject: wire.reject,
         index: wire.index,
         hintTerm: wire.logTerm,
         rejectedPrevIndex: wire.otherIndex,
       };
+    default:
+      return otherFromWire(wire);
+  }
+}
+
+function otherFromWire(wire: RaftMessage): Message {
+  const envelope = { group: wire.group, from: wire.from, to: wire.to, term: wire.term };
+  switch (wire.type) {
     case Type.VOTE:
       return {
         ...envelope,

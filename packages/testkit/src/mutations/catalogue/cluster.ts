@@ -37,9 +37,9 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "lost-leadership-told-as-a-refusal",
-    file: "packages/cluster/src/group/applier.ts",
-    pattern: 'new RingtideError("LEADERSHIP_LOST", ',
-    replacement: 'new RingtideError("NOT_LEADER", ',
+    file: "packages/cluster/src/group/proposal-table.ts",
+    pattern: 'new RingtideError("LEADERSHIP_LOST", `',
+    replacement: 'new RingtideError("NOT_LEADER", `',
     what: "a write that may still be committed is answered as one that had no effect",
   },
   {
