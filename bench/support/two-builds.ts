@@ -6,12 +6,12 @@ import { inRunDirectory } from "./run-directory.ts";
 import type { Target } from "./target.ts";
 import type { Pair } from "./turns.ts";
 
-const THIS = join(import.meta.dirname, "../..");
+export const THIS_BUILD = join(import.meta.dirname, "../..");
 
 /** The cluster of one build. */
 export type Build = Pick<Target, "nodes" | "addresses">;
 
-async function start(checkout: string, directory: string): Promise<Build> {
+export async function startBuild(checkout: string, directory: string): Promise<Build> {
   const script = join(checkout, "sbin/local-cluster.sh");
   const { stdout } = await promisify(execFile)(script, ["start", "--dir", directory, "--json"]);
   const { nodes } = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as { readonly nodes: readonly LocalNode[] };
@@ -29,7 +29,10 @@ export async function withTwoBuilds(
     dir,
     async (made) => {
       directory = made;
-      await run({ ours: await start(THIS, join(made, "ours")), theirs: await start(before, join(made, "theirs")) });
+      await run({
+        ours: await startBuild(THIS_BUILD, join(made, "ours")),
+        theirs: await startBuild(before, join(made, "theirs")),
+      });
     },
     async () => {
       for (const side of ["ours", "theirs"]) await destroyCluster(join(directory, side));
