@@ -30,6 +30,7 @@ const { values: flags } = parseArgs({
     dir: { type: "string", default: ".bench" },
     json: { type: "boolean", default: false },
     peers: { type: "string" },
+    queries: { type: "string" },
     questdb: { type: "string" },
     repetitions: { type: "string", default: "15" },
     seconds: { type: "string", default: "4" },
@@ -67,7 +68,12 @@ async function report({ peer, version }: Installed<Peer>, run: () => Promise<rea
 async function besideDatabases(target: Target, peers: readonly Installed<DatabasePeer>[]): Promise<void> {
   if (peers.length === 0) return;
   const walks = generate();
-  const cases = casesOf(walks);
+  const all = casesOf(walks);
+  const names = flags.queries?.split(",");
+  const unknown = names?.find((name) => all.every((query) => query.name !== name));
+  if (unknown !== undefined)
+    throw new Error(`no query ${unknown}: there are ${all.map(({ name }) => name).join(", ")}`);
+  const cases = all.filter(({ name }) => names?.includes(name) ?? true);
   const ours = await OwnSide.open(target, walks, share);
   for (const installed of peers) {
     const processes = new ServerProcesses();

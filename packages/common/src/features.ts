@@ -43,6 +43,8 @@ const FEATURES = {
   computedFilters: 3,
   /** SELECT LAST finds the last point for which a condition on time holds. */
   lastPassing: 3,
+  /** Replicas send last points without their names to a node that has those. */
+  lastNames: 3,
   /** FILL at one time knows previousUntilLast, and looks at each device by itself. */
   newFills: 3,
   /** Aggregates that came after `last_value`, and several levels of GROUP BY. */

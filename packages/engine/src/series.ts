@@ -51,6 +51,8 @@ export interface TagFilter {
 
 /** The devices and series of one replica. */
 export interface SchemaView {
+  /** Another one after each change of a series or of its properties. No two schemas have the same. */
+  readonly version: symbol;
   readonly seriesCount: number;
   readonly deviceCount: number;
   /** False when no series has an alias. */

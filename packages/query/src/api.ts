@@ -1,7 +1,7 @@
-import type { Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
+import type { ByteCache, Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
-import type { ColumnBatch, Typed } from "@ringtide/tsfile";
+import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
 
 /** How queries see the cluster. */
 export interface QueryCluster {
@@ -67,6 +67,10 @@ export interface QueryOptions {
   readonly answers?: AnswerStyle;
   /** Counts the blocks that are read, and the rows and the time of each step. */
   readonly traces?: boolean;
+  /** The `lastNamesCache` of the asked node. Left out: replicas send the names of SELECT LAST each time. */
+  readonly lastNames?: ByteCache<unknown>;
+  /** The caller takes a result with `lastNames`. */
+  readonly takesPoints?: boolean;
   /** For tests: replicas only send rows, and the asked node does everything else. Answers are the same. */
   readonly computesHere?: boolean;
 }
@@ -88,6 +92,8 @@ export interface ResultSet {
   /** Remarks for people, such as names that found nothing. */
   readonly notes?: readonly string[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
+  /** Only if the caller `takesPoints`: there is one batch, with the points of these names. `lastRowsOf` joins them. */
+  readonly lastNames?: LastNames;
   /** Can be read once: to its end, or to `return()`. Either releases what the query holds in the cluster. */
   readonly batches: AsyncIterable<ColumnBatch>;
 }

@@ -1,4 +1,4 @@
-import { type Clock, Pacer, RingtideError } from "@ringtide/common";
+import { ByteCache, type Clock, Pacer, RingtideError } from "@ringtide/common";
 
 /**
  * The longest work before other tasks get a turn. Shorter than for work of the storage: fragments of several groups may
@@ -34,15 +34,25 @@ export interface RestingFragment {
   readonly giveUp: () => void;
 }
 
+/**
+ * The names that SELECT LAST keeps from one query to the next: at the replicas of a node, or for the queries that it is
+ * asked. Each takes at most a 32nd of the memory for all queries.
+ */
+export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
+  return new ByteCache(allQueriesBytes / 32);
+}
+
 /** The memory that all fragments on a node share. */
 export class FragmentMemory {
   readonly maxBytes: number;
   usedBytes = 0;
   /** The fragment that has rested longest comes first. */
   readonly resting = new Set<RestingFragment>();
+  readonly lastSeries: ByteCache<unknown>;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
+    this.lastSeries = lastNamesCache(maxBytes);
   }
 
   /**

@@ -14,7 +14,7 @@ export {
   type StepFigures,
   type TagValues,
 } from "./api.ts";
-export { FragmentMemory } from "./budget.ts";
+export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { executeQuery } from "./coordinator/execute.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";

@@ -1,9 +1,11 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
 import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows } from "@ringtide/sql";
-import type { ColumnBatch, EncoderVersion, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
+import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
+import type { FillRule } from "./fill-rule.ts";
+import type { SentNames, TakesPoints } from "./last-points.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 /** A series that a group has for the fragment's patterns. */
@@ -47,6 +49,8 @@ export interface RowsMessage {
    */
   readonly columns: readonly AggregateColumn[] | undefined;
   readonly batch: ColumnBatch;
+  /** The batch has last points without their names. */
+  readonly named?: SentNames;
 }
 
 /** The resolved series of one device. */
@@ -163,6 +167,7 @@ export interface Fragment extends AskedProperties {
   readonly numbersSeries: boolean;
   /** The replica says how many blocks it has read. Replicas know it from cluster version 3 on. */
   readonly countsBlocks: boolean;
+  readonly takesPoints?: TakesPoints | undefined;
   readonly operation: Operation;
 }
 
@@ -197,15 +202,6 @@ export interface AggregateItem {
   readonly pattern: number;
   /** Number of the item in the SELECT clause. */
   readonly item: number;
-}
-
-/** How to fill series of a type. Type undefined: all types. Distances are in ticks; undefined: any distance. */
-export interface FillRule {
-  readonly type: SeriesType | undefined;
-  /** `untilLast`: the value before, if there is one behind, too. */
-  readonly method: "previous" | "weighted" | "linear" | "untilLast";
-  readonly before: bigint | undefined;
-  readonly after: bigint | undefined;
 }
 
 /** A SELECT as data: what replicas do, how their rows come together, and what the asked node does with them. */
@@ -398,6 +394,8 @@ export interface Rows {
   readonly batches: AsyncGenerator<ColumnBatch>;
   /** No series was found, so no further step has anything to do. */
   readonly foundNothing?: true;
+  /** SELECT LAST: the batch has the points of these names, in their final order. `staysApart`: up to the client. */
+  readonly last?: { readonly names: LastNames; readonly staysApart: boolean };
   /** With ALIGN BY DEVICE, until `measurements` has made one stream of them. */
   readonly devices?: readonly DeviceRows[];
   /** With ALIGN BY DEVICE, the devices in the order of their rows, also those without any. */

@@ -1,8 +1,9 @@
 import { requireFeature, type Served } from "@ringtide/cluster";
-import { type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
+import { type ByteCache, type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
 import {
   batchBytes,
   executeQuery,
+  lastNamesCache,
   type QueryCluster,
   type QueryOptions,
   type QueryResult,
@@ -182,6 +183,7 @@ interface AskedQuery {
   readonly request: StatementRequest;
   readonly now: bigint;
   readonly watch: QueryWatch;
+  readonly takesPoints?: boolean | undefined;
 }
 
 interface BegunQuery {
@@ -210,6 +212,7 @@ function newerPartOf(statement: QueryStatement): string | undefined {
 export class Queries {
   readonly #options: SessionServiceOptions;
   readonly #gate: QueryGate;
+  readonly #lastNames: ByteCache<unknown>;
   readonly running: RunningQueries;
   /** All queries are logged with their figures. */
   traces = false;
@@ -217,6 +220,7 @@ export class Queries {
   constructor(options: SessionServiceOptions, gate: QueryGate) {
     this.#options = options;
     this.#gate = gate;
+    this.#lastNames = lastNamesCache(options.allQueriesMemoryBytes);
     this.running = new RunningQueries(options.cluster.self, options.precision);
     options.cluster.queries.answer = (question) => this.running.answer(question);
   }
@@ -228,7 +232,8 @@ export class Queries {
     now: bigint,
     watch: QueryWatch,
   ): Promise<StatementResult> {
-    return this.#begin({ session, statement, request, now, watch }, ({ rows, served, turns }) => {
+    const { takesPoints } = request;
+    return this.#begin({ session, statement, request, now, watch, takesPoints }, ({ rows, served, turns }) => {
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
       const tells = statement.kind === "select" && statement.traces === true;
       const batches = readInTurns(rows, turns);
@@ -304,7 +309,8 @@ export class Queries {
       const { signal } = abort;
       const { zone, dialect } = session;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
-      const options = { now, maxMemoryBytes, deadline, signal, precision, zone, answers: dialect.answers, traces };
+      const style = { precision, zone, answers: dialect.answers, takesPoints: asked.takesPoints === true };
+      const options = { now, maxMemoryBytes, deadline, signal, traces, lastNames: this.#lastNames, ...style };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, visible: view };
       rows = await this.#options.cluster.data.read(how, (cluster) => executeQuery(statement, cluster, options));

@@ -21,6 +21,8 @@ export interface StatementRequest {
   readonly timeoutMs: number;
   /** Undefined: the node's default. */
   readonly consistency: Consistency | undefined;
+  /** The door takes a result of SELECT LAST that has `lastNames`. */
+  readonly takesPoints?: boolean;
   /** Aborts when the caller goes away, which ends a query. */
   readonly signal: AbortSignal;
 }

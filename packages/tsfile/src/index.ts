@@ -63,6 +63,7 @@ export { corrupt, type DevicePlace, type FileContent, type FileMeta } from "./fi
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
+export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
 export type { RowLayout } from "./row-layout.ts";
@@ -87,3 +88,4 @@ export {
   MAX_BLOCK_ROWS,
   MAX_INSERT_DECODED_BYTES,
 } from "./types.ts";
+export { valueText } from "./value-texts.ts";

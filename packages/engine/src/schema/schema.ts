@@ -44,9 +44,16 @@ export class Schema implements OwnSchema {
   #nextDeviceId = 1;
   #nextSeriesId = 1;
   #seriesCount = 0;
+  /** Made when somebody asks for it. */
+  #version: symbol | undefined;
 
   constructor(strategy: SlotStrategy) {
     this.#strategy = strategy;
+  }
+
+  get version(): symbol {
+    this.#version ??= Symbol();
+    return this.#version;
   }
 
   get seriesCount(): number {
@@ -150,6 +157,7 @@ export class Schema implements OwnSchema {
     const series = this.#tags.add(given.tags, (tags) => this.#compact(id, device.path, given, tags));
     device.byName.set(series.measurement, series);
     device.seriesIds = undefined;
+    this.#version = undefined;
     this.#seriesCount++;
     if (series.alias !== undefined) {
       device.byAlias = (device.byAlias ?? new Map<string, Series>()).set(series.alias, series);
@@ -196,6 +204,7 @@ export class Schema implements OwnSchema {
   #unlink(device: Device, series: Series): void {
     device.seriesIds = undefined;
     this.rowTargets.forget(device);
+    this.#version = undefined;
     this.#seriesCount--;
     this.#tags.removed(series);
     if (series.alias !== undefined && device.byAlias?.delete(series.alias)) this.#aliasCount--;

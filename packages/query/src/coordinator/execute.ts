@@ -33,6 +33,7 @@ import { withChosenSeries } from "./chosen-series.ts";
 import { explain } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { foundBy, mergeDevices } from "./merge-devices.ts";
+import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { noteMissing } from "./notes.ts";
@@ -86,10 +87,11 @@ async function start(
   const watch = options.traces === true ? (rows: Rows, step?: Step) => steps.watch(plan, rows, step) : undefined;
   const planned = await runPlan(run, plan, watch);
   const rows = addWindowEnds(planned, chosen, plan.source);
-  const { columns, batches, foundNothing } = rows;
+  const { columns, batches, foundNothing, last } = rows;
   return {
     ...(foundNothing === true ? answerOfNothing(plan) : plan.answer),
     columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
+    ...(last !== undefined && { lastNames: last.names }),
     batches: closingBatches(run, batches),
     sources: () => sourcesOf(chosen, rows, planned.found),
   };
@@ -150,10 +152,11 @@ async function runPlan(
   const { source } = plan;
   // The plan of a long statement takes long, and so do its fragments.
   if (query.pacer.isDue) await query.pacer.pace();
+  const last = LastMerge.of(query, plan);
   const replies = await query.openSelect(
-    new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group)])),
+    new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])),
   );
-  const { found, ...merged } = await merge(query, plan, replies);
+  const { found, ...merged } = await merge(query, plan, replies, last);
   const { budget, pacer, notes } = query;
   const inOrder: AskedRun["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
@@ -168,7 +171,7 @@ async function runPlan(
   return { ...rows, aligned, found };
 }
 
-function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber): Asked {
+function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
   const { source, merge, descending } = plan;
   return {
     patterns: source.patterns,
@@ -177,6 +180,7 @@ function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber):
     descending,
     maxMemoryBytes: options.maxMemoryBytes,
     tagKeys: source.tagKeys,
+    takesPoints: last?.takesPoints(group),
     ...operationFor(plan, group),
   };
 }
@@ -193,6 +197,7 @@ async function merge(
   query: QueryRun,
   plan: RowsPlan,
   replies: readonly GroupReply[],
+  last: LastMerge | undefined,
 ): Promise<Rows & { readonly found: Found }> {
   const { source } = plan;
   if (plan.merge === "device") {
@@ -206,6 +211,7 @@ async function merge(
     replies.map(({ series }) => series),
   );
   checkFound(source, found);
+  if (last !== undefined) return { found, columns: [], ...(await last.merge(replies)) };
   if (plan.merge === "path") return { found, columns: [], batches: mergePaths(replies) };
   return { found, ...mergeTimes(query, plan, replies) };
 }

@@ -2,14 +2,16 @@ import { type ColumnBatch, columnAt, concatBatches, takeRows, valuesIn } from "@
 import { type KeyedSource, nextOf, refilled } from "../operators/merge.ts";
 import type { GroupReply } from "./reply.ts";
 
+type RowSource = Pick<GroupReply, "nextRows">;
+
 /** The current batch of one group, and how many of its rows were taken. */
 class Cursor implements KeyedSource {
-  readonly #reply: GroupReply;
+  readonly #reply: RowSource;
   batch: ColumnBatch | undefined;
   #paths: readonly unknown[] = [];
   taken = 0;
 
-  constructor(reply: GroupReply) {
+  constructor(reply: RowSource) {
     this.#reply = reply;
   }
 
@@ -31,7 +33,7 @@ class Cursor implements KeyedSource {
  * Merges the rows of all groups by their first column, a path. The rows of each group are already in that order. Whole
  * columns are moved, not single values.
  */
-export async function* mergePaths(replies: readonly GroupReply[]): AsyncGenerator<ColumnBatch> {
+export async function* mergePaths(replies: readonly RowSource[]): AsyncGenerator<ColumnBatch> {
   for await (const open of refilled(replies.map((reply) => new Cursor(reply)))) {
     const batches = open.map(({ batch }) => batch as ColumnBatch);
     const starts = new Map<Cursor, number>();

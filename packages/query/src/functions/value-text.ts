@@ -1,25 +1,6 @@
 import { utf8Bytes } from "@ringtide/common";
 import { type Literal, parseInt64 } from "@ringtide/sql";
-import { blobText, DataType, dateText, isDate, parseDate, SeriesType, type Value } from "@ringtide/tsfile";
-
-/** From here on JavaScript writes whole numbers with an exponent. */
-const EXPONENT_FROM = 1e21;
-
-/** A value as text. Decimals always have a point. A FLOAT has only the digits that tell it from its neighbours. */
-export function valueText(type: SeriesType, value: Value): string {
-  if (type === SeriesType.DATE) return dateText(Number(value));
-  if (typeof value !== "number" || type === DataType.INT32) return String(value);
-  const text = type === DataType.FLOAT ? floatText(value) : String(value);
-  return Number.isInteger(value) && Math.abs(value) < EXPONENT_FROM ? `${text}.0` : text;
-}
-
-function floatText(value: number): string {
-  for (let digits = 1; digits < 9; digits++) {
-    const rounded = Number(value.toPrecision(digits));
-    if (Math.fround(rounded) === value) return String(rounded);
-  }
-  return String(Number(value.toPrecision(9)));
-}
+import { blobText, DataType, isDate, parseDate, SeriesType, type Value } from "@ringtide/tsfile";
 
 const WHOLE = /^[+-]?\d+$/;
 const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?Infinity$|^NaN$/;

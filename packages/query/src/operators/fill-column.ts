@@ -16,8 +16,8 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
+import type { FillRule } from "../fill-rule.ts";
 import { dateOf } from "../functions/value-text.ts";
-import type { FillRule } from "../model.ts";
 import { interpolate } from "./lines.ts";
 
 /** How the columns of a type are filled. */

@@ -6,15 +6,16 @@ import {
   columnFromValues,
   concatBatches,
   DataType,
-  eraOf,
+  type LastNames,
+  lastRowsOf,
   parseDate,
-  sliceBatch,
   takeRows,
-  timesFromBigints,
   valuesIn,
+  withTimesOf,
 } from "@ringtide/tsfile";
+import type { SeriesOrder } from "../api.ts";
 import { batchBytes, textColumn } from "../columns.ts";
-import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
 import { withAliases } from "./last-names.ts";
@@ -27,19 +28,33 @@ const NUMBER = 4;
 
 /** The rows of SELECT LAST: one for each series. The time of a row is that of the last point. */
 export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: AskedRun): Promise<Rows> {
-  const { items, answers } = run.source;
+  const { answers } = run.source;
   const columns = step.names.map((name): RowColumn => {
     return { name, type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: name };
   });
   if (run.found.every((matches) => matches.length === 0)) return noRows(answers.keepsColumns ? columns : []);
-  const inTime = step.until === undefined ? rows.batches : upTo(step.until, rows.batches);
-  const ordered = step.ordersNames ? inOrderOf(inTime, run) : inTime;
-  const hasAliases = items.some(({ alias }) => alias !== undefined);
-  const shown = answers.lastShowsAliases ? ordered : withStoredPaths(ordered);
-  const named = hasAliases ? await withAliases(ordered, run) : shown;
+  const { last, batches } = rows;
+  if (last?.staysApart === true) return { columns, batches, last };
+  const named = last === undefined ? await arranged(batches, step, run) : withNames(last.names, batches);
   if (!step.numbersValues) return { columns, batches: withTimes(named, []) };
   const numbers = { ...(columns[VALUE] as RowColumn), type: DataType.DOUBLE, isHidden: true };
   return { columns: [...columns, numbers], batches: withTimes(named, [numbersOf]) };
+}
+
+async function arranged(
+  batches: AsyncIterable<ColumnBatch>,
+  { until, ordersNames }: Extract<Step, { kind: "last" }>,
+  run: AskedRun,
+): Promise<AsyncIterable<ColumnBatch>> {
+  const { items, answers } = run.source;
+  const inTime = until === undefined ? batches : upTo(until, batches);
+  const ordered = ordersNames ? inOrderOf(inTime, run) : inTime;
+  if (items.some(({ alias }) => alias !== undefined)) return await withAliases(ordered, run);
+  return answers.lastShowsAliases ? ordered : withStoredPaths(ordered);
+}
+
+async function* withNames(names: LastNames, points: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
+  for await (const batch of points) yield lastRowsOf(names, batch);
 }
 
 /** A text behind the time is the path of a series that is named by its alias. It takes the place of that name. */
@@ -79,7 +94,6 @@ async function* upTo(last: bigint, batches: AsyncIterable<ColumnBatch>): AsyncGe
 /** Results with more series come in the order of paths: to put them in another order they have to be in memory. */
 const MAX_ORDERED = 100_000;
 
-/** The rows in the order in which clients expect them: by items and FROM paths, and below them by names. */
 async function* inOrderOf(
   batches: AsyncIterable<ColumnBatch>,
   { source, budget, inOrder }: AskedRun,
@@ -98,8 +112,14 @@ async function* inOrderOf(
   }
   if (held.length === 0) return;
   const batch = concatBatches(held);
-  const numbers = valuesIn(columnAt(batch, NUMBER));
-  const series = valuesIn(columnAt(batch, 0)).map((path, row) => {
+  yield takeRows(batch, expectedOrder(columnAt(batch, 0), columnAt(batch, NUMBER), source, inOrder));
+  budget.release(batchBytes(batch));
+}
+
+/** The rows in the order in which clients expect them: by items and FROM paths, and below them by names. */
+export function expectedOrder(paths: Column, ids: Column, source: Source, inOrder: SeriesOrder): Uint32Array {
+  const numbers = valuesIn(ids);
+  const series = valuesIn(paths).map((path, row) => {
     return { path: String(path), row, nodes: splitPath(String(path)), number: Number(numbers[row]) };
   });
   const patterns = source.items.flatMap((item) =>
@@ -107,11 +127,7 @@ async function* inOrderOf(
   );
   const groups = patterns.map((): (typeof series)[number][] => []);
   for (const one of series) groups[patterns.findIndex((pattern) => pattern.matches(one.nodes))]?.push(one);
-  yield takeRows(
-    batch,
-    Uint32Array.from(groups.flatMap(inOrder), ({ row }) => row),
-  );
-  budget.release(batchBytes(batch));
+  return Uint32Array.from(groups.flatMap(inOrder), ({ row }) => row);
 }
 
 /** Turns the column of times into the times of the rows. Batches are cut where the era changes. */
@@ -122,13 +138,6 @@ async function* withTimes(
   for await (const batch of batches) {
     const times = columnAt(batch, TIME).values;
     if (!(times instanceof BigInt64Array)) continue;
-    let from = 0;
-    for (let to = 1; to <= batch.rows; to++) {
-      if (to < batch.rows && eraOf(times[to] as bigint) === eraOf(times[from] as bigint)) continue;
-      const part = sliceBatch(batch, from, to);
-      const columns = [...part.columns.slice(0, TIME), ...added.map((make) => make(part))];
-      yield { ...part, times: timesFromBigints(times.subarray(from, to)), columns };
-      from = to;
-    }
+    yield* withTimesOf(times, [...batch.columns.slice(0, TIME), ...added.map((make) => make(batch))]);
   }
 }

@@ -4,12 +4,12 @@ import { MAX_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import { needsSeries } from "../expressions/nulls.ts";
 import { joinsRows, looksAround } from "../expressions/operands.ts";
+import type { FillRule } from "../fill-rule.ts";
 import type {
   AggregateItem,
   AggregateLevelsStep,
   AggregateStep,
   ComputeStep,
-  FillRule,
   Plan,
   PlannedKey,
   RowsPlan,

@@ -43,6 +43,10 @@ class AliasSchema implements SchemaView {
     this.#schema = schema;
   }
 
+  get version(): symbol {
+    return this.#schema.version;
+  }
+
   get seriesCount(): number {
     return this.#schema.seriesCount;
   }

@@ -1,51 +1,84 @@
 import type { TimeRange } from "@ringtide/engine";
-import { type Column, columnFromValues, DataType, type Point, timesFromBigints, typeName } from "@ringtide/tsfile";
+import {
+  type Column,
+  columnFromValues,
+  DataType,
+  type LastNames,
+  lastPointsOf,
+  type Point,
+  timesFromBigints,
+  typeName,
+  valueText,
+} from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
-import { valueText } from "../functions/value-text.ts";
+import { MAX_NAMED_POINTS } from "../last-points.ts";
 import type { Fragment, ResolvedSeries } from "../model.ts";
 import { compilePredicate, type RowMask } from "../operators/filter.ts";
-import { runsOfDevices } from "../series.ts";
-import { encodeRows } from "../wire/message.ts";
+import { digestedNames, encodePoints, encodeRows, encodeSeries } from "../wire/message.ts";
+import { keep, type LastSeries, lastSeries } from "./last-series.ts";
 import { nearestPoint } from "./nearest-point.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
 
 const ROWS_PER_BATCH = 1024;
+/** The most that a row takes in a message: for its numbers, and for each code unit of its texts. */
+const ROW_BYTES = 72;
+const UNIT_BYTES = 3;
 
-interface LastPoint {
-  readonly series: ResolvedSeries;
-  readonly point: Point;
+/** Last points, and their series. */
+class Found {
+  readonly series: ResolvedSeries[] = [];
+  readonly points: Point[] = [];
+  sizeBytes = 0;
+
+  add(series: ResolvedSeries, point: Point): void {
+    this.series.push(series);
+    this.points.push(point);
+    const units = series.path.length + (typeof point.value === "string" ? point.value.length : 0);
+    this.sizeBytes += ROW_BYTES + UNIT_BYTES * units;
+  }
 }
 
 /**
- * The last point of each series whose time is in the range and passes the condition, in path order. The columns are path,
- * value and type as TEXT, the time as INT64, and where they are asked for the numbers of the series, and the paths
- * of those that are named by their aliases.
+ * The last point of each series whose time is in the range and passes the condition, in path order. If the coordinator
+ * has room for all of them, they come as one message of names and points. Otherwise they come as rows.
  */
-export async function* runLast(context: ReplicaContext, series: readonly ResolvedSeries[]): AsyncGenerator<Uint8Array> {
+export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const { reader, fragment, pacer } = context;
-  const { range, predicate } = fragment;
+  const { range, predicate, takesPoints } = fragment;
+  const all = await lastSeries(context);
+  for (const message of encodeSeries(all.named)) {
+    yield message;
+    await pacer.pace();
+  }
   const judge = predicate && compilePredicate(predicate, () => []);
-  let rows: LastPoint[] = [];
-  for (const { device, series: found } of runsOfDevices(series)) {
+  let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
+  let found = new Found();
+  for (const part of all.devices) {
     if (pacer.isDue) await pacer.pace();
-    const ofDevice = found.filter((one) => isThere(reader, one));
-    if (ofDevice.length === 0) continue;
-    const points = await reader.last(
-      device,
-      ofDevice.map(({ measurement }) => measurement),
-    );
-    for (const [i, last] of points.entries()) {
-      const one = ofDevice[i] as ResolvedSeries;
+    const isSame = reader.schema.version === all.version;
+    const series = isSame ? part.series : part.series.filter((one) => isThere(reader, one));
+    if (series.length === 0) continue;
+    const points = await reader.last(part.device, isSame ? part.measurements : series.map((one) => one.measurement));
+    for (let i = 0; i < points.length; i++) {
+      const one = series[i] as ResolvedSeries;
+      const last = points[i];
       if (last === undefined || last.time < range.from) continue;
       const point = passes(last.time, range, judge) ? last : await nearestPoint(context, one, range, true, judge);
-      if (point !== undefined) rows.push({ series: one, point });
+      if (point !== undefined) found.add(one, point);
     }
-    if (rows.length < ROWS_PER_BATCH) continue;
-    yield* encodeRows(0, { rows: rows.length, times: undefined, columns: columnsOf(rows, fragment) });
-    rows = [];
+    if (found.sizeBytes <= roomBytes || found.points.length < ROWS_PER_BATCH) continue;
+    yield* rowsOf(found, fragment);
+    found = new Found();
+    roomBytes = 0;
   }
-  if (rows.length > 0)
-    yield* encodeRows(0, { rows: rows.length, times: undefined, columns: columnsOf(rows, fragment) });
+  if (found.points.length === 0) return;
+  if (found.sizeBytes > roomBytes) {
+    yield* rowsOf(found, fragment);
+    return;
+  }
+  const { digest, batch } = await namesOf(context, all, found.series);
+  const names = digest === takesPoints?.digest ? undefined : batch;
+  yield encodePoints({ digest, names }, lastPointsOf(found.series, found.points));
 }
 
 function passes(time: bigint, range: TimeRange, judge: RowMask | undefined): boolean {
@@ -53,21 +86,33 @@ function passes(time: bigint, range: TimeRange, judge: RowMask | undefined): boo
   return judge === undefined || judge({ rows: 1, times: timesFromBigints([time]), columns: [] })[0] === 1;
 }
 
-function columnsOf(rows: readonly LastPoint[], { numbersSeries, hasProperties }: Fragment): Column[] {
-  const numbers = () =>
-    columnFromValues(
-      DataType.INT64,
-      rows.map(({ series }) => BigInt(series.number ?? 0)),
-    );
+/** Series without a point have no row. So the names hold only while the same ones have points. */
+async function namesOf(context: ReplicaContext, all: LastSeries, series: ResolvedSeries[]): Promise<LastNames> {
+  const { shown } = all;
+  if (shown?.series.length === series.length && series.every((one, i) => one === shown.series[i])) return shown.names;
+  const names = await digestedNames(nameColumns(series, context.fragment));
+  keep(context, { ...all, shown: { series, names } });
+  return names;
+}
+
+function nameColumns(series: readonly ResolvedSeries[], { numbersSeries }: Fragment): [Column, ...Column[]] {
+  const numbers = () => series.map(({ number }) => BigInt(number ?? 0));
   return [
-    textColumn(rows.map(({ series }) => series.path)),
-    textColumn(rows.map(({ series, point }) => valueText(series.type, point.value))),
-    textColumn(rows.map(({ series }) => typeName(series.type))),
-    columnFromValues(
-      DataType.INT64,
-      rows.map(({ point }) => point.time),
-    ),
-    ...(numbersSeries ? [numbers()] : []),
-    ...(hasProperties === true ? [textColumn(rows.map(({ series }) => series.storedPath))] : []),
+    textColumn(series.map(({ path }) => path)),
+    textColumn(series.map(({ type }) => typeName(type))),
+    ...(numbersSeries ? [columnFromValues(DataType.INT64, numbers())] : []),
   ];
+}
+
+/**
+ * The columns are path, value and type as TEXT, the time as INT64, and where they are asked for the numbers of the
+ * series, and the paths of those that are named by their aliases.
+ */
+function rowsOf({ series, points }: Found, fragment: Fragment): Iterable<Uint8Array> {
+  const [paths, types, ...numbers] = nameColumns(series, fragment);
+  const values = series.map(({ type }, row) => valueText(type, (points[row] as Point).value));
+  const times = points.map(({ time }) => time);
+  const columns = [paths, textColumn(values), types as Column, columnFromValues(DataType.INT64, times), ...numbers];
+  if (fragment.hasProperties === true) columns.push(textColumn(series.map(({ storedPath }) => storedPath)));
+  return encodeRows(0, { rows: points.length, times: undefined, columns });
 }

@@ -1,4 +1,4 @@
-import { PathPattern, splitSeries } from "@ringtide/common";
+import { type ByteCache, PathPattern, splitSeries } from "@ringtide/common";
 import type { EngineReader, Series } from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
@@ -16,6 +16,8 @@ export interface ReplicaContext {
   readonly signal: AbortSignal;
   /** Gives other tasks a turn in loops over many series. */
   readonly pacer: QueryPacer;
+  /** What `lastSeries` keeps for all fragments of the node. */
+  readonly lastSeries: ByteCache<unknown>;
 }
 
 type Matched = ResolvedSeries & { readonly patterns: number[] };

@@ -20,24 +20,19 @@ import { VisibleReader } from "./visible-reader.ts";
 
 /**
  * The series that the coordinator has to know: those that decide the columns of the result, and one for each pattern
- * that finds any. GROUP BY LEVEL and LAST need only the first series of each kind, however many series there are.
+ * that finds any. GROUP BY LEVEL needs only the first series of each kind, however many series there are.
  */
 async function namedSeries(
   context: ReplicaContext,
   series: readonly ResolvedSeries[],
 ): Promise<readonly ResolvedSeries[]> {
   const { operation } = context.fragment;
-  if (operation.kind === "last") return await firstOfEach(context, series, () => patternsOf);
   if (operation.kind !== "aggregate" || operation.levels === undefined) return series;
   const { levels } = operation;
   return await firstOfEach(context, series, (device) => {
     const place = levelOfDevice(device, levels);
-    return (one) => `${one.tags ?? place}.${one.measurement} ${one.type} ${patternsOf(one)}`;
+    return (one) => `${one.tags ?? place}.${one.measurement} ${one.type} ${one.patterns.join()}`;
   });
-}
-
-function patternsOf({ patterns }: ResolvedSeries): string {
-  return patterns.join();
 }
 
 /**
@@ -95,7 +90,7 @@ export async function* runFragment(
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
-  const context = { fragment: decoded, reader: read, budget, signal, pacer };
+  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries: memory.lastSeries };
   const release = reader.hold();
   const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
   let isGivenUp = false;
@@ -156,9 +151,11 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "count":
       yield* countSeries(context, operation.level);
       return;
+    case "last":
+      yield* runLast(withAliases(context));
+      return;
     case "raw":
     case "aggregate":
-    case "last":
     case "fill":
       yield* selectMessages(withAliases(context), operation);
       return;
@@ -173,7 +170,7 @@ function withAliases(context: ReplicaContext): ReplicaContext {
 
 type SelectOperation = Exclude<
   ReplicaContext["fragment"]["operation"],
-  { kind: "listSeries" | "listDevices" | "listChildren" | "count" }
+  { kind: "listSeries" | "listDevices" | "listChildren" | "count" | "last" }
 >;
 
 async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
@@ -191,9 +188,6 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
       yield* operation.levels === undefined
         ? runAggregate(context, operation, series)
         : runLevels(context, { ...operation, levels: operation.levels }, series, named);
-      return;
-    case "last":
-      yield* runLast(context, series);
       return;
     case "fill":
       yield* runFill(context, operation, series);

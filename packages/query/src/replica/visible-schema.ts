@@ -22,6 +22,10 @@ export class VisibleSchema implements SchemaView {
     );
   }
 
+  get version(): symbol {
+    return this.#schema.version;
+  }
+
   get seriesCount(): number {
     return Array.from(this.match(ALL, { prefix: true })).length;
   }

@@ -2,7 +2,8 @@ import { ByteReader, ByteWriter, type GroupNumber, RingtideError } from "@ringti
 import { AGGREGATES } from "@ringtide/sql";
 import { commonEncoderVersion, type EncoderVersion } from "@ringtide/tsfile";
 import { seriesTypeFrom } from "../columns.ts";
-import type { FillRule, Fragment, Operation, RowsPlan, StepBelow } from "../model.ts";
+import type { FillRule } from "../fill-rule.ts";
+import type { Fragment, Operation, RowsPlan, StepBelow } from "../model.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
@@ -87,6 +88,8 @@ const HIDES_SERIES = 4;
 const COUNTS_BLOCKS = 8;
 /** Added when questions about the properties of series come last. Replicas know it from cluster version 3 on. */
 const HAS_PROPERTIES = 16;
+/** Added when the room for last points follows all that. Replicas know it from cluster version 3 on. */
+const TAKES_POINTS = 32;
 const KINDS = ["raw", "aggregate", "last", "fill", "listSeries", "listDevices", "listChildren", "count"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /**
@@ -97,13 +100,14 @@ const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfi
 
 export function encodeFragment(fragment: Fragment): Uint8Array {
   const out = new ByteWriter();
-  const { visible } = fragment;
+  const { visible, takesPoints } = fragment;
   out.u8(
     PLAIN +
       (fragment.namesColumns ? NAMES_COLUMNS : 0) +
       (fragment.numbersSeries ? NUMBERS_SERIES : 0) +
       (visible === undefined ? 0 : HIDES_SERIES) +
       (fragment.hasProperties === true ? HAS_PROPERTIES : 0) +
+      (takesPoints === undefined ? 0 : TAKES_POINTS) +
       (fragment.countsBlocks ? COUNTS_BLOCKS : 0),
   );
   writeList(out, fragment.patterns, (text) => out.text(text));
@@ -119,6 +123,8 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   writeOperation(out, fragment.operation);
   if (visible !== undefined) writeList(out, visible, (path) => out.text(path));
   if (fragment.hasProperties === true) writeProperties(out, fragment);
+  if (takesPoints !== undefined)
+    writeOptional(out.u32(takesPoints.roomBytes), takesPoints.digest, (digest) => out.i64(digest));
   return out.view();
 }
 
@@ -131,7 +137,7 @@ function encoderIn(input: ByteReader): EncoderVersion | undefined {
 export function decodeFragment(bytes: Uint8Array): Fragment {
   const input = new ByteReader(bytes, "query fragment");
   const version = input.u8();
-  const newest = PLAIN + NAMES_COLUMNS + NUMBERS_SERIES + HIDES_SERIES + COUNTS_BLOCKS + HAS_PROPERTIES;
+  const newest = PLAIN + NAMES_COLUMNS + NUMBERS_SERIES + HIDES_SERIES + COUNTS_BLOCKS + HAS_PROPERTIES + TAKES_POINTS;
   if (version < PLAIN || version > newest) {
     throw new RingtideError(
       "FORMAT_UNKNOWN",
@@ -154,6 +160,9 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     operation: readOperation(input),
     visible: ((version - PLAIN) & HIDES_SERIES) === 0 ? undefined : readList(input, 4, () => input.text()),
     ...(((version - PLAIN) & HAS_PROPERTIES) !== 0 && readProperties(input)),
+    ...(((version - PLAIN) & TAKES_POINTS) !== 0 && {
+      takesPoints: { roomBytes: input.u32(), digest: readOptional(input, () => input.i64()) },
+    }),
   };
   input.end();
   const { operation } = fragment;

@@ -10,13 +10,17 @@ import {
   type ColumnBatch,
   columnCountOf,
   type DataType,
+  digestOf,
   type EncoderVersion,
   emptyColumn,
   hasBytes,
   isBlock,
   isBytesType,
+  type LastNames,
+  lastNamesOf,
   MAX_BLOCK_COLUMNS,
   reverseBatch,
+  rowsOf,
   sliceBatch,
   timesAscend,
   valuesOver,
@@ -24,6 +28,7 @@ import {
 } from "@ringtide/tsfile";
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, dataTypeOf, seriesTypeFrom, textBytes } from "../columns.ts";
+import type { SentNames } from "../last-points.ts";
 import { type AggregateColumn, type ResolvedSeries, type RowsMessage, WHOLE } from "../model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 
@@ -154,6 +159,8 @@ const BLOCK = 3;
 const NAMED_ROWS = 4;
 const NAMED_BLOCK = 5;
 const COUNTS = 6;
+/** All last points of a group, and their names unless the coordinator has them. */
+const POINTS = 7;
 /** Smaller batches are not worth a block's header and statistics. */
 const MIN_BLOCK_ROWS = 64;
 /** The number of series that are handled between two turns of the main loop. */
@@ -242,6 +249,32 @@ function readNames(input: ByteReader): AggregateColumn[] {
   }));
 }
 
+/** Names of last points, with the digest of the bytes in which they travel. */
+export async function digestedNames(columns: readonly [Column, ...Column[]]): Promise<LastNames> {
+  const batch = { rows: rowsOf(columns[0]), times: undefined, columns };
+  return lastNamesOf(BigInt.asIntN(64, await digestOf(namesBytes(batch))), batch);
+}
+
+function namesBytes(names: ColumnBatch): Uint8Array {
+  const out = new ByteWriter(batchBytes(names));
+  writeBatch(out, names);
+  return out.view();
+}
+
+export function encodePoints({ digest, names }: SentNames, points: ColumnBatch): Uint8Array {
+  const out = new ByteWriter(batchBytes(points) + (names === undefined ? 0 : batchBytes(names)));
+  writeOptional(out.u8(VERSION).u8(POINTS).i64(digest), names, (batch) => out.bytes(namesBytes(batch)));
+  writeBatch(out, points);
+  return out.view();
+}
+
+/** The names are read apart, so that they share no memory with the points: they are kept longer. */
+function readPoints(input: ByteReader): Message {
+  const digest = input.i64();
+  const names = readOptional(input, () => readBatch(new ByteReader(input.bytes(), "names of last points")));
+  return { kind: "rows", device: 0, columns: undefined, named: { digest, names }, batch: readBatch(input) };
+}
+
 export function encodeCounts({ inRange, decoded, rows, files }: BlockCounts): Uint8Array {
   const out = new ByteWriter(40).u8(VERSION).u8(COUNTS);
   return out.u53(inRange).u53(decoded).u53(rows).u53(files.size).finish();
@@ -320,6 +353,7 @@ const READERS: Readonly<Record<number, (input: ByteReader) => Message>> = {
     kind: "blocks",
     blocks: { inRange: input.u53(), decoded: input.u53(), rows: input.u53(), files: input.u53() },
   }),
+  [POINTS]: readPoints,
   [NAMED_ROWS]: (input) => readRows(input, readNames(input)),
   [NAMED_BLOCK]: (input) => readBlock(input, readNames(input)),
 };

@@ -61,6 +61,7 @@ export class NaiveReader implements EngineReader {
       .sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
     const all = this.#series;
     this.schema = {
+      version: Symbol(),
       seriesCount: all.length,
       deviceCount: new Set(all.map((one) => one.device)).size,
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),

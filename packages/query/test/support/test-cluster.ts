@@ -4,6 +4,7 @@ import type { EngineReader, Expired } from "@ringtide/engine";
 import {
   executeQuery,
   FragmentMemory,
+  lastNamesCache,
   type QueryCluster,
   type QueryResult,
   type QueryStatement,
@@ -41,6 +42,7 @@ export class TestCluster implements QueryCluster {
   expiredNow: readonly Expired[] = [];
   clock: Clock = systemClock;
   readonly memory = new FragmentMemory(64 << 20);
+  readonly lastNames = lastNamesCache(64 << 20);
   /** Number of messages that the groups have sent. */
   messages = 0;
 
@@ -116,6 +118,7 @@ export class TestCluster implements QueryCluster {
       precision: "ms",
       zone,
       answers,
+      lastNames: this.lastNames,
       computesHere: this.computesHere,
     });
   }

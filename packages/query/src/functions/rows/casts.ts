@@ -15,11 +15,12 @@ import {
   type Value,
   valuesIn,
   valuesOver,
+  valueText,
 } from "@ringtide/tsfile";
 import { type Computation, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { doublesIn, halvesOf } from "../numbers.ts";
 import { withoutUnfit } from "../presence.ts";
-import { valueOfText, valueText } from "../value-text.ts";
+import { valueOfText } from "../value-text.ts";
 
 /** The value as another type. Decimals are cut off. What does not fit has no value: one bad row ends no query. */
 export const cast: Preparation = ([input], parameters) => {

@@ -1,0 +1,70 @@
+import type { LastNames } from "@ringtide/tsfile";
+import { batchBytes } from "../columns.ts";
+import type { DeviceSeries, ResolvedSeries } from "../model.ts";
+import { runsOfDevices, seriesBytes } from "../series.ts";
+import { type ReplicaContext, resolveSeries } from "./resolve.ts";
+
+/** The series of SELECT LAST at a replica. They are kept for the next query with the same patterns and rights. */
+export interface LastSeries {
+  readonly key: string;
+  /** That of the schema in which they were found. */
+  readonly version: symbol;
+  readonly devices: readonly (DeviceSeries & { readonly measurements: readonly string[] })[];
+  /** The first series for each combination of patterns. The coordinator has to know no others. */
+  readonly named: readonly ResolvedSeries[];
+  readonly count: number;
+  /** Some are named by their aliases. Those are not kept: the reader learns them while they are looked for. */
+  readonly hasAliases: boolean;
+  /** What they take of a query's budget, and what they took while series of several patterns were there twice. */
+  readonly heldBytes: number;
+  readonly peakBytes: number;
+  /** The series that had rows in the latest answer, and their names. */
+  readonly shown?: { readonly series: readonly ResolvedSeries[]; readonly names: LastNames };
+}
+
+/** Memory of a kept series and device, besides what a query counts for the series. */
+const SERIES_BYTES = 64;
+const DEVICE_BYTES = 192;
+
+/** Kept series cost the query as much of its budget as those that it finds itself. */
+export async function lastSeries(context: ReplicaContext): Promise<LastSeries> {
+  const { fragment, reader, budget, lastSeries: cache } = context;
+  const { patterns, filterPatterns, visible, numbersSeries, hasProperties } = fragment;
+  const key = JSON.stringify([reader.group, patterns, filterPatterns, visible, numbersSeries, hasProperties]);
+  const { version } = reader.schema;
+  const kept = cache.get(key) as LastSeries | undefined;
+  if (kept?.version !== version) {
+    const found = { key, version, ...(await find(context)) };
+    keep(context, found);
+    return found;
+  }
+  budget.reserve(kept.peakBytes);
+  budget.release(kept.peakBytes - kept.heldBytes);
+  return kept;
+}
+
+async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {
+  const all = await resolveSeries(context);
+  const devices: LastSeries["devices"][number][] = [];
+  const firsts = new Map<string, ResolvedSeries>();
+  let [heldBytes, peakBytes, hasAliases] = [0, 0, false];
+  for (const { device, series } of runsOfDevices(all)) {
+    devices.push({ device, series, measurements: series.map(({ measurement }) => measurement) });
+    for (const one of series) {
+      if (context.pacer.isDue) await context.pacer.pace();
+      const kind = one.patterns.join();
+      if (!firsts.has(kind)) firsts.set(kind, one);
+      heldBytes += seriesBytes(one);
+      peakBytes += seriesBytes(one) * one.patterns.length;
+      hasAliases ||= one.storedPath !== undefined;
+    }
+  }
+  return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, heldBytes, peakBytes };
+}
+
+export function keep({ reader, lastSeries: cache }: ReplicaContext, found: LastSeries): void {
+  const { key, version, devices, count, hasAliases, peakBytes, shown } = found;
+  if (hasAliases || version !== reader.schema.version) return;
+  const namesBytes = shown === undefined ? 0 : batchBytes(shown.names.batch);
+  cache.put(key, found, peakBytes + count * SERIES_BYTES + devices.length * DEVICE_BYTES + namesBytes);
+}

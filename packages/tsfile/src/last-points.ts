@@ -1,0 +1,95 @@
+import { RingtideError } from "@ringtide/common";
+import { columnFromValues, emptyColumn, valuesIn } from "./columns.ts";
+import { concatBatches, sliceBatch } from "./rows.ts";
+import { type SeriesType, seriesTypeNamed } from "./series-types.ts";
+import { areInOneEra, eraOf, timesFromBigints } from "./times.ts";
+import { type Column, type ColumnBatch, DataType, type Point } from "./types.ts";
+import { valueNumber, valueText, valueTexts } from "./value-texts.ts";
+
+/*
+ * The rows of SELECT LAST in two halves with the same rows, as they travel between nodes and to clients. The names are
+ * mostly the same from one query to the next, so a receiver that has them gets only the points.
+ */
+
+export interface LastNames {
+  /** Made of the names themselves. So it holds at any replica, in any cluster and after any restart. */
+  readonly digest: bigint;
+  /** Path and type as TEXT. Between nodes, the numbers of the series may follow. */
+  readonly batch: ColumnBatch;
+  /** The SeriesType of each row. */
+  readonly types: Uint8Array;
+}
+
+/** FRAME_MALFORMED for other columns, TYPE_MISMATCH for a type that is none. */
+export function lastNamesOf(digest: bigint, { rows, columns }: ColumnBatch): LastNames {
+  const [paths, typeNames] = columns;
+  if (paths?.type !== DataType.TEXT || typeNames?.type !== DataType.TEXT)
+    throw new RingtideError("FRAME_MALFORMED", "the names of last points lack paths or types");
+  const types = new Uint8Array(rows);
+  const names = valuesIn(typeNames);
+  for (let row = 0; row < rows; row++)
+    types[row] = names[row] === names[row - 1] ? (types[row - 1] as number) : seriesTypeNamed(String(names[row]));
+  return { digest, batch: { rows, times: undefined, columns }, types };
+}
+
+/** Times as INT64, values as DOUBLE, and, only if some values are no such numbers, their texts. */
+export function lastPointsOf(series: readonly { readonly type: SeriesType }[], points: readonly Point[]): ColumnBatch {
+  const rows = points.length;
+  const times = new BigInt64Array(rows);
+  const numbers = new Float64Array(rows);
+  let texts: (string | undefined)[] | undefined;
+  for (let row = 0; row < rows; row++) {
+    const { time, value } = points[row] as Point;
+    times[row] = time;
+    numbers[row] = typeof value === "number" ? value : valueNumber(value);
+    if (!Number.isNaN(numbers[row])) continue;
+    texts ??= new Array(rows).fill(undefined);
+    texts[row] = valueText(series[row]?.type as SeriesType, value);
+  }
+  const columns: Column[] = [
+    { type: DataType.INT64, values: times, present: undefined },
+    { type: DataType.DOUBLE, values: numbers, present: undefined },
+  ];
+  if (texts !== undefined) columns.push(columnFromValues(DataType.TEXT, texts));
+  return { rows, times: undefined, columns };
+}
+
+const WITH_TEXTS = 3;
+
+/** Several batches of `lastPointsOf` as one. */
+export function concatLastPoints(parts: readonly ColumnBatch[]): ColumnBatch {
+  if (parts.every(({ columns }) => columns.length < WITH_TEXTS)) return concatBatches(parts);
+  const withTexts = ({ rows, times, columns }: ColumnBatch) => {
+    return { rows, times, columns: [...columns, emptyColumn(DataType.TEXT, rows)] };
+  };
+  return concatBatches(parts.map((part) => (part.columns.length < WITH_TEXTS ? withTexts(part) : part)));
+}
+
+/**
+ * Joins the halves: path, value and type as TEXT, the time as INT64, and what else the names have. FRAME_MALFORMED when
+ * they do not fit.
+ */
+export function lastRowsOf({ batch, types }: LastNames, { rows, columns }: ColumnBatch): ColumnBatch {
+  const [times, numbers, texts] = columns;
+  const fits = rows === batch.rows && times?.type === DataType.INT64 && numbers?.type === DataType.DOUBLE;
+  if (!fits || (texts !== undefined && texts.type !== DataType.TEXT))
+    throw new RingtideError("FRAME_MALFORMED", "last points do not fit their names");
+  const [paths, typeNames, ...others] = batch.columns as [Column, Column, ...Column[]];
+  const values = valueTexts(types, numbers.values, texts?.values);
+  return { rows, times: undefined, columns: [paths, values, typeNames, times, ...others] };
+}
+
+/** Gives rows these times, which may be in any order. A batch has times of one era: the rows are cut where it changes. */
+export function withTimesOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch[] {
+  const rows = times.length;
+  if (rows === 0) return [];
+  if (areInOneEra(times)) return [{ rows, times: timesFromBigints(times), columns }];
+  const batches: ColumnBatch[] = [];
+  for (let from = 0, to = 1; to <= rows; to++) {
+    if (to < rows && eraOf(times[to] as bigint) === eraOf(times[from] as bigint)) continue;
+    const part = sliceBatch({ rows, times: undefined, columns }, from, to);
+    batches.push({ ...part, times: timesFromBigints(times.subarray(from, to)) });
+    from = to;
+  }
+  return batches;
+}

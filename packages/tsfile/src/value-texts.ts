@@ -1,0 +1,102 @@
+import { bytesAt } from "./columns.ts";
+import { dateText } from "./dates.ts";
+import { textBytesOf } from "./rows.ts";
+import { SeriesType } from "./series-types.ts";
+import { type Column, DataType, type TextVector, type Value } from "./types.ts";
+
+/** From here on JavaScript writes whole numbers with an exponent. */
+const EXPONENT_FROM = 1e21;
+
+/** A value as text. Decimals always have a point. A FLOAT has only the digits that tell it from its neighbours. */
+export function valueText(type: SeriesType, value: Value): string {
+  if (type === SeriesType.DATE) return dateText(Number(value));
+  if (typeof value !== "number" || type === DataType.INT32) return String(value);
+  const text = type === DataType.FLOAT ? floatText(value) : String(value);
+  return Number.isInteger(value) && Math.abs(value) < EXPONENT_FROM ? `${text}.0` : text;
+}
+
+function floatText(value: number): string {
+  for (let digits = 1; digits < 9; digits++) {
+    const rounded = Number(value.toPrecision(digits));
+    if (Math.fround(rounded) === value) return String(rounded);
+  }
+  return String(Number(value.toPrecision(9)));
+}
+
+/** The number that stands for a value in `valueTexts`. NaN: it needs its text. */
+export function valueNumber(value: Value): number {
+  if (typeof value === "string") return Number.NaN;
+  const number = Number(value);
+  return typeof value !== "bigint" || Number.isSafeInteger(number) ? number : Number.NaN;
+}
+
+/** No number has a longer text. */
+const MAX_NUMBER_BYTES = 26;
+
+/**
+ * The `valueText` of values of several types, as a column. `numbers` has the `valueNumber` of each row, and `texts` the
+ * texts of the rows where that is NaN.
+ */
+export function valueTexts(types: Uint8Array, numbers: Float64Array, texts: TextVector | undefined): Column {
+  const offsets = new Uint32Array(numbers.length + 1);
+  const bytes = new Uint8Array(numbers.length * MAX_NUMBER_BYTES + (texts === undefined ? 0 : textBytesOf(texts)));
+  let at = 0;
+  for (let row = 0; row < numbers.length; row++) {
+    const number = numbers[row] as number;
+    if (texts !== undefined && Number.isNaN(number)) {
+      const text = bytesAt(texts, row);
+      bytes.set(text, at);
+      at += text.length;
+    } else at = writeNumber(bytes, at, types[row] as SeriesType, number);
+    offsets[row + 1] = at;
+  }
+  return { type: DataType.TEXT, values: { offsets, bytes: bytes.subarray(0, at) }, present: undefined };
+}
+
+const MILLION = 1e6;
+const SHORT_BELOW = 1e9;
+const [MINUS, POINT, ZERO] = [0x2d, 0x2e, 0x30];
+
+/**
+ * Returns the end of the text. Most measured values have few digits, and are written without a string: of the decimals
+ * with up to 15 digits only one gives a DOUBLE, so that one is its shortest text.
+ */
+function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, number: number): number {
+  const isWhole = type === DataType.INT32 || type === DataType.INT64 || type === SeriesType.TIMESTAMP;
+  const size = type === DataType.FLOAT ? shortFloat(Math.abs(number)) : Math.abs(number);
+  const millionths = Math.round(size * MILLION);
+  const isShort = size < SHORT_BELOW && millionths / MILLION === size;
+  if (!isShort || type === DataType.BOOLEAN || type === SeriesType.DATE) {
+    const text = isWhole ? String(number) : valueText(type, type === DataType.BOOLEAN ? number === 1 : number);
+    for (let i = 0; i < text.length; i++) bytes[start + i] = text.charCodeAt(i);
+    return start + text.length;
+  }
+  let at = start;
+  if (number < 0) bytes[at++] = MINUS;
+  const whole = size | 0;
+  let digits = 1;
+  for (let limit = 10; limit <= whole; limit *= 10) digits++;
+  at = writeDigits(bytes, at, whole, digits);
+  if (isWhole) return at;
+  bytes[at] = POINT;
+  at = writeDigits(bytes, at + 1, (millionths - whole * MILLION) | 0, 6);
+  while (bytes[at - 1] === ZERO && bytes[at - 2] !== POINT) at--;
+  return at;
+}
+
+/** The decimal of up to six digits that gives this FLOAT: there is at most one. NaN when none is found. */
+function shortFloat(size: number): number {
+  let scale = MILLION;
+  while (size * scale >= MILLION && scale > 1) scale /= 10;
+  const decimal = Math.round(size * scale) / scale;
+  return size < MILLION && Math.fround(decimal) === size ? decimal : Number.NaN;
+}
+
+function writeDigits(bytes: Uint8Array, start: number, number: number, digits: number): number {
+  for (let at = start + digits - 1, left = number; at >= start; at--) {
+    const rest = (left / 10) | 0;
+    bytes[at] = ZERO + left - rest * 10;
+    left = rest;
+  }
+  return start + digits;
+}
