@@ -6,16 +6,16 @@ import {
   type ColumnBatch,
   DataType,
   dateText,
-  eraOf,
   isPresent,
+  type LastNames,
   openBlock,
-  sliceBatch,
   timeAt,
-  timesFromBigints,
   type Value,
   valueAt,
   valuesIn,
+  withTimesOf,
 } from "@ringtide/tsfile";
+import { type LastAsked, lastBatches } from "./last-names.ts";
 import { dateOf, jsTime, type Precision } from "./time.ts";
 
 export interface ResultColumn {
@@ -52,6 +52,14 @@ export interface Asked {
   readonly precision: Precision;
 }
 
+/** What a result has before its first rows are read. */
+interface Beginning {
+  readonly header: ExecuteHeader;
+  readonly first: Uint8Array | undefined;
+  /** The blocks have only the points of these names. */
+  readonly lastNames: LastNames | undefined;
+}
+
 /**
  * The answer to a statement.
  *
@@ -68,11 +76,11 @@ export class Result implements AsyncIterable<Row> {
   readonly #reader: ResultReader;
   readonly #cancel: () => Promise<void>;
   readonly #asked: Asked;
+  readonly #lastNames: LastNames | undefined;
   #first: Uint8Array | undefined;
 
   constructor(
-    header: ExecuteHeader,
-    first: Uint8Array | undefined,
+    { header, first, lastNames }: Beginning,
     reader: ResultReader,
     asked: Asked,
     cancel: () => Promise<void>,
@@ -83,6 +91,7 @@ export class Result implements AsyncIterable<Row> {
     this.operation = header.operation;
     this.notes = header.notes;
     this.#first = first;
+    this.#lastNames = lastNames;
     this.#reader = reader;
     this.#asked = asked;
     this.#cancel = cancel;
@@ -104,9 +113,13 @@ export class Result implements AsyncIterable<Row> {
       let block = this.#first ?? (await this.#reader.block());
       this.#first = undefined;
       while (block !== undefined) {
-        const batch = await this.#whole(openBlock(block).batch());
-        if (this.hasTime && batch.times === undefined) yield* timesFromFront(batch);
-        else yield batch;
+        const sent = openBlock(block).batch();
+        if (this.#lastNames !== undefined) yield* lastBatches(this.#lastNames, sent);
+        else {
+          const batch = await this.#whole(sent);
+          if (this.hasTime && batch.times === undefined) yield* timesFromFront(batch);
+          else yield batch;
+        }
         block = await this.#reader.block();
       }
     } finally {
@@ -180,20 +193,13 @@ export class Result implements AsyncIterable<Row> {
 
 /**
  * Moves the times out of the first column. Times of a block must ascend, so rows in another order (ORDER BY TIME DESC,
- * SELECT LAST) come with their times as a first column of INT64. A batch holds times of one era only: the rows are cut
- * where the era changes.
+ * SELECT LAST) come with their times as a first column of INT64.
  */
-function* timesFromFront(batch: ColumnBatch): Generator<ColumnBatch> {
+function timesFromFront(batch: ColumnBatch): ColumnBatch[] {
   const [front, ...columns] = batch.columns;
   if (front?.type !== DataType.INT64 || front.present !== undefined)
     throw new RingtideError("FRAME_MALFORMED", "a block of a result with times has none");
-  const times = front.values;
-  for (let from = 0, to = 0; from < batch.rows; from = to) {
-    const era = eraOf(times[from] as bigint);
-    for (to = from + 1; to < batch.rows && eraOf(times[to] as bigint) === era; ) to++;
-    const part = sliceBatch({ rows: batch.rows, times: undefined, columns }, from, to);
-    yield { ...part, times: timesFromBigints(times.subarray(from, to)) };
-  }
+  return withTimesOf(front.values, columns);
 }
 
 function resultValue(column: Column, row: number, type: string | undefined): ResultValue {
@@ -231,11 +237,11 @@ export class ResultReader {
   }
 
   /** Reads the header and the first rows. Until they are here, the statement can go to another node. */
-  async begin(): Promise<{ readonly header: ExecuteHeader; readonly first: Uint8Array | undefined }> {
+  async begin(last: LastAsked): Promise<Beginning> {
     try {
       const { header } = await this.#next();
       if (header === null) throw new RingtideError("FRAME_MALFORMED", "a result has to begin with its header");
-      return { header, first: await this.block() };
+      return { header, lastNames: last.namesOf(header), first: await this.block() };
     } catch (error) {
       await this.close();
       throw error;

@@ -2,6 +2,7 @@ import { asRingtideError, assert, type Clock, hasInto, msText, type Random, Ring
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Insertable, Inserts } from "./inserts.ts";
+import { KeptLastNames } from "./last-names.ts";
 import { type LinkSettings, type NodeLink, NodePool, withRetries } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
 import { Sequences } from "./sequences.ts";
@@ -63,6 +64,7 @@ export class Session {
   #opened: OpenSessionResponse | undefined;
   #inserts: Inserts | undefined;
   #lastStatement = 0;
+  readonly #lastNames = new KeptLastNames();
   #closed = false;
   readonly #writers = new Set<RowWriter>();
 
@@ -154,6 +156,7 @@ export class Session {
     const statementId = ++this.#lastStatement;
     const timeoutMs = options.timeoutMs ?? 0;
     const { session, clock } = this.#settings;
+    const last = this.#lastNames.ask(sql);
     const request = encodeMessage(ExecuteRequest, {
       session,
       sequence,
@@ -165,6 +168,7 @@ export class Session {
       consistency: options.consistency ?? "",
       encoderVersion: NEWEST_ENCODER_VERSION,
       knowsLaterTypes: true,
+      ...last.request,
     });
     const late = new AbortController();
     const signals = [late.signal, ...(options.signal === undefined ? [] : [options.signal])];
@@ -174,8 +178,8 @@ export class Session {
     const timer = clock.setTimer(beginMs, () =>
       late.abort(new RingtideError("NET_TIMEOUT", `${link.address} did not begin to answer within ${msText(beginMs)}`)),
     );
-    const { header, first } = await reader.begin().finally(() => timer.cancel());
-    return new Result(header, first, reader, { sql, precision: this.#precision }, async () => {
+    const beginning = await reader.begin(last).finally(() => timer.cancel());
+    return new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
       const cancel = encodeMessage(CancelRequest, { session, statementId });
       await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
     });

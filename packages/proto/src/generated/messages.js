@@ -747,6 +747,8 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.consistency = "";
             ExecuteRequest.prototype.encoderVersion = 0;
             ExecuteRequest.prototype.knowsLaterTypes = false;
+            ExecuteRequest.prototype.takesLastPoints = false;
+            ExecuteRequest.prototype.lastNamesDigest = "";
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -775,6 +777,10 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(72).uint32(message.encoderVersion);
                 if (message.knowsLaterTypes != null && $Object.hasOwnProperty.call(message, "knowsLaterTypes") && message.knowsLaterTypes !== false)
                     writer.uint32(80).bool(message.knowsLaterTypes);
+                if (message.takesLastPoints != null && $Object.hasOwnProperty.call(message, "takesLastPoints") && message.takesLastPoints !== false)
+                    writer.uint32(88).bool(message.takesLastPoints);
+                if (message.lastNamesDigest != null && $Object.hasOwnProperty.call(message, "lastNamesDigest") && message.lastNamesDigest !== "")
+                    writer.uint32(98).string(message.lastNamesDigest);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -896,6 +902,24 @@ export const ringtide = $root.ringtide = (() => {
                                 message.knowsLaterTypes = value;
                             else
                                 delete message.knowsLaterTypes;
+                            continue;
+                        }
+                    case 11: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesLastPoints = value;
+                            else
+                                delete message.takesLastPoints;
+                            continue;
+                        }
+                    case 12: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.lastNamesDigest = value;
+                            else
+                                delete message.lastNamesDigest;
                             continue;
                         }
                     }
@@ -1028,6 +1052,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteHeader.prototype.descending = false;
             ExecuteHeader.prototype.operation = "";
             ExecuteHeader.prototype.notes = $util.emptyArray;
+            ExecuteHeader.prototype.lastNames = null;
 
             ExecuteHeader.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1048,6 +1073,8 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.notes != null && message.notes.length)
                     for (let i = 0; i < message.notes.length; ++i)
                         writer.uint32(42).string(message.notes[i]);
+                if (message.lastNames != null && $Object.hasOwnProperty.call(message, "lastNames"))
+                    $root.ringtide.v1.LastNames.encode(message.lastNames, writer.uint32(50).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1124,6 +1151,12 @@ export const ringtide = $root.ringtide = (() => {
                             message.notes.push(reader.stringVerify());
                             continue;
                         }
+                    case 6: {
+                            if (wireType !== 2)
+                                break;
+                            message.lastNames = $root.ringtide.v1.LastNames.decode(reader, reader.size(), $undefined, _depth + 1, message.lastNames);
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -1142,6 +1175,100 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             return ExecuteHeader;
+        })();
+
+        v1.LastNames = (function() {
+
+            const LastNames = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            LastNames.prototype.digest = "";
+            LastNames.prototype.block = $util.newBuffer([]);
+
+            LastNames.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.digest != null && $Object.hasOwnProperty.call(message, "digest") && message.digest !== "")
+                    writer.uint32(10).string(message.digest);
+                if (message.block != null && $Object.hasOwnProperty.call(message, "block") && message.block.length)
+                    writer.uint32(18).bytes(message.block);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            LastNames.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.LastNames();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.digest = value;
+                            else
+                                delete message.digest;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.block = value;
+                            else
+                                delete message.block;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return LastNames;
         })();
 
         v1.ExecuteDone = (function() {

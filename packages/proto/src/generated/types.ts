@@ -81,6 +81,10 @@ export interface ExecuteRequest {
   readonly encoderVersion: number;
   /** The client knows STRING, BLOB, DATE and TIMESTAMP. Others get TEXT, TEXT (`0xcafe`), INT32 and INT64 for them. */
   readonly knowsLaterTypes: boolean;
+  /** The client takes the answer to SELECT LAST as names and points: see LastNames. It also knows the later types. */
+  readonly takesLastPoints: boolean;
+  /** The digest of the names that it has for this statement, or "". */
+  readonly lastNamesDigest: string;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
@@ -100,8 +104,19 @@ export interface ExecuteHeader {
   readonly operation: string;
   /** Remarks for people. */
   readonly notes: readonly string[];
+  /** If it is set, one batch follows that has only points: a block without times, with the times as INT64, the values as DOUBLE, and, if there is a NaN among these, a TEXT with the values of those rows. A BOOLEAN is 0 or 1, a DATE 20261231. */
+  readonly lastNames: LastNames | null;
 }
 export const ExecuteHeader: MessageType<ExecuteHeader> = messageType("ExecuteHeader", ringtide.v1["ExecuteHeader"] as never);
+
+/** The series of an answer to SELECT LAST, a row for each. */
+export interface LastNames {
+  /** Made of the names alone: any node says the same for the same names. */
+  readonly digest: string;
+  /** Path and type as TEXT. Empty when the request has named this digest. */
+  readonly block: Uint8Array;
+}
+export const LastNames: MessageType<LastNames> = messageType("LastNames", ringtide.v1["LastNames"] as never);
 
 export interface ExecuteDone {
   readonly rows: number;

@@ -20,7 +20,6 @@ import {
 } from "@ringtide/proto";
 import { answerSums } from "@ringtide/receiver";
 import { type CallCounts, callerOf, type Door, type Principal, withEarlierTypes } from "@ringtide/session";
-import { commonEncoderVersion } from "@ringtide/tsfile";
 import { answerBackup, readForBackup } from "../backups.ts";
 import { answerCopy } from "../copies.ts";
 import { operate } from "../operator/operate.ts";
@@ -178,13 +177,12 @@ async function* execute(
       numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
       timeoutMs: request.timeoutMs,
       consistency: consistencyOf(request.consistency),
+      takesPoints: request.takesLastPoints && request.knowsLaterTypes,
       signal,
     });
     if (result.kind === "rows") {
       const rows = request.knowsLaterTypes ? result.rows : withEarlierTypes(result.rows);
-      yield* sendRows({ ...result, rows }, commonEncoderVersion(request.encoderVersion), () =>
-        calls.done("query", sinceMs),
-      );
+      yield* sendRows({ ...result, rows }, request, () => calls.done("query", sinceMs));
       return;
     }
     calls.done("write", sinceMs);

@@ -1,11 +1,13 @@
-import { ExecuteResponse, encodeMessage } from "@ringtide/proto";
+import { type ExecuteRequest, ExecuteResponse, encodeMessage } from "@ringtide/proto";
 import type { StatementResult } from "@ringtide/session";
 import {
   blockOf,
   type ColumnBatch,
   columnCountOf,
+  commonEncoderVersion,
   DataType,
   type EncoderVersion,
+  type LastNames,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_ROWS,
   seriesTypeOf,
@@ -18,12 +20,13 @@ import { gathered } from "./gathered.ts";
 /** The messages of a result: its columns, its rows, and where they were read. Calls `onFirst` when the first rows are there. */
 export async function* sendRows(
   result: Extract<StatementResult, { kind: "rows" }>,
-  newestEncoder: EncoderVersion,
+  request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest">,
   onFirst: () => void,
 ): AsyncGenerator<Uint8Array> {
   const { rows, served } = result;
   let isFirst = true;
   try {
+    const newestEncoder = commonEncoderVersion(request.encoderVersion);
     yield encodeMessage(ExecuteResponse, {
       header: {
         columns: rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) })),
@@ -31,6 +34,7 @@ export async function* sendRows(
         descending: rows.descending,
         operation: rows.operation,
         notes: [...(rows.notes ?? [])],
+        lastNames: rows.lastNames === undefined ? null : sentNames(rows.lastNames, request, newestEncoder),
       },
     });
     let count = 0;
@@ -47,6 +51,13 @@ export async function* sendRows(
     // The client may leave while the header is being sent, before anybody reads the batches: close them here.
     await rows.batches[Symbol.asyncIterator]().return?.();
   }
+}
+
+function sentNames(names: LastNames, request: Pick<ExecuteRequest, "lastNamesDigest">, newestEncoder: EncoderVersion) {
+  const digest = String(names.digest);
+  return digest === request.lastNamesDigest
+    ? { digest }
+    : { digest, block: blockOf(names.batch, newestEncoder, READ_ONCE) };
 }
 
 /**
