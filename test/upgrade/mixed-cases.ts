@@ -156,6 +156,16 @@ export const MIXED_CASES: readonly MixedCase[] = [
     answersCorrected: "the names are used",
   },
   {
+    name: "last points of several groups, whose names sessions and nodes may keep",
+    write: [
+      "INSERT INTO $d(time, s, t) VALUES (1, 0.25, 'one')",
+      "INSERT INTO $g.e(time, s, b) VALUES (2, 1e21, true)",
+      "INSERT INTO $g.f(time, s) VALUES (-3, NaN)",
+      "CREATE TIMESERIES $g.f.empty INT64",
+    ],
+    read: ["SELECT LAST * FROM $g", "SELECT LAST * FROM $g WHERE time > 1", "SELECT LAST * FROM $g"],
+  },
+  {
     name: "a storage group's time to live",
     write: ["INSERT INTO $d(time, s) VALUES (1, 1), (9000000000000, 2)", "SET TTL TO $g 86400000"],
     read: ["SELECT * FROM $d", "SHOW TTL ON $g"],

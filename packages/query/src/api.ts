@@ -68,7 +68,7 @@ export interface QueryOptions {
   /** Counts the blocks that are read, and the rows and the time of each step. */
   readonly traces?: boolean;
   /** The `lastNamesCache` of the asked node. Left out: replicas send the names of SELECT LAST each time. */
-  readonly lastNames?: ByteCache<unknown>;
+  readonly lastNames?: ByteCache<unknown> | undefined;
   /** The caller takes a result with `lastNames`. */
   readonly takesPoints?: boolean;
   /** For tests: replicas only send rows, and the asked node does everything else. Answers are the same. */

@@ -21,6 +21,8 @@ interface Kept {
   readonly series: ReadonlyMap<number, Known>;
 }
 
+const NONE: Kept["series"] = new Map();
+
 /** Approximate memory of a device and of each of its series. */
 const DEVICE_BYTES = 350;
 const POINT_BYTES = 150;
@@ -39,7 +41,8 @@ export class LastValues {
 
   /** For each series, the point with the greatest time. */
   async of(snapshot: DeviceSnapshot, wanted: readonly Wanted[]): Promise<(Point | undefined)[]> {
-    const inFiles = await this.#inFiles(snapshot, wanted);
+    const kept = this.#kept(snapshot);
+    const inFiles = hasAll(kept, wanted) ? kept : await this.#inFiles(snapshot, wanted, kept);
     const { inMemory, deletions } = snapshot;
     const points: (Point | undefined)[] = [];
     let all: readonly Source[] | undefined;
@@ -50,18 +53,24 @@ export class LastValues {
         points.push(await lastRead(all, series, deletions));
         continue;
       }
+      if (inMemory.length === 0) {
+        points.push(older.point);
+        continue;
+      }
       const known = lastKnown(inMemory, series, deletions);
       points.push(later(older.point, known === undefined ? await lastRead(inMemory, series, deletions) : known.point));
     }
     return points;
   }
 
-  async #inFiles(snapshot: DeviceSnapshot, wanted: readonly Wanted[]): Promise<ReadonlyMap<number, Known>> {
-    const { deviceId, files, deletions } = snapshot;
+  #kept({ deviceId, files, deletions }: DeviceSnapshot): Kept["series"] {
     const kept = this.#cache.get(deviceId);
     const holds = kept?.files === files && kept.deletions === deletions && !files.some((file) => file.isDamaged);
-    const known = holds ? kept.series : new Map<number, Known>();
-    if (wanted.every(({ id }) => known.has(id))) return known;
+    return holds ? kept.series : NONE;
+  }
+
+  async #inFiles(snapshot: DeviceSnapshot, wanted: readonly Wanted[], known: Kept["series"]): Promise<Kept["series"]> {
+    const { deviceId, files, deletions } = snapshot;
     const sources = await fileSourcesOf(snapshot);
     const series = new Map(known);
     for (const one of wanted) if (!series.has(one.id)) series.set(one.id, lastKnown(sources, one, deletions));
@@ -70,6 +79,11 @@ export class LastValues {
     this.#cache.put(deviceId, { files, deletions, series }, sizeBytes);
     return series;
   }
+}
+
+function hasAll(known: Kept["series"], wanted: readonly Wanted[]): boolean {
+  for (const { id } of wanted) if (!known.has(id)) return false;
+  return true;
 }
 
 function textBytes(point: Point | undefined): number {

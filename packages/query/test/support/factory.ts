@@ -37,7 +37,6 @@ const SERIES: readonly Described[] = [
 
 /** Series with all kinds of properties, in real storage. */
 export class Factory extends TestCluster {
-  visible: readonly string[] | undefined;
   readonly engines: Engines;
 
   private constructor(engines: Engines) {

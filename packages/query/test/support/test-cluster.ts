@@ -1,4 +1,4 @@
-import { type Clock, Deadline, type GroupNumber, type PathPattern, slotOf } from "@ringtide/common";
+import { type ByteCache, type Clock, Deadline, type GroupNumber, type PathPattern, slotOf } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import type { EngineReader, Expired } from "@ringtide/engine";
 import {
@@ -33,7 +33,7 @@ export interface ResultRow {
  * bytes.
  */
 export class TestCluster implements QueryCluster {
-  readonly readers: ReadonlyMap<GroupNumber, EngineReader>;
+  readonly readers: Map<GroupNumber, EngineReader>;
   readonly #storageGroups: readonly string[];
   maxMemoryBytes = 64 << 20;
   clusterVersion = 3;
@@ -42,7 +42,9 @@ export class TestCluster implements QueryCluster {
   expiredNow: readonly Expired[] = [];
   clock: Clock = systemClock;
   readonly memory = new FragmentMemory(64 << 20);
-  readonly lastNames = lastNamesCache(64 << 20);
+  lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
+  takesPoints = false;
+  visible: readonly string[] | undefined;
   /** Number of messages that the groups have sent. */
   messages = 0;
 
@@ -119,6 +121,7 @@ export class TestCluster implements QueryCluster {
       zone,
       answers,
       lastNames: this.lastNames,
+      takesPoints: this.takesPoints,
       computesHere: this.computesHere,
     });
   }

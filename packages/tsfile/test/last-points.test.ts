@@ -1,0 +1,61 @@
+import {
+  columnFromValues,
+  DataType,
+  lastNamesOf,
+  lastPointsOf,
+  lastRowsOf,
+  SeriesType,
+  typeName,
+  type Value,
+  valuesIn,
+  valueText,
+} from "@ringtide/tsfile";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+
+const typed = <T extends Value>(type: SeriesType, values: fc.Arbitrary<T>) => values.map((value) => ({ type, value }));
+
+/** Few digits at any place, and the numbers around those at which texts are written in another way. */
+const decimals = fc.oneof(
+  fc.tuple(fc.integer(), fc.integer({ min: -12, max: 12 })).map(([digits, power]) => Number(`${digits}e${power}`)),
+  fc.tuple(fc.nat(1_000_001), fc.nat(9)).map(([digits, power]) => digits / 10 ** power),
+  fc.constantFrom(-0, 1e-7, 1e-6, 999_999.5, 999_999.94, 1e6, 999_999_999.999_999, 1e9, 1e21, -1.2345678901234567e-6),
+  fc.double(),
+);
+
+const values = fc.oneof(
+  typed(SeriesType.DOUBLE, decimals),
+  typed(SeriesType.FLOAT, fc.oneof(decimals.map(Math.fround), fc.float())),
+  typed(SeriesType.INT32, fc.integer()),
+  typed(SeriesType.INT64, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })),
+  typed(SeriesType.TIMESTAMP, fc.bigInt({ min: -(2n ** 54n), max: 2n ** 54n })),
+  typed(SeriesType.BOOLEAN, fc.boolean()),
+  typed(SeriesType.DATE, fc.constantFrom(10000101, 20261231, 99991231)),
+  typed(SeriesType.TEXT, fc.string({ unit: "grapheme" })),
+  typed(SeriesType.BLOB, fc.constantFrom("0x", "0xcafe")),
+);
+
+function namesOf(types: readonly SeriesType[]) {
+  const texts = [types.map((_, row) => `root.a.s${row}`), types.map((type) => typeName(type))];
+  const columns = texts.map((column) => columnFromValues(DataType.TEXT, column));
+  return lastNamesOf(0n, { rows: types.length, times: undefined, columns });
+}
+
+it("last points that travel as numbers have the texts of their values", () => {
+  fc.assert(
+    fc.property(fc.array(values, { minLength: 30, maxLength: 60 }), (rows) => {
+      const points = rows.map(({ value }, row) => ({ time: BigInt(-row), value }));
+      const { columns } = lastRowsOf(namesOf(rows.map(({ type }) => type)), lastPointsOf(rows, points));
+      const [, texts, , times] = columns.map(valuesIn);
+      expect(texts).toEqual(rows.map(({ type, value }) => valueText(type, value)));
+      expect(times).toEqual(points.map(({ time }) => time));
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+it("points that do not fit their names are refused", () => {
+  const points = lastPointsOf([{ type: SeriesType.INT32 }], [{ time: 1n, value: 1 }]);
+  expect(() => lastRowsOf(namesOf([SeriesType.INT32, SeriesType.INT32]), points)).toThrow(/do not fit/);
+  expect(() => lastNamesOf(0n, points)).toThrow(/lack paths/);
+});
