@@ -8,12 +8,10 @@ import {
 } from "@ringtide/proto";
 import {
   encodePlainRows,
+  fitsPlain,
   type LargeText,
   longestText,
-  MAX_PLAIN_BYTES,
-  MAX_PLAIN_ROWS,
   type PlainRow,
-  plainBytes,
   writeTooLarge,
 } from "@ringtide/tsfile";
 import { LeaderHints, type NodeLink, type RetryPolicy, withRetries } from "./nodes.ts";
@@ -27,8 +25,6 @@ import { Window } from "./window.ts";
 export type Insertable = Tablet | RawTablet | TabletInput;
 
 const MAX_HINTS = 100_000;
-/** As a block, a row takes less than this many times its bytes. */
-const BLOCK_FACTOR = 8;
 
 interface Content {
   readonly blocks: readonly DeviceBlock[];
@@ -108,16 +104,12 @@ export class Inserts {
 
 /** Undefined unless each tablet is a single row that needs no block. */
 function plainRowsOf(tablets: readonly (Tablet | RawTablet)[], maxWriteBytes: number): Uint8Array | undefined {
-  if (tablets.length > MAX_PLAIN_ROWS) return undefined;
   const rows: PlainRow[] = [];
   for (const tablet of tablets) {
     if (tablet instanceof RawTablet || tablet.plainRow === undefined) return undefined;
     rows.push(tablet.plainRow);
   }
-  // A node makes blocks of rows whose series are new, and these have to fit too.
-  return plainBytes(rows) <= Math.min(MAX_PLAIN_BYTES, maxWriteBytes / BLOCK_FACTOR)
-    ? encodePlainRows(rows)
-    : undefined;
+  return fitsPlain(rows, maxWriteBytes) ? encodePlainRows(rows) : undefined;
 }
 
 /** Programs without types may pass anything. What holds no rows must fail, not count as an empty insert. */

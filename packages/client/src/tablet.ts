@@ -57,7 +57,8 @@ export class Tablet {
   readonly plainRow: PlainRow | undefined;
   /** The precision to which times were converted. Undefined when they were given in the cluster's precision. */
   readonly precision: Precision | undefined;
-  #blocks: readonly Uint8Array[] | undefined;
+  /** No `#` field: that could not be read through a Proxy, such as frameworks put around objects. */
+  private encoded: readonly Uint8Array[] | undefined;
 
   constructor(
     device: string,
@@ -75,13 +76,13 @@ export class Tablet {
     const isSingle = first !== undefined && second === undefined && types.length === measurements.length;
     this.plainRow = isSingle ? onlyRowOf({ device, measurements, types }, first) : undefined;
     // The arrays belong to the caller, who may change them afterwards.
-    if (this.plainRow === undefined) this.#blocks = batches.map((batch) => encodeBlock(batch));
+    if (this.plainRow === undefined) this.encoded = batches.map((batch) => encodeBlock(batch));
     this.rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
   }
 
   get blocks(): readonly Uint8Array[] {
-    this.#blocks ??= this.plainRow === undefined ? [] : [encodeBlock(batchOfRow(this.plainRow))];
-    return this.#blocks;
+    this.encoded ??= this.plainRow === undefined ? [] : [encodeBlock(batchOfRow(this.plainRow))];
+    return this.encoded;
   }
 
   /** Size of all blocks together. */

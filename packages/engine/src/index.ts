@@ -23,7 +23,7 @@ export { bordersOf, knownBorder } from "./feeds/feed-table.ts";
 export { aheadNumber, PASSING_GROUPS, WHOLE_DEVICE } from "./feeds/origins.ts";
 export { isDataFileName, positionOf, replacedBySpare, spareName } from "./files/directory.ts";
 export { IndexCache } from "./files/index-cache.ts";
-export { RequestTable } from "./memory/state.ts";
+export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { shownFormat } from "./schema/creations.ts";
 export { matchAliases } from "./schema/match-aliases.ts";

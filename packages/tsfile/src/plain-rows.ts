@@ -20,7 +20,7 @@ export interface PlainRow {
   readonly values: readonly Value[];
 }
 
-/** The most bytes of a row. */
+/** A larger row gains nothing from being plain. */
 const MAX_ROW_BYTES = 64 * 1024;
 /** The most bytes of the plain rows of one insert, and of one log entry: they are read without a pause. */
 export const MAX_PLAIN_BYTES = 1024 * 1024;
@@ -41,6 +41,16 @@ export function plainBytes(rows: readonly PlainRow[]): number {
     for (const value of values) if (typeof value === "string") bytes += UTF8_BYTES_PER_UNIT * value.length;
   }
   return bytes;
+}
+
+/** As a block, a row takes less than this many times its bytes. */
+const BLOCK_FACTOR = 8;
+
+/** True when an insert can have these rows. Where they are declined, their blocks have to fit in a write too. */
+export function fitsPlain(rows: readonly PlainRow[], maxWriteBytes: number): boolean {
+  return (
+    rows.length <= MAX_PLAIN_ROWS && plainBytes(rows) <= Math.min(MAX_PLAIN_BYTES / 2, maxWriteBytes / BLOCK_FACTOR)
+  );
 }
 
 /** The names of a row, and the types of its values. */
@@ -92,6 +102,9 @@ export function decodePlainRows(bytes: Uint8Array): readonly PlainRow[] {
   if (bytes.length > 4 + MAX_PLAIN_BYTES) reader.fail(`more than ${MAX_PLAIN_BYTES} bytes`);
   const rows = readPlainRows(reader, undefined);
   reader.end();
+  // A few bytes can stand for much, because rows share their layout, and blocks do not.
+  if (rows.length > MAX_PLAIN_ROWS || plainBytes(rows) > MAX_PLAIN_BYTES)
+    reader.fail(`${rows.length} rows that count as ${plainBytes(rows)} bytes: send fewer at a time, or blocks`);
   return rows;
 }
 
@@ -125,14 +138,12 @@ export function readPlainRows(reader: ByteReader, before: PlainRow | undefined):
   const rows: PlainRow[] = [];
   let layout = before?.layout;
   for (let i = 0; i < count; i++) {
-    const { offset } = reader;
     const device = reader.text();
     const layoutBytes = reader.u32();
     if (layoutBytes > 0) layout = readLayout(reader.raw(layoutBytes));
     if (layout === undefined) reader.fail("a first row without a layout");
     const time = reader.i64();
     const values = layout.types.map((type) => readValue(reader, type));
-    if (reader.offset - offset > MAX_ROW_BYTES) reader.fail(`a row of more than ${MAX_ROW_BYTES} bytes`);
     rows.push({ device, time, layout, values });
   }
   return rows;

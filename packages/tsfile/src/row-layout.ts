@@ -12,7 +12,9 @@ export interface RowLayout {
 /** So a layout has fewer measurements than a block may have columns. */
 const MAX_LAYOUT_BYTES = 16 * 1024;
 /** The layouts are forgotten at this size, because those that do not repeat would pile up. */
-const MAX_KEPT_BYTES = 1024 * 1024;
+const MAX_KEPT_BYTES = 2 * 1024 * 1024;
+/** What a layout takes beside its names. */
+const ENTRY_BYTES = 512;
 
 /** Layouts that were read before, by a hash of their bytes. They say nothing about any series, so none gets outdated. */
 const kept = new Map<number, RowLayout>();
@@ -30,7 +32,7 @@ export function readLayout(bytes: Uint8Array): RowLayout {
     keptBytes = 0;
   }
   kept.set(hash, layout);
-  keptBytes += bytes.length;
+  keptBytes += bytes.length + ENTRY_BYTES;
   return layout;
 }
 

@@ -108,10 +108,27 @@ it.each([
   ["a byte order mark", "010000007305", "03000000efbbbf"],
   ["a measurement twice", "010000007300010000007300", "0101"],
   ["no layout", "", "01"],
-  ["too many bytes", "010000007305", `00000100${"61".repeat(65_536)}`],
+  ["too many bytes", "010000007305", `00000800${"61".repeat(0x80000)}`],
 ])("a row that arrives with %s is refused", (_, layout, values) => {
   const bytes = new ByteWriter().u32(1).text("root.a").bytes(hexBytes(layout)).i64(1n).raw(hexBytes(values)).view();
   expect(() => decodePlainRows(bytes)).toThrow(expect.objectContaining({ code: "FRAME_MALFORMED" }));
+});
+
+it.each([
+  ["too many rows", 2001, "s"],
+  ["a layout that is too large for so many rows", 100, "s".repeat(16_000)],
+])("a list with %s is refused, however few bytes it has", (_, length, name) => {
+  const one = rowOf("root.a", 1n, [[BOOLEAN, true]], [name]) as PlainRow;
+  const bytes = encodePlainRows(Array.from({ length }, () => one));
+  expect(bytes.length).toBeLessThan(50_000);
+  expect(() => decodePlainRows(bytes)).toThrow(/send fewer at a time/);
+});
+
+it("what a list may have is read also without the row before, which the leader may leave out", () => {
+  const names = ["s".repeat(16_000)];
+  const small = rowOf("root.a", 1n, [[TEXT, ""]], names) as PlainRow;
+  const [, large] = decodePlainRows(encodePlainRows([small, { ...small, values: ["a".repeat(65_000)] }]));
+  expect(decodePlainRows(encodePlainRows([large as PlainRow]))).toEqual([large]);
 });
 
 it("changed bytes are refused, or are rows of which a block can be made", () => {

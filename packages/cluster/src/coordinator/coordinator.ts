@@ -139,7 +139,7 @@ export class Coordinator {
         session: request?.session ?? 0,
         sequence: request?.sequence ?? 0,
         payload: payload(retry),
-        aliasesCount: options.aliasesCount,
+        aliasesCount: options.aliasesCount === true && knows(this.#parts.metaState, "seriesProperties"),
       };
       try {
         return await this.#requestAt(this.#target(group, attempt), asked, leftMs);

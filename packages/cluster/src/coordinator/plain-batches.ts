@@ -40,17 +40,13 @@ export class PlainBatches {
     this.#parts = parts;
   }
 
-  /** The most bytes of the inserts of one entry. */
-  get maxBytes(): number {
-    return Math.min(MAX_PLAIN_BYTES, this.#parts.options.maxEntryBytes) - HEAD_BYTES;
-  }
-
   /** Makes one attempt. `answer` gets undefined when the insert has taken effect, and must not throw. */
   add(group: GroupNumber, insert: PlainInsert, answer: (missed: Missed | undefined) => void): void {
     const sizeBytes = plainInsertBytes(insert);
     const epoch = this.#parts.metaState.epochOf(group);
+    const maxBytes = Math.min(MAX_PLAIN_BYTES, this.#parts.options.maxEntryBytes) - HEAD_BYTES;
     let batch = this.#open.get(group);
-    if (batch === undefined || batch.epoch !== epoch || batch.sizeBytes + sizeBytes > this.maxBytes) {
+    if (batch === undefined || batch.epoch !== epoch || batch.sizeBytes + sizeBytes > maxBytes) {
       if (this.#open.size === 0) this.#sendSoon();
       if (batch !== undefined) this.#send(group, batch);
       batch = { epoch, inserts: [], answers: [], sizeBytes: 0 };

@@ -1,6 +1,6 @@
 import { asRingtideError, type Deadline, type GroupNumber, knows, type RequestId, slotOf } from "@ringtide/common";
-import { asPlainRow, hasSeriesOf, LAST_TICKS, type OwnSchema, plainInsertBytes } from "@ringtide/engine";
-import { MAX_PLAIN_ROWS, type PlainRow } from "@ringtide/tsfile";
+import { asPlainRow, hasSeriesOf, LAST_TICKS, type OwnSchema } from "@ringtide/engine";
+import { fitsPlain, MAX_PLAIN_ROWS, type PlainRow } from "@ringtide/tsfile";
 import type { MetaState } from "../meta/state.ts";
 import { unresolved } from "./coordinator.ts";
 import type { DeviceWrite, Written } from "./device-write.ts";
@@ -12,6 +12,7 @@ type RowsWrite = Extract<DeviceWrite, { readonly kind: "plain" | "rows" }>;
 
 interface PlainWritesParts {
   readonly metaState: MetaState;
+  readonly options: { readonly maxEntryBytes: number };
   readonly batches: PlainBatches;
   /** The schema of this node's replica, which may lag. Undefined: it has none. */
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
@@ -41,11 +42,11 @@ export class PlainWrites {
 
   /** Undefined when the write is not for the short way. Nothing has happened then. */
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> | undefined {
-    const { metaState, batches } = this.#parts;
+    const { metaState, options } = this.#parts;
     if ((what.kind !== "plain" && what.kind !== "rows") || request === undefined || request.retry) return undefined;
     if (!knows(metaState, "plainRows") || metaState.isReadOnly || what.rows.length > MAX_PLAIN_ROWS) return undefined;
     const parts = this.#byGroup(what);
-    if (parts === undefined || parts.some((part) => plainInsertBytes(part) > batches.maxBytes)) return undefined;
+    if (parts === undefined || parts.some(({ rows }) => !fitsPlain(rows, options.maxEntryBytes))) return undefined;
     const [only] = parts;
     if (only === undefined) return undefined;
     if (parts.length === 1) return this.#send(only, what, request);
@@ -82,8 +83,8 @@ export class PlainWrites {
   }
 
   async #again(what: RowsWrite, request: RequestId, { error, deadline }: Missed): Promise<Written> {
-    if (error !== undefined && deadline.isOver) throw error;
     const retry = error?.spec.outcomeKnown === false;
+    if (retry && deadline.isOver) throw error;
     try {
       return await this.#parts.longWay(what, { ...request, retry }, deadline);
     } catch (last) {

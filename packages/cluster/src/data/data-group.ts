@@ -215,7 +215,7 @@ export class DataGroup implements GroupReplica {
         `${groupName(this.group)}: memory for writes is used up until files are closed`,
       );
     }
-    const aliasesCount = request.aliasesCount === true && knows(agreed, "seriesProperties");
+    const aliasesCount = request.aliasesCount === true;
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
@@ -237,7 +237,8 @@ export class DataGroup implements GroupReplica {
 
   async #writePlain(sent: Uint8Array, timeoutMs: number): Promise<Applied> {
     const { schema, appliedIndex } = this.storage;
-    const sifted = siftPlain(sent, schema, this.#parts.agreed.templates);
+    const { agreed, createsSeries } = this.#parts;
+    const sifted = siftPlain(sent, schema, createsSeries ? agreed.templates : undefined);
     this.#requireSlots(sifted);
     if (sifted.taken.length === 0) return sifted.answer({ index: appliedIndex, affected: 0 });
     return sifted.answer(await this.#writes.proposePlain(sifted, timeoutMs));

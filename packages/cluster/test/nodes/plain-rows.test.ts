@@ -116,15 +116,59 @@ it.each([0, 1, 2, 4, 8])(
   },
 );
 
+async function setTemplate({ cluster: { coordinator } }: ClusterNode, path: string): Promise<void> {
+  const series = [{ measurement: "t", type: DataType.INT32, encoding: "", compression: "" }];
+  await coordinator.writeMeta(undefined, { kind: "createTemplate", name: "n", isAligned: false, series });
+  await coordinator.writeMeta(undefined, { kind: "setTemplate", name: "n", path });
+}
+
 it("a row makes its device use a template that was set later", async () => {
   const { nodes, leader, a, c } = await prepared();
-  const series = [{ measurement: "t", type: DataType.INT32, encoding: "", compression: "" }];
-  const { coordinator } = leader.cluster;
-  await nodes.during(coordinator.writeMeta(undefined, { kind: "createTemplate", name: "n", isAligned: false, series }));
-  await nodes.during(coordinator.writeMeta(undefined, { kind: "setTemplate", name: "n", path: a }));
+  await nodes.during(setTemplate(leader, a));
   expect(await nodes.during(Promise.all([a, c].map((device) => write(leader, rowOf(device, 1, 1)))))).toEqual([1, 1]);
   expect(replicaOf(leader, GROUP).storage.schema.find(a, "t")).toMatchObject({ template: "n" });
   expect([await pointsOf(nodes, a), await pointsOf(nodes, c)].map(({ length }) => length)).toEqual([2, 2]);
+});
+
+it("a declined row is not overtaken by more rows than its group remembers", async () => {
+  const { nodes, leader, a, c, lastIndex } = await prepared();
+  const before = lastIndex();
+  const deletion = encodeCommand(undefined, { kind: "deleteSeries", patterns: [a] });
+  const deleted = leader.cluster.coordinator.write(GROUP, undefined, () => deletion);
+  let time = 0;
+  // As a client with a window of 1,024 inserts.
+  const lane = async () => [await write(leader, rowOf(c, ++time, 1)), await write(leader, rowOf(c, ++time, 1))];
+  await nodes.until("the deletion is in the log", () => lastIndex() > before);
+  const outcomes = Promise.all([write(leader, rowOf(a, 1, 1)), ...Array.from({ length: 1023 }, lane)]);
+  expect(new Set((await nodes.during(outcomes)).flat())).toEqual(new Set([1]));
+  await deleted;
+  expect(await pointsOf(nodes, a)).toEqual([[1n, 1]]);
+});
+
+it("a cluster that is read-only takes no row", async () => {
+  const { nodes, follower, a } = await prepared();
+  await nodes.during(follower.cluster.coordinator.writeMeta(undefined, { kind: "setMode", isReadOnly: true }));
+  expect(await nodes.during(write(follower, rowOf(a, 1, 1)))).toBe("READ_ONLY");
+  expect(await pointsOf(nodes, a)).toHaveLength(1);
+});
+
+it("no row is lost or refused while the groups split", async () => {
+  const { nodes, follower } = await prepared();
+  const { coordinator, metaState } = follower.cluster;
+  const devices = devicesOf(follower, () => true);
+  const groupCount = metaState.table.groups.length;
+  let rounds = 0;
+  const round = async () => {
+    const writes = devices.map((device) => write(follower, rowOf(device, rounds, 1)));
+    expect(await nodes.during(Promise.all(writes))).toEqual(devices.map(() => 1));
+    rounds++;
+  };
+  await round();
+  await nodes.during(coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }));
+  while (metaState.table.groups.length < 2 * groupCount) await round();
+  await round();
+  await nodes.pass(1000);
+  for (const device of devices) expect(await pointsOf(nodes, device)).toHaveLength(rounds);
 });
 
 it("a row without a time gets none that a plain row has", async () => {

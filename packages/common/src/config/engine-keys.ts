@@ -159,7 +159,10 @@ const SERVING = {
   insert_window_requests: integer(
     1024,
     { min: 1, max: 65_536 },
-    { unit: "requests", help: "The most inserts that a session may have under way." },
+    {
+      unit: "requests",
+      help: "The most inserts that a session may have under way. Above 1024, single rows cost more.",
+    },
   ),
   insert_window_bytes: integer(32 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",

@@ -20,9 +20,12 @@ export interface RequestTableLimits {
   readonly maxOutcomesInAll: number;
 }
 
+/** The most outcomes that a group remembers of a session. */
+export const MAX_OUTCOMES = 1024;
+
 const REQUEST_TABLE_LIMITS: RequestTableLimits = {
   maxSessions: 10_000,
-  maxOutcomes: 1024,
+  maxOutcomes: MAX_OUTCOMES,
   maxOutcomesInAll: 262_144,
 };
 

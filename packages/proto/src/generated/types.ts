@@ -48,7 +48,7 @@ export interface OpenSessionResponse {
   readonly protocol: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
-  /** The node knows `plain_rows` of InsertRequest. */
+  /** Single rows may come as `plain_rows` of InsertRequest. */
   readonly takesPlainRows: boolean;
 }
 export const OpenSessionResponse: MessageType<OpenSessionResponse> = messageType("OpenSessionResponse", ringtide.v1["OpenSessionResponse"] as never);

@@ -1,5 +1,6 @@
 import type { Consistency } from "@ringtide/cluster";
 import { type Caller, doorSettings, type Net, RingtideError, type ServiceHandlers, VERSION } from "@ringtide/common";
+import { MAX_OUTCOMES } from "@ringtide/engine";
 import {
   CancelRequest,
   CancelResponse,
@@ -157,7 +158,8 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
     insertWindowBytes: config.insertWindowBytes,
     serverVersion: VERSION,
     protocol,
-    takesPlainRows: true,
+    // Plain rows overtake those that are declined. A group refuses what more have overtaken than it remembers.
+    takesPlainRows: config.insertWindowRequests <= MAX_OUTCOMES,
     nodes: members.filter((member) => member.id !== self && member.isLost !== true).map(clientAddressOf),
   });
 }
