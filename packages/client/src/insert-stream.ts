@@ -88,7 +88,7 @@ export class InsertStream {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#options.clock.nextTurn(() => {
+    this.#options.clock.endOfTurn(() => {
       this.#isScheduled = false;
       this.#flush();
     });

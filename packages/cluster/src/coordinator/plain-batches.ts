@@ -65,7 +65,7 @@ export class PlainBatches {
       for (const [group, batch] of open) this.#send(group, batch);
     };
     if (this.#underWay === 0) void Promise.resolve().then(sendAll);
-    else this.#parts.clock.nextTurn(sendAll);
+    else this.#parts.clock.endOfTurn(sendAll);
   }
 
   #send(group: GroupNumber, { epoch, inserts, answers }: Batch): void {

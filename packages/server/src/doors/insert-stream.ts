@@ -150,7 +150,7 @@ export class InsertStream {
 
   #answer(response: Init<InsertResponse>, sizeBytes: number): void {
     this.#answers.push(response);
-    if (this.#answers.length === 1) this.#options.clock.nextTurn(() => this.#sendAnswers());
+    if (this.#answers.length === 1) this.#options.clock.endOfTurn(() => this.#sendAnswers());
     this.#requests--;
     this.#bytes -= sizeBytes;
     this.#flow();
