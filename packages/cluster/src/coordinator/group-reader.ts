@@ -4,6 +4,7 @@ import {
   eachWithin,
   type GroupNumber,
   groupName,
+  knows,
   msText,
   type NodeId,
   RingtideError,
@@ -13,9 +14,11 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Transport } from "../links/transport.ts";
+import type { MetaState } from "../meta/state.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
 import { readConfirmed, withTaken } from "./read-confirmed.ts";
+import { isWitnessed, type Witness, witnessedTerm } from "./witness.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
 
@@ -43,6 +46,7 @@ export interface FragmentOptions {
 interface GroupReaderParts {
   readonly self: NodeId;
   readonly options: ClusterOptions;
+  readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
   readonly leaderCall: LeaderCall;
   readonly replicas: Replicas;
@@ -151,7 +155,11 @@ export class GroupReader {
   async *#readAt(node: NodeId, asked: Fragment, { deadline, signal }: FragmentOptions): AsyncGenerator<Uint8Array> {
     const { group, epoch, fragment, confirmWithinMs, beginWithinMs } = asked;
     const { readTimeoutMs, ports } = this.#parts.options;
-    const request = encodeMessage(ReadRequest, { group, epoch, fragment, confirmWithinMs: wholeMs(confirmWithinMs) });
+    const { metaState, replicas } = this.#parts;
+    const request = encodeMessage(ReadRequest, {
+      ...{ group, epoch, fragment, confirmWithinMs: wholeMs(confirmWithinMs) },
+      witnessedTerm: knows(metaState, "witnessedReads") ? witnessedTerm(replicas.get(group)?.raft) : 0,
+    });
     const connection = this.#parts.transport.readConnection(node);
     const messages = (ended: AbortSignal) =>
       connection.serverStream("Read", request, { timeoutMs: LONGEST_READ_MS, signal: ended });
@@ -166,8 +174,10 @@ export class GroupReader {
   }
 
   /** Serves a read for another node; see ReadRequest. */
-  async *serve(asked: LocalFragment, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const messages = await this.#readHere(asked, signal);
+  async *serve(asked: LocalFragment, witness: Witness, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const isConfirmed =
+      asked.confirmWithinMs > 0 && isWitnessed(this.#parts.replicas.require(asked.group).raft, witness);
+    const messages = isConfirmed ? this.#run(asked, signal) : await this.#readHere(asked, signal);
     try {
       if (asked.confirmWithinMs > 0) yield NOTHING;
       yield* messages;

@@ -270,9 +270,9 @@ export class InternalDoors {
           return cluster.snapshots.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
         },
         Read: (bytes, caller, signal) => {
-          const { cluster } = this.#member(caller);
+          const { cluster, from } = this.#member(caller);
           const request = decodeMessage(ReadRequest, bytes, "read request");
-          return cluster.coordinator.reader.serve(request, signal);
+          return cluster.coordinator.reader.serve(request, { node: from, term: request.witnessedTerm }, signal);
         },
       },
     };

@@ -75,6 +75,30 @@ it("a leader that was cut off without noticing answers no strong read; mid and w
   expect(await asked).toEqual({ value: "2", served: "leader" });
 });
 
+it("a leader needs no heartbeats for the read of a voter that is in its term, and does for any other", async () => {
+  const [one, two, three] = await startThree((index) => (index === 0 ? { electionMaxMs: 8000 } : {}));
+  await write(one, 1);
+  const term = statusOf(one)?.term ?? 0;
+  cuts.cutOff(0);
+  const serve = async (witness: { node: number; term: number }) => {
+    const asked = { group: GROUP, epoch: 0, fragment: new Uint8Array([1]), confirmWithinMs: 200 };
+    const messages = await Array.fromAsync(
+      one.cluster.coordinator.reader.serve(asked, witness, new AbortController().signal),
+    );
+    return messages.map((message) => new TextDecoder().decode(message)).join("");
+  };
+  expect(await serve({ node: 2, term })).toBe("1");
+  await eventually("another node leads", () => [two, three].some((node) => statusOf(node)?.leaderReady === true));
+  await write(two, 2);
+  const others = [
+    { node: 2, term: statusOf(two)?.term ?? 0 },
+    { node: 2, term: 0 },
+    { node: 1, term },
+    { node: 9, term },
+  ];
+  for (const witness of others) await expect(serve(witness)).rejects.toMatchObject({ code: "CONSISTENCY_UNAVAILABLE" });
+});
+
 it("ends reads of all groups within one time-out when two of three nodes are down", async () => {
   const [one, two, three] = await startThree();
   await write(one, 1);

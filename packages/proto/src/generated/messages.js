@@ -4922,6 +4922,7 @@ export const ringtide = $root.ringtide = (() => {
             ReadRequest.prototype.fragment = $util.newBuffer([]);
             ReadRequest.prototype.confirmWithinMs = 0;
             ReadRequest.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ReadRequest.prototype.witnessedTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             ReadRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4938,6 +4939,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(24).uint32(message.confirmWithinMs);
                 if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
                     writer.uint32(32).uint64(message.epoch);
+                if (message.witnessedTerm != null && $Object.hasOwnProperty.call(message, "witnessedTerm") && (typeof message.witnessedTerm === "object" ? message.witnessedTerm.low || message.witnessedTerm.high : message.witnessedTerm !== 0))
+                    writer.uint32(40).uint64(message.witnessedTerm);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5005,6 +5008,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.epoch = value;
                             else
                                 delete message.epoch;
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.witnessedTerm = value;
+                            else
+                                delete message.witnessedTerm;
                             continue;
                         }
                     }

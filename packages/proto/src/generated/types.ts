@@ -438,6 +438,8 @@ export interface ReadRequest {
   readonly confirmWithinMs: number;
   /** The epoch of the group for which the query was planned: the log index of its last split, or 0. */
   readonly epoch: number;
+  /** The term of the caller's replica after the query began, or 0. It counts like that replica's answer to a heartbeat. */
+  readonly witnessedTerm: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
 

@@ -1,0 +1,30 @@
+import type { NodeId } from "@ringtide/common";
+import { hasQuorum } from "@ringtide/raft";
+import type { RaftGroup } from "../group/raft-group.ts";
+
+/**
+ * A replica that asks its leader for a read, and its term after the read began. That says as much as its answer to a
+ * heartbeat: it had not helped to elect a later leader by then.
+ */
+export interface Witness {
+  readonly node: NodeId;
+  readonly term: number;
+}
+
+/** The term of this node's replica. 0: it bears no witness, for example because its log may have lost a vote. */
+export function witnessedTerm(raft: RaftGroup | undefined): number {
+  if (raft === undefined || !raft.serves || raft.isSuspended) return 0;
+  const { mayVote, term } = raft.status();
+  return mayVote ? term : 0;
+}
+
+/**
+ * True when this replica leads, is a quorum together with the witness, and has applied what is committed. It then has
+ * all that was acknowledged before the read began, and need not ask anybody.
+ */
+export function isWitnessed(raft: RaftGroup, witness: Witness): boolean {
+  if (raft.stopped !== undefined || raft.isSuspended) return false;
+  const { self, term, leaderReady, applied, commit, configuration } = raft.status();
+  if (!leaderReady || witness.term !== term || applied < commit) return false;
+  return hasQuorum(configuration, (id) => id === self || id === witness.node);
+}
