@@ -4,6 +4,7 @@ import {
   type Column,
   type ColumnBatch,
   columnFromValues,
+  DataType,
   type EncoderVersion,
   ERA_SPAN,
   encodeBlock,
@@ -14,6 +15,7 @@ import {
   sharedMemory,
   sortBatchByTime,
   type Value,
+  valueAt,
 } from "@ringtide/tsfile";
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source, type Wanted } from "../sources/source.ts";
@@ -53,6 +55,8 @@ class RowBuffer {
   #offsets: number[] = [];
   #first = Number.POSITIVE_INFINITY;
   #last = Number.NEGATIVE_INFINITY;
+  /** The row with the time `#last` that came last. */
+  #latestRow = 0;
   #runs: Run[] = [];
   /** All series by id, in order of first use. Undefined while the first run has all of them. */
   #series: Map<number, Wanted> | undefined;
@@ -99,6 +103,7 @@ class RowBuffer {
     const { time, series, values } = row;
     const offset = Number(time - this.#base);
     this.#first = Math.min(this.#first, offset);
+    if (offset >= this.#last) this.#latestRow = this.#offsets.length;
     this.#last = Math.max(this.#last, offset);
     this.#sizeBytes += rowBytes(row);
     const run = this.#runs.at(-1);
@@ -129,6 +134,7 @@ class RowBuffer {
   toSource(index: number): Source {
     const rows = this.#offsets.length;
     const { series } = this;
+    const latestRow = this.#latestRow;
     return {
       index,
       seriesIds: series.map(({ id }) => id),
@@ -137,6 +143,7 @@ class RowBuffer {
       first: this.#first,
       last: this.#last,
       statistics: () => undefined,
+      valueAtLast: (column) => this.#valueIn(latestRow, series[column] as Wanted, column),
       decodedBytes: () => Math.max(rows * VALUE_BYTES, this.#sizeBytes / series.length),
       load: (wanted) =>
         Promise.resolve(
@@ -146,6 +153,15 @@ class RowBuffer {
           ),
         ),
     };
+  }
+
+  /** The value as a column gives it back. Undefined when the row has none. */
+  #valueIn(row: number, { id, type }: Wanted, guess: number): Value | undefined {
+    const run = this.#runs.findLast(({ firstRow }) => firstRow <= row) as Run;
+    const column = columnIn(run, id, guess);
+    const value = column === undefined ? undefined : run.values[(row - run.firstRow) * run.series.length + column];
+    if (type === DataType.DOUBLE && typeof value === "number") return value;
+    return valueAt(columnFromValues(type, [value]), 0) ?? undefined;
   }
 
   /** All rows in ascending order of time, one per time, with the columns of `series`. */

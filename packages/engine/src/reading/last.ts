@@ -130,13 +130,13 @@ function lastKnown(
   deletions: readonly Deletion[],
 ): { readonly point: Point | undefined } | undefined {
   let base = 0n;
-  let best: ColumnStatistics | undefined;
+  let best: Ending | undefined;
   for (let i = all.length - 1; i >= 0; i--) {
     const source = all[i] as Source;
     if (best !== undefined && (source.base === base ? source.last <= best.lastTime : source.base < base)) continue;
     const column = columnOfSeries(source, series.id, 0);
     if (column < 0) continue;
-    const statistics = source.statistics(column);
+    const statistics = source.statistics(column) ?? endingOf(source, column);
     if (statistics === undefined) return undefined;
     if (statistics.count === 0) continue;
     if (isDeletedFrom(source, series.id, deletions)) return undefined;
@@ -146,6 +146,14 @@ function lastKnown(
   }
   if (best === undefined) return { point: undefined };
   return best.last === undefined ? undefined : { point: { time: base + BigInt(best.lastTime), value: best.last } };
+}
+
+type Ending = Pick<ColumnStatistics, "count" | "lastTime" | "last">;
+
+/** Single rows have no statistics. Mostly the latest one has all series. */
+function endingOf(source: Source, column: number): Ending | undefined {
+  const last = source.valueAtLast?.(column);
+  return last === undefined ? undefined : { count: 1, lastTime: source.last, last };
 }
 
 /** The source with the latest bound comes first. */

@@ -18,6 +18,7 @@ import {
   type TextVector,
   type TimeVector,
   typeAt,
+  type Value,
 } from "@ringtide/tsfile";
 
 /** Deletes points of one device: those of `seriesIds` in [from, to] that were written before log position `index`. */
@@ -250,6 +251,8 @@ export interface Source {
   readonly last: number;
   /** The statistics of one column. Undefined when they are not known without loading the rows. */
   statistics(column: number): ColumnStatistics | undefined;
+  /** For a source without statistics: the value of a column at the time `last`. Undefined when that is not known. */
+  valueAtLast?(column: number): Value | undefined;
   /** The memory that one column takes when decoded. */
   decodedBytes(column: number): number;
   /** Decodes the times and these columns, in this order. */
