@@ -13,7 +13,15 @@ import {
   transferLeadership,
 } from "./requests.ts";
 import { beginRound, isReadRoundDue } from "./roles.ts";
-import { allMatchOf, applicableIndex, hardStateOf, newState, type Progress, type RaftState } from "./state.ts";
+import {
+  allMatchOf,
+  applicableIndex,
+  hardStateOf,
+  type Leading,
+  newState,
+  type Progress,
+  type RaftState,
+} from "./state.ts";
 import { step, tick } from "./stepping.ts";
 import type {
   Configuration,
@@ -27,7 +35,7 @@ import type {
   Ready,
 } from "./types.ts";
 
-function peerStatus(peer: Progress): PeerStatus {
+function peerStatus(peer: Progress, commit: number, { commitTickBefore }: Leading): PeerStatus {
   const { id, learner, match, next, state, inflights } = peer;
   return {
     id,
@@ -36,6 +44,7 @@ function peerStatus(peer: Progress): PeerStatus {
     next,
     state,
     recentActive: peer.active || peer.answered,
+    keepsUp: match >= commit || (state === "replicate" && match >= commitTickBefore),
     inflightRequests: inflights.count,
     inflightBytes: inflights.bytes,
   };
@@ -45,7 +54,8 @@ function peerStatus(peer: Progress): PeerStatus {
 function statusOf(state: RaftState): RaftStatus {
   const { options, log, leading } = state;
   const peers: PeerStatus[] = [];
-  if (leading !== undefined) for (const peer of leading.peers.values()) peers.push(peerStatus(peer));
+  if (leading !== undefined)
+    for (const peer of leading.peers.values()) peers.push(peerStatus(peer, state.commit, leading));
   return {
     group: options.group,
     self: options.self,

@@ -196,6 +196,8 @@ export function becomeLeader(state: RaftState): Leading {
     reads: [],
     readRoundDue: false,
     idleTicks: 0,
+    commitAtTick: Number.POSITIVE_INFINITY,
+    commitTickBefore: Number.POSITIVE_INFINITY,
     transfer: undefined,
     pumpDue: true,
   };

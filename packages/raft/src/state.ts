@@ -193,6 +193,9 @@ export interface Leading {
   readRoundDue: boolean;
   /** Ticks without a proposal, a read or another request to this leader. */
   idleTicks: number;
+  /** The commit index at the last tick, and at the one before. Infinity until there was such a tick. */
+  commitAtTick: number;
+  commitTickBefore: number;
   /** The leader transfer under way (thesis section 3.10). */
   transfer: { readonly to: NodeId; elapsed: number; sent: boolean } | undefined;
   /** Something may be ready to send: the next takeReady looks at all peers. */

@@ -95,6 +95,8 @@ function tickLeader(state: RaftState, leading: Leading): void {
   leading.windowElapsed++;
   leading.heartbeatElapsed++;
   leading.idleTicks++;
+  leading.commitTickBefore = leading.commitAtTick;
+  leading.commitAtTick = state.commit;
   const { heartbeatTicks, electionTicksMax } = state.options;
   for (const peer of leading.peers.values()) leading.pumpDue ||= lacksCommit(state, peer);
   if (leading.transfer !== undefined && ++leading.transfer.elapsed >= electionTicksMax) {

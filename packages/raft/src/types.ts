@@ -369,6 +369,8 @@ export interface PeerStatus {
   readonly state: PeerState;
   /** The peer answered within the current or the last check-quorum window. */
   readonly recentActive: boolean;
+  /** It has everything that is committed, or its entries flow and it has what was committed one whole tick ago. */
+  readonly keepsUp: boolean;
   readonly inflightRequests: number;
   readonly inflightBytes: number;
 }

@@ -9,7 +9,6 @@ class HandClock implements Clock {
   monotonicMs = () => this.#nowMs;
   wallMs = () => this.#nowMs;
   nextTurn = (callback: () => void) => queueMicrotask(callback);
-
   endOfTurn = (callback: () => void) => queueMicrotask(callback);
   shouldYield = () => false;
   setTimer(delayMs: number, callback: () => void) {

@@ -95,11 +95,11 @@ export class Leadership {
   }
 
   /** A member that the group is about to give up is no voter any more. */
-  #mayLead(peer: PeerStatus, { commit, configuration }: RaftStatus): boolean {
+  #mayLead(peer: PeerStatus, { configuration }: RaftStatus): boolean {
     return (
       configuration.voters.includes(peer.id) &&
       peer.recentActive &&
-      peer.match >= commit &&
+      peer.keepsUp &&
       this.#parts.peers.provesLife(peer.id) &&
       !this.#parts.peers.drains(peer.id)
     );
@@ -128,15 +128,16 @@ export class Leadership {
   }
 }
 
-/** A voter that has everything that is committed. Only a leader knows its peers: undefined elsewhere. */
+/** The voter that has most, of those that keep up. Only a leader knows its peers: undefined elsewhere. */
 export function successorIn(
-  { peers, commit, configuration }: RaftStatus,
+  { peers, configuration }: RaftStatus,
   mayLead: (id: NodeId) => boolean,
 ): NodeId | undefined {
   const { voters } = configuration;
-  return peers.find(
-    ({ id, recentActive, match }) => voters.includes(id) && recentActive && match >= commit && mayLead(id),
-  )?.id;
+  const fit = peers.filter(
+    ({ id, recentActive, keepsUp }) => voters.includes(id) && recentActive && keepsUp && mayLead(id),
+  );
+  return fit.sort((a, b) => b.match - a.match)[0]?.id;
 }
 
 const LOOK_AGAIN_MS = 20;

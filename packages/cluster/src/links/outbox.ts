@@ -13,6 +13,8 @@ export interface OutboxOptions<T> {
   readonly encode: (items: readonly T[]) => Uint8Array;
   readonly sizeOf: (item: T) => number;
   readonly groupOf: (item: T) => GroupNumber;
+  /** True for an item that nobody waits for. It may stay for GATHER_MS, and leave with later ones. */
+  readonly mayWait: (item: T) => boolean;
   /** Items leave in batches of up to this size. A larger item leaves alone. */
   readonly maxBatchBytes: number;
   /** While more than this is queued, new items are refused. */
@@ -35,6 +37,10 @@ interface Leaving {
 
 /** Queues a microtask at less cost than Node's `queueMicrotask`, which makes a context for each. */
 const NOW = Promise.resolve();
+
+const GATHER_MS = 10;
+/** To gather more would save little of what the peer has to do. */
+const GATHER_BYTES = 16 * 1024;
 
 const REOPEN_MIN_MS = 50;
 const REOPEN_MAX_MS = 1000;
@@ -62,6 +68,8 @@ export class Outbox<T> {
   #writtenBytes = 0;
   readonly #leaving = new Map<GroupNumber, Leaving>();
   #pause: Timer | undefined;
+  /** Set while all items of the queue may wait. */
+  #gathering: Timer | undefined;
 
   constructor(options: OutboxOptions<T>) {
     this.#options = options;
@@ -74,12 +82,13 @@ export class Outbox<T> {
 
   /**
    * True while something that was sent for this group has not left. Other groups do not count: their steady traffic
-   * must not keep the core from repeating a lost message of this group.
+   * must not keep the core from repeating a lost message of this group. Nor do items that are being gathered: they say
+   * nothing of the link.
    */
   isSending(group: GroupNumber): boolean {
     const leaving = this.#leaving.get(group);
     const leftBytes = this.#writtenBytes - (this.#stream?.queuedBytes ?? 0);
-    return leaving !== undefined && (leaving.queued > 0 || leaving.endBytes > leftBytes);
+    return leaving !== undefined && ((leaving.queued > 0 && this.#flushing) || leaving.endBytes > leftBytes);
   }
 
   /** The peer is up: ends the pause, so that the next item opens a stream at once. */
@@ -130,10 +139,21 @@ export class Outbox<T> {
     this.#queue.push(item);
     this.#leavingOf(item).queued++;
     this.#queuedBytes += this.#options.sizeOf(item);
-    if (!this.#flushing) {
-      this.#flushing = true;
-      void NOW.then(() => this.#flush());
-    }
+    if (this.#flushing) return;
+    if (this.#queuedBytes < GATHER_BYTES && this.#options.mayWait(item))
+      this.#gathering ??= this.#options.clock.setTimer(GATHER_MS, () => this.#flushSoon());
+    else this.#flushSoon();
+  }
+
+  #flushSoon(): void {
+    this.#endGathering();
+    this.#flushing = true;
+    void NOW.then(() => this.#flush());
+  }
+
+  #endGathering(): void {
+    this.#gathering?.cancel();
+    this.#gathering = undefined;
   }
 
   #flush(): void {
@@ -180,6 +200,7 @@ export class Outbox<T> {
     this.#queuedBytes = 0;
     this.#writtenBytes = 0;
     this.#leaving.clear();
+    this.#endGathering();
     this.#flushing = false;
     if (this.#closed) return;
     this.#options.onLoss(error);
@@ -196,6 +217,7 @@ export class Outbox<T> {
 
   close(): void {
     this.#closed = true;
+    this.#endGathering();
     this.#pause?.cancel();
     this.#stream?.close();
   }

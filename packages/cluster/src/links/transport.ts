@@ -227,6 +227,7 @@ export class Transport {
       encode,
       sizeOf: sizeOfMessage,
       groupOf: ({ group }) => group,
+      mayWait: isForLaggard,
       maxBatchBytes: MAX_BATCH_BYTES,
       maxQueuedBytes: maxQueuedBytesPerPeer,
       onLoss: (error) => (hasCode(error, "NODE_REMOVED") ? onRemoved(error) : onLoss(peer, port)),
@@ -358,6 +359,16 @@ function isHeartbeat(message: Message): boolean {
     case "snapshot":
       return false;
   }
+}
+
+/**
+ * True for entries of a data group on their way to a follower that the last commit did not need. The quicker ones will
+ * most likely commit these too. So it may get several rounds as one, which saves it messages and syncs. If a quicker one
+ * stalls, this one overtakes it, and they change places.
+ */
+function isForLaggard(message: Message): boolean {
+  if (message.type !== "append" || message.entries.length === 0 || portOf(message.group) === "meta") return false;
+  return (message.acknowledged ?? message.commit) < message.commit;
 }
 
 function encodeRaftBatch(batch: readonly Message[]): Uint8Array {

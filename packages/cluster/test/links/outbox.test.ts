@@ -9,7 +9,6 @@ class HandClock implements Clock {
   monotonicMs = () => this.#nowMs;
   wallMs = () => this.#nowMs;
   nextTurn = (callback: () => void) => queueMicrotask(callback);
-
   endOfTurn = (callback: () => void) => queueMicrotask(callback);
   shouldYield = () => false;
   setTimer(delayMs: number, callback: () => void) {
@@ -65,6 +64,7 @@ function outboxOf(streams: Streams, clock: Clock, onRefusal: (item: string) => v
     encode: (items) => utf8Bytes(items.join()),
     sizeOf: (item) => item.length,
     groupOf: (item) => Number(/\d/.exec(item)?.[0] ?? 0),
+    mayWait: (item) => item.startsWith("late"),
     maxBatchBytes: 100,
     maxQueuedBytes: 1000,
     onLoss: () => undefined,
@@ -85,6 +85,30 @@ it("refuses items that do not fit into its queue and delivers the rest, so that 
   outbox.send("last");
   await Promise.resolve();
   expect(streams.written).toEqual(["first", large, "last"]);
+  outbox.close();
+});
+
+it("gathers items that may wait for 10 ms, or until one comes that may not", async () => {
+  const streams = new Streams();
+  const clock = new HandClock();
+  const outbox = outboxOf(streams, clock, () => undefined);
+  const writtenAfter = async (ms: number) => {
+    clock.advance(ms);
+    await Promise.resolve();
+    return streams.written.splice(0);
+  };
+  outbox.send("late 1");
+  expect(await writtenAfter(9)).toEqual([]);
+  outbox.send("late 2");
+  expect(outbox.isSending(1), "a follower that hangs must not seem to have a slow link").toBe(false);
+  expect(await writtenAfter(1)).toEqual(["late 1,late 2"]);
+  for (const item of ["late 3", "now"]) outbox.send(item);
+  expect(await writtenAfter(0)).toEqual(["late 3,now"]);
+  outbox.send("late 4");
+  streams.break();
+  await writtenAfter(1000);
+  outbox.send("late 5");
+  expect(await writtenAfter(10)).toEqual(["late 5"]);
   outbox.close();
 });
 
