@@ -55,7 +55,7 @@ const FLOORS: Floors = {
   "replicas compared": 1200,
   "log segment removed": 250,
   "crash as a log segment was removed": 35,
-  "torn tail cut": 15,
+  "torn tail cut": 25,
   "snapshot made": 200,
   "snapshot installed": 150,
   "crash as a snapshot was installed": 55,
