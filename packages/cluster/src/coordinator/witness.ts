@@ -1,5 +1,5 @@
 import type { NodeId } from "@ringtide/common";
-import { hasQuorum } from "@ringtide/raft";
+import { hasQuorum, type RaftStatus } from "@ringtide/raft";
 import type { RaftGroup } from "../group/raft-group.ts";
 
 /**
@@ -23,8 +23,12 @@ export function witnessedTerm(raft: RaftGroup | undefined): number {
  * all that was acknowledged before the read began, and need not ask anybody.
  */
 export function isWitnessed(raft: RaftGroup, witness: Witness): boolean {
-  if (raft.stopped !== undefined || raft.isSuspended) return false;
-  const { self, term, leaderReady, applied, commit, configuration } = raft.status();
+  return raft.stopped === undefined && !raft.isSuspended && confirms(witness, raft.status());
+}
+
+/** The same, for the status of a replica that runs. */
+export function confirms(witness: Witness, status: RaftStatus): boolean {
+  const { self, term, leaderReady, applied, commit, configuration } = status;
   if (!leaderReady || witness.term !== term || applied < commit) return false;
   return hasQuorum(configuration, (id) => id === self || id === witness.node);
 }

@@ -12,6 +12,9 @@ import type { Entry } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
 import type { Proposal } from "./raft-group-options.ts";
 
+/** Each look for late proposals goes through all of them. */
+const EXPIRY_PAUSE_MS = 20;
+
 /** A proposal whose caller waits. */
 interface Pending {
   readonly proposal: Proposal;
@@ -39,7 +42,7 @@ export class ProposalTable {
     this.#groupName = groupName;
   }
 
-  /** The promise settles after `timeoutMs` at the latest, with WRITE_TIMEOUT. */
+  /** The promise settles a moment after `timeoutMs` at the latest, with WRITE_TIMEOUT. */
   draft(proposal: Proposal, timeoutMs: number): Promise<Applied> {
     return new Promise((resolve, reject) => {
       const dueMs = this.#clock.monotonicMs() + timeoutMs;
@@ -79,7 +82,7 @@ export class ProposalTable {
       nextMs = Math.min(nextMs, pending.dueMs);
     }
     this.#timerDueMs = Number.POSITIVE_INFINITY;
-    this.#expireAt(nextMs);
+    this.#expireAt(Math.max(nextMs, nowMs + EXPIRY_PAUSE_MS));
   }
 
   /**

@@ -315,8 +315,9 @@ export class RaftGroup {
   }
 
   /** New entries go to the disk first, so that it works while older ones are applied. */
-  #apply({ entries, committed }: Ready): void {
-    if (entries.length > 0) this.#applier.enqueueBehind(committed);
+  #apply({ entries, committed, leaderChanged }: Ready): void {
+    // A leader that has stepped down still tells what is committed as a success.
+    if (entries.length > 0 && !leaderChanged) this.#applier.enqueueBehind(committed);
     else this.#applier.enqueue(committed);
   }
 

@@ -368,7 +368,9 @@ function isHeartbeat(message: Message): boolean {
  */
 function isForLaggard(message: Message): boolean {
   if (message.type !== "append" || message.entries.length === 0 || portOf(message.group) === "meta") return false;
-  return (message.acknowledged ?? message.commit) < message.commit;
+  const { acknowledged = 0, commit } = message;
+  // A new leader has heard from nobody yet, and waits for all.
+  return acknowledged > 0 && acknowledged < commit;
 }
 
 function encodeRaftBatch(batch: readonly Message[]): Uint8Array {

@@ -1,7 +1,15 @@
-import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
-import { afterEach, expect, it } from "vitest";
+import { type ClusterNode, type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { afterEach, expect, it, vi } from "vitest";
+import { confirms } from "../../src/coordinator/witness.ts";
 import { Cuts } from "../support/cut-net.ts";
-import { chooseAddresses, eventually, nodeOptions, startNode, temporaryDirectory } from "../support/nodes.ts";
+import {
+  chooseAddresses,
+  eventually,
+  nodeOptions,
+  replicaOf,
+  startNode,
+  temporaryDirectory,
+} from "../support/nodes.ts";
 import { GROUP, read, readLast, write } from "../support/reads.ts";
 
 let nodes: ClusterNode[] = [];
@@ -97,6 +105,23 @@ it("a leader needs no heartbeats for the read of a voter that is in its term, an
     { node: 9, term },
   ];
   for (const witness of others) await expect(serve(witness)).rejects.toMatchObject({ code: "CONSISTENCY_UNAVAILABLE" });
+});
+
+it("a follower confirms the leader of its read, but not one that lacks what is committed or needs more votes", async () => {
+  const [one, two] = await startThree();
+  await write(one, 1);
+  const { raft } = replicaOf(one, GROUP);
+  await eventually("node 2 serves", () => replicaOf(two, GROUP).raft.serves);
+  await eventually("it uses what is new", () => two.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION);
+  const rounds = vi.spyOn(raft, "readIndex");
+  expect(await read(two, "strong")).toEqual({ value: "1", served: "leader" });
+  expect(rounds).not.toHaveBeenCalled();
+
+  const status = raft.status();
+  const five = { ...status.configuration, voters: [1, 2, 3, 4, 5] };
+  const changes = [{}, { leaderReady: false }, { commit: status.applied + 1 }, { configuration: five }];
+  const verdicts = changes.map((change) => confirms({ node: 2, term: status.term }, { ...status, ...change }));
+  expect(verdicts).toEqual([true, false, false, false]);
 });
 
 it("ends reads of all groups within one time-out when two of three nodes are down", async () => {

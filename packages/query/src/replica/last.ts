@@ -20,6 +20,8 @@ import { nearestPoint } from "./nearest-point.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
 
 const ROWS_PER_BATCH = 1024;
+/** A read that takes longer sends rows as it finds them: the coordinator does not wait long for a silent replica. */
+const MAX_SILENT_TURNS = 200;
 /** The most that a row takes in a message: for its numbers, and for each code unit of its texts. */
 const ROW_BYTES = 72;
 const UNIT_BYTES = 3;
@@ -53,8 +55,12 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
   const judge = predicate && compilePredicate(predicate, () => []);
   let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
   let found = new Found();
+  let turns = 0;
   for (const part of all.devices) {
-    if (pacer.isDue) await pacer.pace();
+    if (pacer.isDue) {
+      await pacer.pace();
+      if (++turns > MAX_SILENT_TURNS) roomBytes = 0;
+    }
     const isSame = reader.schema.version === all.version;
     const series = isSame ? part.series : part.series.filter((one) => isThere(reader, one));
     if (series.length === 0) continue;
