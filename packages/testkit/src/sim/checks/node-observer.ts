@@ -35,6 +35,8 @@ export class NodeObserver {
   readonly #files: FileChecks;
   readonly #budgets: BudgetCheck;
   readonly #checkpoints = new Map<number, number>();
+  /** The groups that the node's partition table has had, also before a restart. */
+  readonly #origins = new Map<number, ReplicaView["origin"]>();
   /** The last look at each group. */
   readonly #looks = new Map<number, Look>();
   #meta: { readonly cluster: Cluster; readonly replica: Replica | undefined } | undefined;
@@ -106,8 +108,13 @@ export class NodeObserver {
     for (const { group, origin } of cluster.metaState.table.groups) {
       const found = cluster.replica(group);
       if (found === undefined) this.#consensus.absent(this.id, group);
+      this.#origins.set(group, origin);
       this.#observeGroup(group, found, clock, origin);
     }
+    // After a start, parts work on while the node's meta state has still to learn of them again.
+    for (const [group, origin] of this.#origins)
+      if (cluster.metaState.table.plan(group) === undefined)
+        this.#observeGroup(group, cluster.replica(group), clock, origin);
   }
 
   #observeGroup(group: number, found: Replica | undefined, clock: Clock, origin?: ReplicaView["origin"]): void {
