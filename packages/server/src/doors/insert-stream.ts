@@ -114,7 +114,9 @@ export class InsertStream {
       this.#answer({ sequence, error: { code, message, detailsJson: detailsJson(known) } }, sizeBytes);
     };
     try {
-      this.#insert(request).then(written, failed);
+      this.#insert(request)
+        .then(written, failed)
+        .catch((error: unknown) => this.#stream.close(asRingtideError(error)));
     } catch (error) {
       failed(error);
     }
