@@ -55,8 +55,8 @@ export interface ColumnsWritten {
 }
 
 /**
- * Writes rows as blocks, or as plain rows. Columns that their series cannot take are left out, and named in the result. Where `castsNumbers`,
- * numbers become those of a wider type if the series has one.
+ * Writes rows as blocks, or as plain rows. Columns that their series cannot take are left out, and named in the result.
+ * Where `castsNumbers`, numbers become those of a wider type if the series has one.
  */
 export async function writeColumns(
   rows: readonly SentRows[],

@@ -64,9 +64,11 @@ export class PlainWrites {
       const row = plainRowAt(what, place, this.#parts.schemaOf(group));
       if (row === undefined || row.time > LAST_TICKS[formation.precision]) return undefined;
       const part = parts.find((one) => one.group === group);
-      part?.rows.push(row);
-      part?.places.push(place);
       if (part === undefined) parts.push({ group, rows: [row], places: [place] });
+      else {
+        part.rows.push(row);
+        part.places.push(place);
+      }
     }
     return parts;
   }
