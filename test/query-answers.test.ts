@@ -28,7 +28,7 @@ async function run(sql: string): Promise<void> {
   await sessions[0]?.execute(sql);
 }
 
-async function rowsEverywhere(sql: string, consistency: "mid" | "weak" = "mid") {
+async function rowsEverywhere(sql: string, consistency?: "mid" | "weak") {
   const answers = await Promise.all(sessions.map((session) => ask(session, sql, consistency)));
   return answers.map(({ rows }) => rows);
 }
