@@ -2,15 +2,7 @@ import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addNode, addressOf, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
-import {
-  connect,
-  type DoctorReport,
-  type HoldersReport,
-  type MovesReport,
-  operate,
-  type Session,
-} from "@ringtide/client";
-import { hasCode } from "@ringtide/common";
+import { connect, type DoctorReport, type HoldersReport, type MovesReport, operate } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
 import { caughtUp, endTestCluster, eventually, rpcAddresses, startTestCluster, statusOf } from "../support/cluster.ts";
 import { mustHold, numberOf, readArguments, runCommand, wordOf } from "./support/arguments.ts";
@@ -266,22 +258,9 @@ async function rowProblems(state: LocalClusterState, writer: LoadWriter): Promis
   return problems;
 }
 
-/** On a busy machine a node may take longer to accept a connection than the client library waits. */
-async function sessionAt(address: string): Promise<Session> {
-  const untilMs = performance.now() + WELL_MS;
-  for (;;) {
-    try {
-      return await connect({ addresses: [address] });
-    } catch (error) {
-      if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT") || performance.now() > untilMs) throw error;
-    }
-    await pause(100);
-  }
-}
-
 async function countRows(address: string, writer: LoadWriter) {
   const { device, textBytes, lastTime } = writer;
-  const session = await sessionAt(address);
+  const session = await connect({ addresses: [address], requestTimeoutMs: WELL_MS });
   try {
     const result = await session.execute(`SELECT v, pad FROM ${device}`, { consistency: "weak" });
     const seen = new Set<number>();

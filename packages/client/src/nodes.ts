@@ -5,6 +5,7 @@ import {
   assert,
   type Clock,
   type Connection,
+  Deadline,
   hasCode,
   type Net,
   parseAddress,
@@ -26,6 +27,7 @@ import { InsertStream } from "./insert-stream.ts";
 
 /*
  * How a session reaches the nodes of the cluster, from the top down:
+ * - `openFirst` finds the node at which the session begins.
  * - `withRetries` repeats a request until it is answered, on other nodes if need be.
  * - `NodePool` chooses the node for each attempt. `LeaderHints` remembers which node leads a device's group.
  * - `NodeLink` holds the connections to one node, and opens the session there.
@@ -143,6 +145,34 @@ function outcomeUnknown(first: RingtideError, last: RingtideError): RingtideErro
     `it may or may not have taken effect: an answer was lost (${first.message}), and asking again failed (${last.message})`,
     { details: { lastCode: last.code } },
   );
+}
+
+const SILENT_PAUSE_MS = 100;
+
+/**
+ * Opens the session at the first node that answers. A silent node may only be busy, so it is asked again after the
+ * others, until `timeoutMs` have passed.
+ */
+export async function openFirst(pool: NodePool, clock: Clock, timeoutMs: number): Promise<OpenSessionResponse> {
+  const deadline = new Deadline(clock, timeoutMs);
+  let last = new RingtideError("CONFIG_INVALID_VALUE", "no address to connect to");
+  let { links } = pool;
+  for (;;) {
+    const silent: NodeLink[] = [];
+    for (const link of links) {
+      try {
+        return await link.open();
+      } catch (error) {
+        last = asRingtideError(error);
+        if (!last.spec.retryable && last.code !== "TLS_FAILED") throw last;
+        pool.down(link);
+        if (last.details["isSilent"] === true) silent.push(link);
+      }
+    }
+    if (silent.length === 0 || deadline.isOver) throw last;
+    links = silent;
+    await sleep(clock, SILENT_PAUSE_MS);
+  }
 }
 
 const DOWN_MS = 1000;

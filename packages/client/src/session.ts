@@ -1,9 +1,9 @@
-import { asRingtideError, assert, type Clock, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
+import { assert, type Clock, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Insertable, Inserts } from "./inserts.ts";
 import { KeptLastNames } from "./last-names.ts";
-import { type LinkSettings, type NodeLink, NodePool, withRetries } from "./nodes.ts";
+import { type LinkSettings, type NodeLink, NodePool, openFirst, withRetries } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
 import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
@@ -75,19 +75,9 @@ export class Session {
 
   /** Opens the session at the first node that answers. When none does, fails with the last node's error. */
   async open(addresses: readonly string[]): Promise<void> {
+    const { clock, requestTimeoutMs } = this.#settings;
     for (const address of addresses) this.#pool.add(address);
-    let last = new RingtideError("CONFIG_INVALID_VALUE", "no address to connect to");
-    for (const link of this.#pool.links) {
-      try {
-        this.#welcome(await link.open());
-        return;
-      } catch (error) {
-        last = asRingtideError(error);
-        if (!last.spec.retryable && last.code !== "TLS_FAILED") throw last;
-        this.#pool.down(link);
-      }
-    }
-    throw last;
+    this.#welcome(await openFirst(this.#pool, clock, requestTimeoutMs));
   }
 
   #welcome(opened: OpenSessionResponse): void {

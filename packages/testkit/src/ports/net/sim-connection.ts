@@ -93,10 +93,10 @@ export class SimConnection implements Connection {
       if (this.#connecting === waiting) this.#connecting = undefined;
       for (const waiter of waiting) each(waiter);
     };
-    const fail = (why: string) =>
-      settle((waiter) => waiter.failed(new RingtideError("NET_UNREACHABLE", `${this.#peer} ${why}`)));
+    const fail = (why: string, details = {}) =>
+      settle((waiter) => waiter.failed(new RingtideError("NET_UNREACHABLE", `${this.#peer} ${why}`, { details })));
     const timer = clock.setTimer(this.#options.connectTimeoutMs, () =>
-      fail(`did not accept a connection within ${this.#options.connectTimeoutMs} ms`),
+      fail(`did not accept a connection within ${this.#options.connectTimeoutMs} ms`, { isSilent: true }),
     );
     if (!network.hasHost(to)) {
       owner.after(0, "refused", () => fail("does not resolve"));

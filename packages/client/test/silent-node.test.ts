@@ -1,0 +1,56 @@
+import { once } from "node:events";
+import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
+import { expect, it, onTestFinished } from "vitest";
+import { connect, parseAddress } from "../src/index.ts";
+import { FakeNode } from "./fake-node.ts";
+
+/** A node that stands still during its first `silences` connections. The system accepts them all the same. */
+async function silentNode(silences: number) {
+  const node = await new FakeNode().start();
+  const sockets: Socket[] = [];
+  const front = createServer((socket) => {
+    socket.on("error", () => socket.destroy());
+    if (sockets.push(socket) <= silences) return;
+    const behind = connectTcp(parseAddress(node.address)).on("error", () => socket.destroy());
+    socket.pipe(behind).pipe(socket);
+  });
+  await once(front.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(async () => {
+    for (const socket of sockets) socket.destroy();
+    front.close();
+    await node.stop();
+  });
+  return { address: `127.0.0.1:${(front.address() as AddressInfo).port}`, node, connections: () => sockets.length };
+}
+
+it("a session opens at a node that stood still for some seconds", async () => {
+  const { address, node } = await silentNode(2);
+  const session = await connect({ addresses: [address], requestTimeoutMs: 60_000 });
+  await session.close();
+  expect(node.opened).toHaveLength(1);
+});
+
+it("the other nodes are asked before a silent one is asked again", async () => {
+  const [silent, other] = [await silentNode(Number.POSITIVE_INFINITY), await silentNode(0)];
+  const session = await connect({ addresses: [silent.address, other.address], requestTimeoutMs: 60_000 });
+  await session.close();
+  expect(silent.connections()).toBeLessThanOrEqual(other.connections());
+  expect(other.node.opened).toHaveLength(1);
+});
+
+it("a node that stays silent is given up after the request timeout", async () => {
+  const { address, connections } = await silentNode(Number.POSITIVE_INFINITY);
+  await expect(connect({ addresses: [address], requestTimeoutMs: 1500 })).rejects.toMatchObject({
+    code: "NET_UNREACHABLE",
+    message: expect.stringContaining(`${address} did not accept a connection`) as string,
+  });
+  expect(connections()).toBeLessThanOrEqual(2);
+});
+
+it("a node that refuses the connection is given up at once", async () => {
+  const dead = await new FakeNode().start();
+  await dead.stop();
+  // Longer than a test may take.
+  const opening = connect({ addresses: [dead.address], requestTimeoutMs: 3_600_000 });
+  await expect(opening).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
+});
