@@ -1,11 +1,20 @@
 import type { StatusReport } from "@ringtide/client";
 import { parseAddress } from "@ringtide/client";
-import { msText, RingtideError } from "@ringtide/common";
+import { type Clock, Deadline, msText, RingtideError, sleep } from "@ringtide/common";
+import { holdingClock } from "@ringtide/common/node";
 import { statusOf } from "./asking.ts";
 import { isNodeRunning, logTail } from "./processes.ts";
 import type { LocalNode } from "./state.ts";
 
 const POLL_MS = 100;
+
+/** How far a node is. */
+export interface Readiness {
+  /** Empty when it is ready. */
+  readonly problem: string;
+  /** The groups whose replica on this node has caught up. */
+  readonly serving: readonly string[];
+}
 
 /**
  * Waits until the nodes serve and every group has a leader. Groups without a running majority are left out, because
@@ -14,43 +23,52 @@ const POLL_MS = 100;
 export async function waitReady(
   nodes: readonly LocalNode[],
   cluster: readonly LocalNode[],
-  timeoutMs: number,
+  patienceMs: number,
 ): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  let problem = "";
   for (const node of nodes) {
-    for (;;) {
-      if (!isNodeRunning(node)) {
-        throw new RingtideError(
-          "INTERNAL",
-          `node ${node.number} ended; the end of ${node.logFile}:\n${logTail(node.logFile)}`,
-        );
-      }
-      problem = await problemOf(node, cluster);
-      if (problem === "") break;
-      if (Date.now() > deadline) {
-        throw new RingtideError(
-          "NOT_FORMED",
-          `node ${node.number} is not ready after ${msText(timeoutMs)}: ${problem}; see ${node.logFile}`,
-        );
-      }
-      await new Promise((done) => setTimeout(done, POLL_MS));
-    }
+    const { number, logFile } = node;
+    const problem = await problemAtRest(holdingClock, patienceMs, () => {
+      if (isNodeRunning(node)) return readinessOf(node, cluster);
+      throw new RingtideError("INTERNAL", `node ${number} ended; the end of ${logFile}:\n${logTail(logFile)}`);
+    });
+    if (problem !== "")
+      throw new RingtideError(
+        "NOT_FORMED",
+        `node ${number} is not ready after ${msText(patienceMs)} without progress: ${problem}; see ${logFile}`,
+      );
   }
 }
 
-async function problemOf(node: LocalNode, cluster: readonly LocalNode[]): Promise<string> {
+/**
+ * Looks until a node is ready, or until no further replica has caught up for `patienceMs`. A node gets snapshots one
+ * at a time, so the whole wait grows with the number of its groups.
+ */
+export async function problemAtRest(clock: Clock, patienceMs: number, look: () => Promise<Readiness>): Promise<string> {
+  const caughtUp = new Set<string>();
+  let deadline = new Deadline(clock, patienceMs);
+  for (;;) {
+    const { problem, serving } = await look();
+    if (serving.some((group) => !caughtUp.has(group))) deadline = new Deadline(clock, patienceMs);
+    for (const group of serving) caughtUp.add(group);
+    if (problem === "" || deadline.isOver) return problem;
+    await sleep(clock, POLL_MS);
+  }
+}
+
+async function readinessOf(node: LocalNode, cluster: readonly LocalNode[]): Promise<Readiness> {
   try {
     const status = await statusOf(node);
     const groups = status.groups.filter((group) => hasMajority(group, status, cluster));
-    const without = groups.find((group) => group.leader === 0);
-    if (without !== undefined) return `group ${without.group} has no leader`;
-    const behind = groups.find((group) =>
-      group.replicas.some((replica) => replica.node === status.answeredBy && replica.serves !== true),
+    const own = groups.flatMap(({ group, replicas }) =>
+      replicas.flatMap(({ node: id, serves = false }) => (id === status.answeredBy ? [{ group, serves }] : [])),
     );
-    return behind === undefined ? "" : `its replica of group ${behind.group} has not caught up`;
+    const serving = own.filter(({ serves }) => serves).map(({ group }) => group);
+    const without = groups.find((group) => group.leader === 0);
+    if (without !== undefined) return { problem: `group ${without.group} has no leader`, serving };
+    const behind = own.find(({ serves }) => !serves);
+    return { problem: behind === undefined ? "" : `its replica of group ${behind.group} has not caught up`, serving };
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return { problem: error instanceof Error ? error.message : String(error), serving: [] };
   }
 }
 
