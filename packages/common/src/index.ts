@@ -1,5 +1,5 @@
 export { bytesText, counted, durationText } from "./amounts.ts";
-export { ByteCache } from "./byte-cache.ts";
+export { ByteCache, RecentlyUsed } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
 export * from "./errors.ts";

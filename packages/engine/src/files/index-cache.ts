@@ -1,50 +1,9 @@
-interface Kept {
-  readonly value: unknown;
-  readonly sizeBytes: number;
-}
+import { RecentlyUsed } from "@ringtide/common";
 
 /** The part of the cache for one data file or one replica. Keys of an index are devices. */
 export interface CachePart<T> {
   get(key: number | string): T | undefined;
   put(key: number | string, value: T, sizeBytes: number): void;
-}
-
-/** Entries in the order of their last use. */
-class Entries {
-  readonly #kept = new Map<string, Kept>();
-  bytes = 0;
-
-  get(key: string): unknown {
-    const kept = this.#kept.get(key);
-    if (kept === undefined) return undefined;
-    this.#kept.delete(key);
-    this.#kept.set(key, kept);
-    return kept.value;
-  }
-
-  put(key: string, kept: Kept): void {
-    this.#remove(key);
-    this.#kept.set(key, kept);
-    this.bytes += kept.sizeBytes;
-  }
-
-  /** Removes the entries that were not used for the longest time, until all take at most `maxBytes`. */
-  shrinkTo(maxBytes: number): void {
-    for (const oldest of this.#kept.keys()) {
-      if (this.bytes <= maxBytes) return;
-      this.#remove(oldest);
-    }
-  }
-
-  clear(): void {
-    this.#kept.clear();
-    this.bytes = 0;
-  }
-
-  #remove(key: string): void {
-    this.bytes -= this.#kept.get(key)?.sizeBytes ?? 0;
-    this.#kept.delete(key);
-  }
 }
 
 /** Columns may take one part in so many of the cache. */
@@ -57,8 +16,8 @@ const COLUMN_PART = 4;
  */
 export class IndexCache {
   readonly #maxBytes: number;
-  readonly #indexes = new Entries();
-  readonly #columns = new Entries();
+  readonly #indexes = new RecentlyUsed<unknown>();
+  readonly #columns = new RecentlyUsed<unknown>();
   #parts = 0;
 
   constructor(maxBytes: number) {
@@ -78,14 +37,14 @@ export class IndexCache {
     return this.#part(this.#columns);
   }
 
-  #part<T>(entries: Entries): CachePart<T> {
+  #part<T>(entries: RecentlyUsed<unknown>): CachePart<T> {
     const number = ++this.#parts;
     return {
       get: (key) => entries.get(`${number}/${key}`) as T | undefined,
       put: (key, value, sizeBytes) => {
-        entries.put(`${number}/${key}`, { value, sizeBytes });
+        entries.put(`${number}/${key}`, value, sizeBytes);
         this.#indexes.shrinkTo(this.#maxBytes);
-        this.#columns.shrinkTo(Math.min(this.#maxBytes / COLUMN_PART, this.#maxBytes - this.#indexes.bytes));
+        this.#columns.shrinkTo(Math.min(this.#maxBytes / COLUMN_PART, this.#maxBytes - this.#indexes.usedBytes));
       },
     };
   }
