@@ -32,8 +32,8 @@ class NodeFile implements DiskFile {
   #durable: Promise<FileHandle> | undefined;
   /** That handle, once it is open. */
   #durableFile: FileHandle | undefined;
-  /** The descriptor must stay open while writes use it, or they could go to another file. */
-  #durableWrites = 0;
+  /** The descriptors must stay open while writes use them, or those could go to another file. */
+  #writes = 0;
   #onWritten: (() => void) | undefined;
   #syncFailure: RingtideError | undefined;
   #closed = false;
@@ -72,7 +72,16 @@ class NodeFile implements DiskFile {
 
   async write(parts: readonly Uint8Array[], position: number): Promise<void> {
     this.#checkUsable("write");
-    await guarded("write", this.#path, () => writeAll(this.#handle, parts, position));
+    const error = await new Promise<Error | undefined>((done) => this.#writeTo(this.#handle, parts, position, done));
+    if (error !== undefined) throw diskError("write", this.#path, error);
+  }
+
+  #writeTo({ fd }: FileHandle, parts: readonly Uint8Array[], position: number, done: Written): void {
+    this.#writes++;
+    writeAll(fd, parts, position, (error) => {
+      if (--this.#writes === 0) this.#onWritten?.();
+      done(error);
+    });
   }
 
   async datasync(): Promise<void> {
@@ -104,15 +113,13 @@ class NodeFile implements DiskFile {
     });
   }
 
-  #writeThrough({ fd }: FileHandle, parts: readonly Uint8Array[], position: number, done: Written): void {
+  #writeThrough(file: FileHandle, parts: readonly Uint8Array[], position: number, done: Written): void {
     const ended = this.#observer?.(this.#path);
-    this.#durableWrites++;
-    writeAllTo(fd, parts, position, (error) => {
+    this.#writeTo(file, parts, position, (error) => {
       const failure = error && diskError("durable write", this.#path, error);
       // After DISK_FULL, a durable write may be repeated: it writes all of its bytes again, so their pages count as
       // changed again.
       if (failure !== undefined && failure.code !== "DISK_FULL") this.#syncFailure = failure;
-      if (--this.#durableWrites === 0) this.#onWritten?.();
       ended?.(failure);
       done(failure);
     });
@@ -132,32 +139,22 @@ class NodeFile implements DiskFile {
     if (this.#closed) throw new RingtideError("INTERNAL", `close of ${this.#path} after close`);
     this.#closed = true;
     await guarded("close", this.#path, async () => {
-      await this.#handle.close();
       await this.#durable?.catch(() => undefined);
-      if (this.#durableWrites > 0) await new Promise<void>((resolve) => (this.#onWritten = resolve));
+      if (this.#writes > 0) await new Promise<void>((resolve) => (this.#onWritten = resolve));
+      await this.#handle.close();
       await this.#durableFile?.close();
     });
   }
 }
 
-async function writeAll(file: FileHandle, parts: readonly Uint8Array[], position: number): Promise<void> {
-  let left = parts.filter((part) => part.length > 0);
-  let at = position;
-  while (left.length > 0) {
-    const { bytesWritten } = await file.writev(left, at);
-    at += bytesWritten;
-    left = withoutFirst(left, bytesWritten);
-  }
-}
-
 type Written = (error?: Error) => void;
 
-/** Like `writeAll`. Never throws. */
-function writeAllTo(fd: number, parts: readonly Uint8Array[], position: number, done: Written): void {
+/** Goes on after short writes. Never throws. */
+function writeAll(fd: number, parts: readonly Uint8Array[], position: number, done: Written): void {
   try {
     writev(fd, parts, position, (error, bytesWritten) => {
       const left = error === null ? withoutFirst(parts, bytesWritten) : [];
-      if (left.length > 0) writeAllTo(fd, left, position + bytesWritten, done);
+      if (left.length > 0) writeAll(fd, left, position + bytesWritten, done);
       else done(error ?? undefined);
     });
   } catch (error) {
