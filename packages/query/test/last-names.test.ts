@@ -1,4 +1,5 @@
 import { asRingtideError } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
 import { lastNamesCache } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
 import { type Column, DataType, lastRowsOf, SeriesType, typedAs, type Value, withTimesOf } from "@ringtide/tsfile";
@@ -6,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { amount } from "../../../test/support/amount.ts";
 import { Dice } from "../../../test/support/sql/dice.ts";
 import { Engines } from "./support/engines.ts";
-import { collect, TestCluster } from "./support/test-cluster.ts";
+import { collect, GROUPS, TestCluster } from "./support/test-cluster.ts";
 
 /** What nodes keep of SELECT LAST changes no answer. QUERY_TEST_SEED replays one run. */
 
@@ -166,6 +167,19 @@ it("series that are kept count against the memory of a query as those that are l
   await bytesOf(cluster);
   cluster.maxMemoryBytes = 15_000;
   await expect(cluster.rows(ALL)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+});
+
+it("a slow replica sends rows as it finds them, and does not stay silent until it has all", async () => {
+  const cluster = fleet(4500);
+  const messagesWith = async (msOfReading: number) => {
+    let nowMs = 0;
+    cluster.clock = { ...systemClock, monotonicMs: () => (nowMs += msOfReading) };
+    cluster.messages = 0;
+    expect((await cluster.rows(ALL)).rows).toHaveLength(4500);
+    return cluster.messages;
+  };
+  const quick = await messagesWith(0);
+  expect(await messagesWith(50)).toBeGreaterThanOrEqual(quick + GROUPS.length);
 });
 
 it("a result that is too large for one message has all its rows in order", async () => {

@@ -366,7 +366,7 @@ function isHeartbeat(message: Message): boolean {
  * most likely commit these too. So it may get several rounds as one, which saves it messages and syncs. If a quicker one
  * stalls, this one overtakes it, and they change places.
  */
-function isForLaggard(message: Message): boolean {
+export function isForLaggard(message: Message): boolean {
   if (message.type !== "append" || message.entries.length === 0 || portOf(message.group) === "meta") return false;
   const { acknowledged = 0, commit } = message;
   // A new leader has heard from nobody yet, and waits for all.

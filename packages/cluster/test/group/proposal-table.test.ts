@@ -78,3 +78,12 @@ it("keeps the time-out of a draft when the leadership is lost", async () => {
   expect(await passTo(10)).toEqual(["placed LEADERSHIP_LOST"]);
   expect(await passTo(100)).toEqual(["draft WRITE_TIMEOUT"]);
 });
+
+it("does not look for late proposals in each millisecond in which one is due", async () => {
+  const { counts, draft, passTo } = make();
+  for (let timeoutMs = 1; timeoutMs <= 200; timeoutMs++) draft("write", timeoutMs);
+  const told: string[] = [];
+  for (let ms = 1; ms <= 220; ms++) told.push(...(await passTo(ms)));
+  expect(told).toHaveLength(200);
+  expect(counts.timers).toBeLessThan(20);
+});

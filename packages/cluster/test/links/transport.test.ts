@@ -1,18 +1,19 @@
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
-import { nullLogger } from "@ringtide/common";
+import { META_GROUP, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { encodeMessage, RaftBatch } from "@ringtide/proto";
-import type { Message } from "@ringtide/raft";
+import { EntryKind, type Message } from "@ringtide/raft";
 import { createNet } from "@ringtide/rpc";
 import { expect, it } from "vitest";
 import { Peers } from "../../src/health/peers.ts";
 import { toWire } from "../../src/links/raft-wire.ts";
-import { Transport } from "../../src/links/transport.ts";
+import { isForLaggard, Transport } from "../../src/links/transport.ts";
 import { netOnLoopback } from "../support/net.ts";
 import { eventually } from "../support/nodes.ts";
 
 const GROUP = 16;
 const PEER = 2;
+const EMPTY = new Uint8Array(0);
 
 function acknowledgement(index: number): Uint8Array {
   const answer = { type: "appendResponse", group: GROUP, from: PEER, to: 1, term: 3, reject: false } as const;
@@ -80,4 +81,15 @@ it("ignores acknowledgements of a process that was replaced by a newer one", asy
     await listener.close(0);
     transport.close();
   }
+});
+
+it("lets entries wait only for a follower of a data group that is known to be behind the commit", () => {
+  const entries = [{ index: 10, term: 3, kind: EntryKind.EMPTY_CONTENT, session: 0, sequence: 0, payload: EMPTY }];
+  const append = { type: "append", group: GROUP, from: 1, to: PEER, term: 3, prevIndex: 9, prevTerm: 2 } as const;
+  const behind = { ...append, entries, commit: 9, acknowledged: 8 };
+  expect(isForLaggard(behind)).toBe(true);
+  expect(isForLaggard({ ...behind, acknowledged: 9 })).toBe(false);
+  expect(isForLaggard({ ...behind, acknowledged: 0 }), "a new leader has not heard it yet").toBe(false);
+  expect(isForLaggard({ ...behind, entries: [] })).toBe(false);
+  expect(isForLaggard({ ...behind, group: META_GROUP })).toBe(false);
 });
