@@ -260,7 +260,7 @@ async function rowProblems(state: LocalClusterState, writer: LoadWriter): Promis
 
 async function countRows(address: string, writer: LoadWriter) {
   const { device, textBytes, lastTime } = writer;
-  const session = await connect({ addresses: [address], requestTimeoutMs: WELL_MS });
+  const session = await connect({ addresses: [address], openTimeoutMs: WELL_MS });
   try {
     const result = await session.execute(`SELECT v, pad FROM ${device}`, { consistency: "weak" });
     const seen = new Set<number>();

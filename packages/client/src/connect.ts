@@ -14,6 +14,8 @@ export interface ConnectOptions extends NetworkOptions {
   readonly zone?: string;
   /** Name of this client in the node's lists and logs. */
   readonly clientName?: string;
+  /** How long `connect` asks again while some node neither accepts nor refuses the connection. Default: 5 s. */
+  readonly openTimeoutMs?: number;
   /** Longest wait for the answer to one attempt. Default: 10 s. */
   readonly requestTimeoutMs?: number;
   /** How long a request is repeated before it fails. Default: 30 s. */
@@ -39,6 +41,7 @@ export async function connect(options: ConnectOptions): Promise<Session> {
   try {
     await session.open(
       options.addresses.map((address) => (typeof address === "string" ? address : addressText(address))),
+      options.openTimeoutMs ?? 5000,
     );
   } catch (error) {
     await session.close();

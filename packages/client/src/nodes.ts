@@ -150,27 +150,25 @@ function outcomeUnknown(first: RingtideError, last: RingtideError): RingtideErro
 const SILENT_PAUSE_MS = 100;
 
 /**
- * Opens the session at the first node that answers. A silent node may only be busy, so it is asked again after the
- * others, until `timeoutMs` have passed.
+ * Opens the session at the first node that answers. A silent node may only be busy: while there is one, all are asked
+ * again, until `timeoutMs` have passed. Then fails with the last node's error.
  */
 export async function openFirst(pool: NodePool, clock: Clock, timeoutMs: number): Promise<OpenSessionResponse> {
   const deadline = new Deadline(clock, timeoutMs);
   let last = new RingtideError("CONFIG_INVALID_VALUE", "no address to connect to");
-  let { links } = pool;
   for (;;) {
-    const silent: NodeLink[] = [];
-    for (const link of links) {
+    let hasSilent = false;
+    for (const link of pool.links) {
       try {
         return await link.open();
       } catch (error) {
         last = asRingtideError(error);
         if (!last.spec.retryable && last.code !== "TLS_FAILED") throw last;
         pool.down(link);
-        if (last.details["isSilent"] === true) silent.push(link);
+        hasSilent ||= last.details["isSilent"] === true;
       }
     }
-    if (silent.length === 0 || deadline.isOver) throw last;
-    links = silent;
+    if (!hasSilent || deadline.isOver) throw last;
     await sleep(clock, SILENT_PAUSE_MS);
   }
 }

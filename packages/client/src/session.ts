@@ -74,10 +74,9 @@ export class Session {
   }
 
   /** Opens the session at the first node that answers. When none does, fails with the last node's error. */
-  async open(addresses: readonly string[]): Promise<void> {
-    const { clock, requestTimeoutMs } = this.#settings;
+  async open(addresses: readonly string[], timeoutMs = 0): Promise<void> {
     for (const address of addresses) this.#pool.add(address);
-    this.#welcome(await openFirst(this.#pool, clock, requestTimeoutMs));
+    this.#welcome(await openFirst(this.#pool, this.#settings.clock, timeoutMs));
   }
 
   #welcome(opened: OpenSessionResponse): void {

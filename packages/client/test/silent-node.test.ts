@@ -25,32 +25,42 @@ async function silentNode(silences: number) {
 
 it("a session opens at a node that stood still for some seconds", async () => {
   const { address, node } = await silentNode(2);
-  const session = await connect({ addresses: [address], requestTimeoutMs: 60_000 });
+  const session = await connect({ addresses: [address], openTimeoutMs: 60_000 });
   await session.close();
   expect(node.opened).toHaveLength(1);
 });
 
 it("the other nodes are asked before a silent one is asked again", async () => {
   const [silent, other] = [await silentNode(Number.POSITIVE_INFINITY), await silentNode(0)];
-  const session = await connect({ addresses: [silent.address, other.address], requestTimeoutMs: 60_000 });
+  const session = await connect({ addresses: [silent.address, other.address], openTimeoutMs: 60_000 });
   await session.close();
   expect(silent.connections()).toBeLessThanOrEqual(other.connections());
   expect(other.node.opened).toHaveLength(1);
 });
 
-it("a node that stays silent is given up after the request timeout", async () => {
+it("a node that stays silent is given up after the time for opening", async () => {
   const { address, connections } = await silentNode(Number.POSITIVE_INFINITY);
-  await expect(connect({ addresses: [address], requestTimeoutMs: 1500 })).rejects.toMatchObject({
+  const sinceMs = performance.now();
+  await expect(connect({ addresses: [address], openTimeoutMs: 1500 })).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: expect.stringContaining(`${address} did not accept a connection`) as string,
   });
+  expect(performance.now() - sinceMs).toBeGreaterThanOrEqual(1500);
   expect(connections()).toBeLessThanOrEqual(2);
+});
+
+it("a silent node does not hide the error of the last one", async () => {
+  const [silent, dead] = [await silentNode(Number.POSITIVE_INFINITY), await new FakeNode().start()];
+  await dead.stop();
+  await expect(connect({ addresses: [silent.address, dead.address], openTimeoutMs: 1500 })).rejects.toMatchObject({
+    message: expect.stringContaining(dead.address) as string,
+  });
 });
 
 it("a node that refuses the connection is given up at once", async () => {
   const dead = await new FakeNode().start();
   await dead.stop();
   // Longer than a test may take.
-  const opening = connect({ addresses: [dead.address], requestTimeoutMs: 3_600_000 });
+  const opening = connect({ addresses: [dead.address], openTimeoutMs: 3_600_000 });
   await expect(opening).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
 });

@@ -107,7 +107,8 @@ describe("a way that is cut", () => {
         expect(atMs).toBeGreaterThan(5000);
         expect(atMs).toBeLessThan(11_000);
       }
-      await expect(pair.for(pair.echo())).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
+      const silent = { code: "NET_UNREACHABLE", details: { isSilent: true } };
+      await expect(pair.for(pair.echo())).rejects.toMatchObject(silent);
       pair.world.network.heal(from, to);
       expect(await pair.for(pair.echo())).toBe("x");
     }

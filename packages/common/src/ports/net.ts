@@ -90,7 +90,7 @@ export interface ConnectOptions {
   readonly service: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly maxMessageBytes: number;
-  /** When it is over, calls fail with NET_UNREACHABLE and the detail `isSilent`: the peer may only be busy. */
+  /** After this time, calls fail with NET_UNREACHABLE and the detail `isSilent`: the peer may only be busy. */
   readonly connectTimeoutMs: number;
 }
 

@@ -227,7 +227,9 @@ async function openPinned(
   process: Process,
   options: Partial<ConnectOptions> = {},
 ): Promise<PinnedSession> {
-  const open = async () => (await cluster.connect({ addresses: [address], ...options }, process)).session;
+  // While its node is silent, the client goes on with its old session.
+  const once = { addresses: [address], openTimeoutMs: 0, ...options };
+  const open = async () => (await cluster.connect(once, process)).session;
   return new PinnedSession(await open(), { open, nowMs: () => process.clock.monotonicMs() });
 }
 
