@@ -1,7 +1,7 @@
 import type { Clock } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
-import { problemAtRest, type Readiness } from "../src/local-cluster/readiness.ts";
+import { type Readiness, waitWhileCatchingUp } from "../src/local-cluster/readiness.ts";
 
 const PATIENCE_MS = 60_000;
 
@@ -17,7 +17,7 @@ async function waitFor(readinessAt: (ms: number) => Readiness) {
       return { cancel: () => undefined };
     },
   };
-  const problem = await problemAtRest(clock, PATIENCE_MS, async () => readinessAt(nowMs));
+  const problem = await waitWhileCatchingUp(clock, PATIENCE_MS, async () => readinessAt(nowMs));
   return { problem, afterMs: nowMs };
 }
 

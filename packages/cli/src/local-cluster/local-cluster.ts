@@ -41,6 +41,7 @@ const DEFAULT_NODES = 3;
 const MAX_NODES = 100;
 const DEFAULT_REPLICAS = 3;
 const HOST = "127.0.0.1";
+/** How long a node that is not ready may be without progress. */
 export const READY_MS = 60_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;

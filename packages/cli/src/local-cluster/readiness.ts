@@ -27,7 +27,7 @@ export async function waitReady(
 ): Promise<void> {
   for (const node of nodes) {
     const { number, logFile } = node;
-    const problem = await problemAtRest(holdingClock, patienceMs, () => {
+    const problem = await waitWhileCatchingUp(holdingClock, patienceMs, () => {
       if (isNodeRunning(node)) return readinessOf(node, cluster);
       throw new RingtideError("INTERNAL", `node ${number} ended; the end of ${logFile}:\n${logTail(logFile)}`);
     });
@@ -40,10 +40,14 @@ export async function waitReady(
 }
 
 /**
- * Looks until a node is ready, or until no further replica has caught up for `patienceMs`. A node gets snapshots one
- * at a time, so the whole wait grows with the number of its groups.
+ * Looks until a node is ready, or until no further replica has caught up for `patienceMs`, and returns its last
+ * problem. A node gets snapshots one at a time, so the whole wait grows with the number of its groups.
  */
-export async function problemAtRest(clock: Clock, patienceMs: number, look: () => Promise<Readiness>): Promise<string> {
+export async function waitWhileCatchingUp(
+  clock: Clock,
+  patienceMs: number,
+  look: () => Promise<Readiness>,
+): Promise<string> {
   const caughtUp = new Set<string>();
   let deadline = new Deadline(clock, patienceMs);
   for (;;) {
