@@ -42,7 +42,7 @@ async function leader() {
   return { raft, during, settle };
 }
 
-it("a leader that is replaced in the turn of a commit tells that write as a success, and later ones as open", async () => {
+it("a leader that is replaced in the turn of a commit tells that write as a success, and later ones as unknown", async () => {
   const { raft, during, settle } = await leader();
   const outcomes = Promise.allSettled([raft.propose(WRITE, 10_000), raft.propose(WRITE, 10_000)]);
   await settle();

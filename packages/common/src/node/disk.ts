@@ -32,7 +32,7 @@ class NodeFile implements DiskFile {
   #durable: Promise<FileHandle> | undefined;
   /** That handle, once it is open. */
   #durableFile: FileHandle | undefined;
-  /** The descriptors must stay open while writes use them, or those could go to another file. */
+  /** The descriptors must stay open while writes use them, or the writes could go to another file. */
   #writes = 0;
   #onWritten: (() => void) | undefined;
   #syncFailure: RingtideError | undefined;
