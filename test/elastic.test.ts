@@ -100,6 +100,7 @@ it("keeps every row once, and answers, while nodes join, die, leave and restart"
   const addresses = rpcAddresses(state);
   const session = await connect({ addresses });
   await writeStill(session);
+  await caughtUp(addresses);
   const writers = Array.from({ length: WRITERS }, (_, i) => new Writer(`root.elastic${i}.d`, addresses));
   for (const writer of writers) await writer.start();
   await eventually("rows are there", 20_000, async () => writers.every(({ acknowledged }) => acknowledged.size > 0));

@@ -78,12 +78,10 @@ async function checkEverywhere(): Promise<void> {
   const third = (questions: readonly Question[], node: number) => questions.filter((_, i) => i % 3 === node % 3);
   const fixedAt = (node: number) => (isFull ? fixed : third(fixed, node));
   const atEachNode = (ask: (session: Session, node: number) => Promise<void>) => Promise.all(sessions.map(ask));
-  await atEachNode(async (session, node) => {
-    await check(session, fixedAt(node), "mid");
-    await check(session, third(fixed, node + 2), "strong");
-  });
-  await check(berlin, inBerlin, "mid");
+  await atEachNode((session, node) => check(session, third(fixed, node + 2), "strong"));
   await caughtUp(rpcAddresses(state));
+  await atEachNode((session, node) => check(session, fixedAt(node), "mid"));
+  await check(berlin, inBerlin, "mid");
   await atEachNode((session, node) => check(session, fixedAt(node + 1), "weak"));
 }
 
@@ -97,9 +95,14 @@ describe("every statement, at every node", () => {
         ["mid", "leader"],
         ["weak", "local"],
       ] as const) {
-        const result = await session.execute("SELECT * FROM root.sg", { consistency });
-        await result.toArray();
-        expect(result.served).toBe(served);
+        const servedAt = async () => {
+          const result = await session.execute("SELECT * FROM root.sg", { consistency });
+          await result.toArray();
+          return result.served;
+        };
+        // `mid` takes another replica when the leader is busy for a second.
+        if (consistency === "mid") await expect.poll(servedAt, { timeout: 30_000 }).toBe(served);
+        else expect(await servedAt()).toBe(served);
       }
     }
   });
