@@ -11,6 +11,8 @@ const loadedFirst = pathToFileURL(join(import.meta.dirname, "test/support/bundle
 
 /** More than there are processors: most tests wait for elections, timers and disks of real nodes. */
 const maxWorkers = 2 * availableParallelism();
+/** Fewer, because each of these files runs several nodes, and nodes that starve miss their time limits. */
+const maxClusters = Math.ceil(1.5 * availableParallelism());
 
 /**
  * Unit tests are beside their packages; integration tests start real processes; the simulator takes all cores, so it waits
@@ -38,7 +40,8 @@ export default defineConfig({
           include: ["test/**/*.test.ts"],
           exclude: ["test/simulator.test.ts"],
           isolate: false,
-          maxWorkers,
+          maxWorkers: maxClusters,
+          sequence: { groupOrder: 1 }, // vitest runs projects together only when they have as many workers
           testTimeout: 180_000,
           hookTimeout: 120_000,
         },
