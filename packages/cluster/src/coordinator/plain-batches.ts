@@ -34,7 +34,6 @@ const HEAD_BYTES = 256;
 export class PlainBatches {
   readonly #parts: PlainBatchesParts;
   readonly #open = new Map<GroupNumber, Batch>();
-  #underWay = 0;
 
   constructor(parts: PlainBatchesParts) {
     this.#parts = parts;
@@ -47,7 +46,7 @@ export class PlainBatches {
     const maxBytes = Math.min(MAX_PLAIN_BYTES, this.#parts.options.maxEntryBytes) - HEAD_BYTES;
     let batch = this.#open.get(group);
     if (batch === undefined || batch.epoch !== epoch || batch.sizeBytes + sizeBytes > maxBytes) {
-      if (this.#open.size === 0) this.#sendSoon();
+      if (this.#open.size === 0) this.#parts.clock.endOfTurn(() => this.#sendAll());
       if (batch !== undefined) this.#send(group, batch);
       batch = { epoch, inserts: [], answers: [], sizeBytes: 0 };
       this.#open.set(group, batch);
@@ -57,30 +56,22 @@ export class PlainBatches {
     batch.sizeBytes += sizeBytes;
   }
 
-  /** An idle node sends after the present message. A busy one first reads what other connections have brought. */
-  #sendSoon(): void {
-    const sendAll = () => {
-      const open = [...this.#open];
-      this.#open.clear();
-      for (const [group, batch] of open) this.#send(group, batch);
-    };
-    if (this.#underWay === 0) void Promise.resolve().then(sendAll);
-    else this.#parts.clock.endOfTurn(sendAll);
+  #sendAll(): void {
+    const open = [...this.#open];
+    this.#open.clear();
+    for (const [group, batch] of open) this.#send(group, batch);
   }
 
   #send(group: GroupNumber, { epoch, inserts, answers }: Batch): void {
     const { coordinator } = this.#parts;
     const deadline = coordinator.writeDeadline();
     const payload = encodeCommand(undefined, { kind: "insertPlain", inserts }, epoch);
-    this.#underWay++;
     coordinator.writeOnce(group, payload, deadline).then(
       ({ declined }: Applied) => {
-        this.#underWay--;
         const missed = new Set(declined);
         for (const [i, answer] of answers.entries()) answer(missed.has(i) ? { error: undefined, deadline } : undefined);
       },
       (error: unknown) => {
-        this.#underWay--;
         for (const answer of answers) answer({ error: asRingtideError(error), deadline });
       },
     );
