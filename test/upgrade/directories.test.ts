@@ -1,3 +1,4 @@
+import { readFileSync, rmSync } from "node:fs";
 import { type LocalClusterState, startCluster, stopCluster } from "@ringtide/cli";
 import { type Session, tabletFromArrays } from "@ringtide/client";
 import { describe, it } from "vitest";
@@ -65,6 +66,14 @@ function withNewRows(answers: readonly Answer[]): Answer[] {
     return GROWING.includes(device) ? grown(answer, device) : answer;
   });
 }
+
+it.for(all)("a copy of $name has none of the ports with which it was made", (released, { expect, onTestFinished }) => {
+  const directory = copyOf(released, ports);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
+  const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
+  expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
+});
 
 describe.concurrent("the data directory", () => {
   it.for(all.map((released, i) => ({ ...released, ports: ports.slice(i * MAX_NODES, (i + 1) * MAX_NODES) })))(

@@ -41,7 +41,7 @@ export function copyOf({ archive }: ReleasedDirectory, ports: readonly NodePorts
   unpackDirectory(archive, directory);
   const state = readJson<LocalClusterState>(`${directory}/cluster.json`);
   const nodes = state.nodes.map((node, i) => {
-    const { rpc, meta, data } = ports[i] as NodePorts;
+    const { rpc, meta, data, iotdb, sync } = ports[i] as NodePorts;
     const home = `${directory}/node-${node.number}`;
     return {
       ...node,
@@ -51,6 +51,8 @@ export function copyOf({ archive }: ReleasedDirectory, ports: readonly NodePorts
       rpc: `127.0.0.1:${rpc}`,
       meta: `127.0.0.1:${meta}`,
       data: `127.0.0.1:${data}`,
+      ...(node.iotdb !== undefined && { iotdb: `127.0.0.1:${iotdb}` }),
+      ...(node.sync !== undefined && { sync: `127.0.0.1:${sync}` }),
     };
   });
   writeJson(`${directory}/cluster.json`, { ...state, directory, nodes });
