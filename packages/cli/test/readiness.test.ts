@@ -1,7 +1,7 @@
 import type { Clock } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
-import { type Readiness, waitWhileCatchingUp } from "../src/local-cluster/readiness.ts";
+import { hasCaughtUp, type Readiness, waitWhileCatchingUp } from "../src/local-cluster/readiness.ts";
 
 const PATIENCE_MS = 60_000;
 
@@ -25,18 +25,28 @@ const groups = (count: number) => Array.from({ length: count }, (_, i) => `data(
 
 it("waits for a node as long as its replicas catch up one after the other", async () => {
   const waited = await waitFor((ms) => {
-    const serving = groups(Math.floor(ms / 50_000));
-    return { problem: serving.length < 12 ? "behind" : "", serving };
+    const caughtUp = groups(Math.floor(ms / 50_000));
+    return { problem: caughtUp.length < 12 ? "behind" : "", caughtUp };
   });
   expect(waited).toEqual({ problem: "", afterMs: 600_000 });
 });
 
 it("gives up when no further replica has caught up for a while", async () => {
-  const waited = await waitFor((ms) => ({ problem: "behind", serving: groups(ms < 10_000 ? 1 : 2) }));
+  const waited = await waitFor((ms) => ({ problem: "behind", caughtUp: groups(ms < 10_000 ? 1 : 2) }));
   expect(waited).toEqual({ problem: "behind", afterMs: 10_000 + PATIENCE_MS });
 });
 
 it("does not take it for progress when a node answers only now and then", async () => {
-  const waited = await waitFor((ms) => ({ problem: "behind", serving: groups(ms % 200 === 0 ? 3 : 0) }));
+  const waited = await waitFor((ms) => ({ problem: "behind", caughtUp: groups(ms % 200 === 0 ? 3 : 0) }));
   expect(waited).toEqual({ problem: "behind", afterMs: PATIENCE_MS });
+});
+
+it("does not count a replica as caught up while it needs a snapshot, even if it serves", () => {
+  const leading = { node: 2, alive: true, serves: true, firstIndex: 100, lastIndex: 120 };
+  const has = (serves: boolean, lastIndex: number, leader = 2) =>
+    hasCaughtUp(
+      { group: "data(1,0)", leader, term: 1, replicas: [{ node: 1, alive: true, serves, lastIndex }, leading] },
+      1,
+    );
+  expect([has(true, 99), has(true, 98), has(false, 120), has(true, 120, 0)]).toEqual([true, false, false, false]);
 });

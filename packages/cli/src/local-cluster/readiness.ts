@@ -13,7 +13,7 @@ export interface Readiness {
   /** Empty when it is ready. */
   readonly problem: string;
   /** The groups whose replica on this node has caught up. */
-  readonly serving: readonly string[];
+  readonly caughtUp: readonly string[];
 }
 
 /**
@@ -48,12 +48,12 @@ export async function waitWhileCatchingUp(
   patienceMs: number,
   look: () => Promise<Readiness>,
 ): Promise<string> {
-  const caughtUp = new Set<string>();
+  const seen = new Set<string>();
   let deadline = new Deadline(clock, patienceMs);
   for (;;) {
-    const { problem, serving } = await look();
-    if (serving.some((group) => !caughtUp.has(group))) deadline = new Deadline(clock, patienceMs);
-    for (const group of serving) caughtUp.add(group);
+    const { problem, caughtUp } = await look();
+    if (caughtUp.some((group) => !seen.has(group))) deadline = new Deadline(clock, patienceMs);
+    for (const group of caughtUp) seen.add(group);
     if (problem === "" || deadline.isOver) return problem;
     await sleep(clock, POLL_MS);
   }
@@ -63,17 +63,23 @@ async function readinessOf(node: LocalNode, cluster: readonly LocalNode[]): Prom
   try {
     const status = await statusOf(node);
     const groups = status.groups.filter((group) => hasMajority(group, status, cluster));
-    const own = groups.flatMap(({ group, replicas }) =>
-      replicas.flatMap(({ node: id, serves = false }) => (id === status.answeredBy ? [{ group, serves }] : [])),
-    );
-    const serving = own.filter(({ serves }) => serves).map(({ group }) => group);
+    const caughtUp = groups.filter((group) => hasCaughtUp(group, status.answeredBy)).map(({ group }) => group);
     const without = groups.find((group) => group.leader === 0);
-    if (without !== undefined) return { problem: `group ${without.group} has no leader`, serving };
-    const behind = own.find(({ serves }) => !serves);
-    return { problem: behind === undefined ? "" : `its replica of group ${behind.group} has not caught up`, serving };
+    if (without !== undefined) return { problem: `group ${without.group} has no leader`, caughtUp };
+    const behind = groups.find((group) =>
+      group.replicas.some((replica) => replica.node === status.answeredBy && replica.serves !== true),
+    );
+    return { problem: behind === undefined ? "" : `its replica of group ${behind.group} has not caught up`, caughtUp };
   } catch (error) {
-    return { problem: error instanceof Error ? error.message : String(error), serving: [] };
+    return { problem: error instanceof Error ? error.message : String(error), caughtUp: [] };
   }
+}
+
+/** A replica that has what it acknowledged may serve while it still waits for a snapshot. */
+export function hasCaughtUp({ leader, replicas }: StatusReport["groups"][number], node: number): boolean {
+  const { serves = false, lastIndex = 0 } = replicas.find((replica) => replica.node === node) ?? {};
+  const firstIndex = replicas.find((replica) => replica.node === leader)?.firstIndex;
+  return serves && firstIndex !== undefined && lastIndex + 1 >= firstIndex;
 }
 
 /**
