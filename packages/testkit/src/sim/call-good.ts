@@ -1,9 +1,11 @@
-import { replicaIn, stateDifference } from "@ringtide/cluster";
-import type { NodeId } from "@ringtide/common";
+import { type NodeStatus, replicaIn, stateDifference } from "@ringtide/cluster";
+import type { GroupNumber, NodeId } from "@ringtide/common";
 import type { DifferenceCheck } from "./checks/difference-check.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 
 const LOOK_MS = 10_000;
+
+type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
 /**
  * Does what a person has to do when two replicas differ and the third one waits for the state of one of them: says which node
@@ -19,13 +21,11 @@ export function callGood(cluster: SimCluster, differences: DifferenceCheck, say:
     const { group } = open;
     const nodes = found.metaState.membersOf(group);
     const statuses = await found.clusterStatus();
-    const appliedAt = (id: NodeId) => replicaIn(statuses.get(id), group)?.appliedIndex ?? 0;
-    // One that is far behind has no state to give.
-    const [from] = nodes.filter((id) => !differences.carries(id)).sort((a, b) => appliedAt(b) - appliedAt(a));
-    if (stateDifference(statuses, group, nodes)?.hasMajority !== false || from === undefined) return;
-    say(`node ${from} is called good, because nobody else can tell`);
+    const order = orderFor(statuses, group, nodes, (id) => !differences.carries(id));
+    if (order === undefined) return;
+    say(`node ${order.from} is called good, because nobody else can tell`);
     differences.decide(group);
-    await found.jobs.begin({ kind: "partial", nodes, groups: [group], from });
+    await found.jobs.begin({ ...order, groups: [group] });
   };
   const next = () =>
     owner.after(LOOK_MS, "a person looks", () => {
@@ -37,4 +37,21 @@ export function callGood(cluster: SimCluster, differences: DifferenceCheck, say:
   return () => {
     isOver = true;
   };
+}
+
+/** The repair that a person has to order. Undefined while the nodes can help themselves. */
+function orderFor(statuses: Statuses, group: GroupNumber, nodes: readonly NodeId[], isRight: (id: NodeId) => boolean) {
+  const replicaOf = (id: NodeId) => replicaIn(statuses.get(id), group);
+  // One that is far behind has no state to give.
+  const furthestFirst = nodes.toSorted((a, b) => (replicaOf(b)?.appliedIndex ?? 0) - (replicaOf(a)?.appliedIndex ?? 0));
+  const [right, ...otherRight] = furthestFirst.filter(isRight);
+  const [from = 0] = furthestFirst;
+  if (right === undefined) return undefined;
+  const difference = stateDifference(statuses, group, nodes);
+  if (difference?.hasMajority === false) return { kind: "partial", nodes, from: right } as const;
+  // The difference has spread, and the last right replica has no checkpoint in common with the others any more.
+  const needsSnapshot =
+    (replicaOf(right)?.lastIndex ?? Number.POSITIVE_INFINITY) + 1 < (replicaOf(from)?.firstIndex ?? 0);
+  const isLeftBehind = difference === undefined && otherRight.length === 0 && nodes.length > 2 && needsSnapshot;
+  return isLeftBehind ? ({ kind: "full", nodes: [right], from } as const) : undefined;
 }
