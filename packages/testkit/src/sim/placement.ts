@@ -8,10 +8,25 @@ function runningIn({ nodes }: SimCluster): readonly Running[] {
 }
 
 /** True when no running node knows of a group that moves, or of a node that leaves. */
-export function hasNoMoves(cluster: SimCluster): boolean {
+function hasNoMoves(cluster: SimCluster): boolean {
   return runningIn(cluster).every(
     ({ metaState: { plan, table } }) =>
       table.groups.every(({ wanted }) => wanted === undefined) && plan.nodes.every(({ isLeaving }) => !isLeaving),
+  );
+}
+
+/**
+ * True when all nodes run, and know of each other, of no other member, and of no move. A node that has just started
+ * knows of no move either: it still has the plan of its checkpoint.
+ */
+export function hasSettledMembers(cluster: SimCluster): boolean {
+  const running = runningIn(cluster);
+  const ids = running.map(({ self }) => self);
+  const membersAt = ({ metaState }: Running) => metaState.plan.nodes.map(({ id }) => id);
+  return (
+    running.length === cluster.nodes.length &&
+    running.every((node) => areSame(membersAt(node), ids)) &&
+    hasNoMoves(cluster)
   );
 }
 

@@ -1,5 +1,5 @@
 import { knows, type NodeId } from "@ringtide/common";
-import { hasNoMoves } from "../placement.ts";
+import { hasSettledMembers } from "../placement.ts";
 import type { SimNode } from "../sim-node.ts";
 import { canSpareCopies, type Scene, type StartFault, spareNode, startAgain, upNodes } from "./fault.ts";
 
@@ -91,7 +91,7 @@ export const lostDisk: StartFault = (scene) => {
   if (node === undefined) return undefined;
   say(`${node.name} has lost its disk, and is replaced`);
   node.kill();
-  damaged.set(node, { mend: () => undefined, isGone: () => hasNoMoves(cluster) });
+  damaged.set(node, { mend: () => undefined, isGone: () => hasSettledMembers(cluster) });
   scene.join(node, { replace: true });
   return AT_ONCE;
 };
