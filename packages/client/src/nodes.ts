@@ -10,6 +10,7 @@ import {
   type Net,
   parseAddress,
   type Random,
+  RecentlyUsed,
   RingtideError,
   randomBelow,
   sleep,
@@ -238,29 +239,20 @@ export class NodePool {
 /** The node that leads each device's group, as far as known. Keeps the `limit` devices that were used last. */
 export class LeaderHints {
   readonly #limit: number;
-  readonly #addressOf = new Map<string, string>();
+  /** Each device has the size 1. */
+  readonly #addressOf = new RecentlyUsed<string>();
 
   constructor(limit: number) {
     this.#limit = limit;
   }
 
   get(device: string): string | undefined {
-    const address = this.#addressOf.get(device);
-    if (address === undefined) return undefined;
-    // A map iterates in the order of insertion: the device just used moves to the end.
-    this.#addressOf.delete(device);
-    this.#addressOf.set(device, address);
-    return address;
+    return this.#addressOf.get(device);
   }
 
   set(device: string, address: string): void {
-    this.#addressOf.delete(device);
-    this.#addressOf.set(device, address);
-    if (this.#addressOf.size <= this.#limit) return;
-    for (const oldest of this.#addressOf.keys()) {
-      this.#addressOf.delete(oldest);
-      break;
-    }
+    this.#addressOf.put(device, address, 1);
+    this.#addressOf.shrinkTo(this.#limit);
   }
 
   forget(device: string): void {
