@@ -99,11 +99,11 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
       socket?.destroy();
       reject(error);
     };
-    const fail = (why: string): void => give(new RingtideError("NET_UNREACHABLE", `${peer} ${why}`));
-    const timer = new PatientTimer(timeoutMs, () => {
-      const text = `${peer} did not accept a connection within ${msText(timeoutMs)}`;
-      give(new RingtideError("NET_UNREACHABLE", text, { details: { isSilent: true } }));
-    });
+    const fail = (why: string, details = {}): void =>
+      give(new RingtideError("NET_UNREACHABLE", `${peer} ${why}`, { details }));
+    const timer = new PatientTimer(timeoutMs, () =>
+      fail(`did not accept a connection within ${msText(timeoutMs)}`, { isSilent: true }),
+    );
     const begin = (): void => {
       session = openSession(peer, socket);
       // When the session is open, these events no longer matter here: each call notices them itself.
