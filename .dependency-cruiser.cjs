@@ -47,7 +47,11 @@ module.exports = {
       from: { path: "^packages/([^/]+)/" },
       to: {
         path: "^packages/[^/]+/src/",
-        pathNot: ["^packages/$1/", "^packages/[^/]+/src/(node/|conformance/)?(index|main)[.]ts$"],
+        pathNot: [
+          "^packages/$1/",
+          "^packages/[^/]+/src/(node/|conformance/|testing/)?(index|main)[.]ts$",
+          "^packages/testkit/src/sql-model/",
+        ],
       },
     },
     {

@@ -3,8 +3,9 @@ import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { destroyCluster, type LocalClusterState, startCluster } from "@ringtide/cli";
 import type { ExportsReport } from "@ringtide/proto";
+import { eventually } from "@ringtide/testkit/testing";
 import { readersPython } from "../test/robustness/support/table-readers.ts";
-import { eventually, rpcAddresses } from "../test/support/cluster.ts";
+import { rpcAddresses } from "../test/support/cluster.ts";
 import { ExportPrograms } from "../test/support/export/programs.ts";
 import type { Script } from "../test/support/scripts.ts";
 import { percentile, printTable, round } from "./support/figures.ts";
@@ -34,11 +35,9 @@ const mostMb = (script: Script) =>
 async function startBoth(programs: ExportPrograms, { directory }: LocalClusterState) {
   const collector = programs.collector(0, "--data_dirs", directory);
   const tool = programs.tool(1, { commit_interval_ms: String(INTERVAL_MS) });
-  await eventually(
-    "both run",
-    PATIENCE_MS,
-    async () => collector.out.includes("collecting") && tool.out.includes("works on"),
-  );
+  await eventually("both run", async () => collector.out.includes("collecting") && tool.out.includes("works on"), {
+    limitMs: PATIENCE_MS,
+  });
   return { collector, tool };
 }
 
@@ -53,10 +52,14 @@ async function fullExport(programs: ExportPrograms, state: LocalClusterState, la
   const { collector, tool } = await startBoth(programs, state);
   const before = cpuSeconds(pidOf(tool));
   await order(programs, "create", "-t", "root", "-m", "0", "-d", lake);
-  await eventually("the export ends", PATIENCE_MS, async () => {
-    await new Promise((wake) => setTimeout(wake, 2000));
-    return (JSON.parse(await order(programs, "status", "--json")) as ExportsReport).tasks.length === 0;
-  });
+  await eventually(
+    "the export ends",
+    async () => {
+      await new Promise((wake) => setTimeout(wake, 2000));
+      return (JSON.parse(await order(programs, "status", "--json")) as ExportsReport).tasks.length === 0;
+    },
+    { limitMs: PATIENCE_MS },
+  );
   const used = { seconds: cpuSeconds(pidOf(tool)) - before, toolMb: mostMb(tool), collectorMb: mostMb(collector) };
   for (const { child } of [collector, tool]) child.kill("SIGTERM");
   await Promise.all([collector.finished(), tool.finished()]);
@@ -80,10 +83,14 @@ async function besideIngest(programs: ExportPrograms, state: LocalClusterState, 
   for (let turn = 0; turn < Number(args.turns); turn++) {
     const without = await measured();
     await order(programs, ...follow);
-    await eventually("the tables have caught up", PATIENCE_MS, async () => {
-      const [task] = (JSON.parse(await order(programs, "status", "--json")) as ExportsReport).tasks;
-      return task?.subtasks.every(({ lagSeconds = Infinity }) => lagSeconds * 1000 <= INTERVAL_MS) === true;
-    });
+    await eventually(
+      "the tables have caught up",
+      async () => {
+        const [task] = (JSON.parse(await order(programs, "status", "--json")) as ExportsReport).tasks;
+        return task?.subtasks.every(({ lagSeconds = Infinity }) => lagSeconds * 1000 <= INTERVAL_MS) === true;
+      },
+      { limitMs: PATIENCE_MS },
+    );
     const beside = await measured();
     await order(programs, "delete", "-t", "root");
     for (const figure of ["cpu", "p99"] as const) shares[figure].push(beside[figure] / without[figure]);

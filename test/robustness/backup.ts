@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { addNode, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
+import { eventually } from "@ringtide/testkit/testing";
 import { acknowledgedBy, compareWithWriters, restoreCluster, succeeded } from "../support/backups.ts";
-import { endTestCluster, eventually, rpcAddresses, startTestCluster } from "../support/cluster.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../support/cluster.ts";
 import { runScript, Script } from "../support/scripts.ts";
 import { Writer } from "../support/writers.ts";
 import { endNow } from "./changing-cluster.ts";
@@ -186,7 +187,9 @@ async function backUp(site: Site): Promise<readonly number[]> {
 
 async function run(site: Site, kills: number): Promise<void> {
   for (const writer of site.writers) await writer.start();
-  await eventually("rows are written", 60_000, async () => acknowledgedBy(site.writers).every((rows) => rows > 0));
+  await eventually("rows are written", async () => acknowledgedBy(site.writers).every((rows) => rows > 0), {
+    limitMs: 60_000,
+  });
   await backUp(site);
   await killAll(site, kills);
   const before = await backUp(site);

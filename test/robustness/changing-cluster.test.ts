@@ -1,5 +1,5 @@
+import { isFull } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { isFull } from "../support/amount.ts";
 import { CASES, type CaseName, changeWithKill } from "./changing-cluster.ts";
 
 const ALL = Object.keys(CASES) as CaseName[];

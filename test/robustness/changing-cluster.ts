@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { addNode, addressOf, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
 import { connect, type DoctorReport, type HoldersReport, type MovesReport, operate } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
-import { caughtUp, endTestCluster, eventually, rpcAddresses, startTestCluster, statusOf } from "../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../support/cluster.ts";
 import { mustHold, numberOf, readArguments, runCommand, wordOf } from "./support/arguments.ts";
 import { atExit } from "./support/at-exit.ts";
 import { Load, type LoadWriter, pause, textAt, valueAt } from "./support/load.ts";
@@ -84,10 +85,14 @@ class Watch {
 
   /** Waits until a node is receiving the files of a replica. */
   async receiving(): Promise<void> {
-    await eventually("a replica gets files", MOMENT_MS, async () => {
-      const { moves } = await operate<MovesReport>(addressOf(this.#first), { do: "moves" });
-      return moves.some(({ replicas }) => replicas.some(({ state }) => state === "files"));
-    });
+    await eventually(
+      "a replica gets files",
+      async () => {
+        const { moves } = await operate<MovesReport>(addressOf(this.#first), { do: "moves" });
+        return moves.some(({ replicas }) => replicas.some(({ state }) => state === "files"));
+      },
+      { limitMs: MOMENT_MS },
+    );
   }
 
   /** The node that leads a group which fits, and the name of the group. */
@@ -164,7 +169,9 @@ export async function changeWithKill(name: CaseName, seed: number): Promise<Chan
   try {
     const addresses = rpcAddresses(state);
     const fill = await Load.start({ addresses, ...FILL });
-    await eventually("the cluster has data", MOMENT_MS, () => Promise.resolve(fill.acknowledgedRows >= FILL_ROWS));
+    await eventually("the cluster has data", () => Promise.resolve(fill.acknowledgedRows >= FILL_ROWS), {
+      limitMs: MOMENT_MS,
+    });
     await fill.stop();
     if (one.change === "leave") state = await addNode(directory);
     const load = await Load.start({ addresses, ...LOAD });
@@ -225,10 +232,14 @@ async function problemsOf(state: LocalClusterState, loads: readonly Load[]): Pro
   for (const { number, pid } of state.nodes)
     if (!isRunning(pid)) problems.push(`the launcher does not know the process of node ${number}`);
   let found: DoctorReport["problems"] = [];
-  await eventually("nodetool doctor finds nothing", WELL_MS, async () => {
-    found = (await operate<DoctorReport>(addressOf(addresses[0] ?? ""), { do: "doctor" })).problems;
-    return found.length === 0;
-  }).catch(() => problems.push(...found.map(({ problem, text }) => `doctor: ${problem}: ${text}`)));
+  await eventually(
+    "nodetool doctor finds nothing",
+    async () => {
+      found = (await operate<DoctorReport>(addressOf(addresses[0] ?? ""), { do: "doctor" })).problems;
+      return found.length === 0;
+    },
+    { limitMs: WELL_MS },
+  ).catch(() => problems.push(...found.map(({ problem, text }) => `doctor: ${problem}: ${text}`)));
   return problems;
 }
 

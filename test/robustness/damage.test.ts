@@ -1,5 +1,5 @@
+import { isFull } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { isFull } from "../support/amount.ts";
 import { DAMAGES, type Damage, damageRun } from "./support/damage-run.ts";
 
 /** Other tests have damaged files, and copies whose age tells. A replica that differs is found within a minute. */

@@ -2,7 +2,8 @@ import { addNode, killNode, type LocalClusterState, restartNode } from "@ringtid
 import { connect, type Session } from "@ringtide/client";
 import type { ExportsReport } from "@ringtide/proto";
 import { SeededRandom } from "@ringtide/testkit";
-import { caughtUp, endTestCluster, eventually, rpcAddresses, startTestCluster } from "../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../support/cluster.ts";
 import { ExportPrograms } from "../support/export/programs.ts";
 import type { Script } from "../support/scripts.ts";
 import { endNow } from "./changing-cluster.ts";
@@ -146,12 +147,16 @@ async function run(site: Site, destination: Destination, faults: number, random:
   await writeUnderFaults(site, faults, session, random);
   await caughtUp(rpcAddresses(site.state));
   const writtenMs = performance.now();
-  await eventually("the table has everything", PATIENCE_MS, async () => {
-    const quietSeconds = (performance.now() - writtenMs) / 1000;
-    const subtasks = (await site.status())?.subtasks ?? [];
-    // The status may be some seconds old.
-    return subtasks.length > 0 && subtasks.every(({ lagSeconds = quietSeconds }) => lagSeconds < quietSeconds - 20);
-  });
+  await eventually(
+    "the table has everything",
+    async () => {
+      const quietSeconds = (performance.now() - writtenMs) / 1000;
+      const subtasks = (await site.status())?.subtasks ?? [];
+      // The status may be some seconds old.
+      return subtasks.length > 0 && subtasks.every(({ lagSeconds = quietSeconds }) => lagSeconds < quietSeconds - 20);
+    },
+    { limitMs: PATIENCE_MS },
+  );
   await site.programs.end();
   const table = await readTable(await download(destination, TABLE, `${site.state.directory}/copy`), "--versions");
   requireSeries(table, await seriesOf(session));

@@ -1,12 +1,11 @@
 import { CATALOGUE, type Occasion } from "@ringtide/testkit";
+import { isFull, isFull as isFullRun } from "@ringtide/testkit/testing";
 import { afterAll, describe, expect, it } from "vitest";
-import { isFull as isFullRun } from "../support/amount.ts";
 import { type Kill, killDuringFormation, killUnderLoad, type RunResult, type Target } from "./support/kills.ts";
 import { killInRepairs } from "./support/repair-kills.ts";
 import { killInSnapshots } from "./support/snapshot-kills.ts";
 
 /** The whole catalogue takes several minutes. Without it, the pattern in FAILPOINTS or a selection decides. */
-const isFull = process.env["ROBUSTNESS"] === "full";
 const pattern = process.env["FAILPOINTS"];
 const isLong = isFull || isFullRun || pattern !== undefined;
 const FULL_MS = 30 * 60_000;

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server, Socket } from "node:net";
 import { connect } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { eventually } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { Cluster } from "./support/cluster.ts";
 import { Load } from "./support/load.ts";
@@ -62,11 +62,14 @@ describe("the checks of the harness", () => {
     await node.kill();
     await expect(read()).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
     await cluster.restart(node);
-    await eventually("the session is back at its node", 30_000, () =>
-      read().then(
-        () => true,
-        () => false,
-      ),
+    await eventually(
+      "the session is back at its node",
+      () =>
+        read().then(
+          () => true,
+          () => false,
+        ),
+      { limitMs: 30_000 },
     );
     await session.close();
   });
@@ -118,7 +121,7 @@ describe("the relays", () => {
   }
 
   const arrives = (end: End, text: string) =>
-    eventually(`'${text}' arrives, not '${end.text}'`, 10_000, () => Promise.resolve(end.text === text));
+    eventually(`'${text}' arrives, not '${end.text}'`, () => Promise.resolve(end.text === text), { limitMs: 10_000 });
 
   it("cut one direction and leave the other; what was held back comes in order", async () => {
     const { near, far } = await connectThrough();
@@ -148,7 +151,7 @@ describe("the relays", () => {
   it("end the connections between two nodes", async () => {
     const { near, far } = await connectThrough();
     network.reset(2, 1);
-    await eventually("both ends are closed", 10_000, () => Promise.resolve(near.isClosed && far.isClosed));
+    await eventually("both ends are closed", () => Promise.resolve(near.isClosed && far.isClosed), { limitMs: 10_000 });
   });
 });
 

@@ -1,8 +1,8 @@
 import { killNode, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { amount } from "../support/amount.ts";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../support/cluster.ts";
 
 const KILLS = amount(2, 50);

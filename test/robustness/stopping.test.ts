@@ -1,6 +1,6 @@
 import { connect } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
-import { eventually } from "../support/cluster.ts";
 import { Cluster } from "./support/cluster.ts";
 
 let cluster: Cluster | undefined;
@@ -14,10 +14,14 @@ async function hangingNode(settings: Readonly<Record<string, string>> = {}) {
   await session.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
   await node.order({ hang: ["log.segment.sync"] });
   const write = session.execute("INSERT INTO root.a.d(time, s) VALUES (2, 2)").catch(() => undefined);
-  await eventually("the write hangs", 10_000, async () => {
-    const [status] = (await cluster?.status())?.nodes ?? [];
-    return (status?.oldestPendingSyncMs ?? 0) > 0;
-  });
+  await eventually(
+    "the write hangs",
+    async () => {
+      const [status] = (await cluster?.status())?.nodes ?? [];
+      return (status?.oldestPendingSyncMs ?? 0) > 0;
+    },
+    { limitMs: 10_000 },
+  );
   const end = async () => {
     const ending = await node.ended;
     await write;
@@ -30,7 +34,9 @@ async function hangingNode(settings: Readonly<Record<string, string>> = {}) {
 it("a second SIGTERM ends a node that does not come to a clean stop, and nothing acknowledged is lost", async () => {
   const { node, end } = await hangingNode();
   process.kill(node.pid, "SIGTERM");
-  await eventually("it is stopping", 10_000, () => Promise.resolve(node.logTail().includes('"message":"stopping"')));
+  await eventually("it is stopping", () => Promise.resolve(node.logTail().includes('"message":"stopping"')), {
+    limitMs: 10_000,
+  });
   // A second signal right after the first one counts as the same request, so repeat it.
   const again = setInterval(() => node.isRunning && process.kill(node.pid, "SIGTERM"), 200);
   const ending = await end().finally(() => clearInterval(again));

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addressOf, destroyCluster, type LocalClusterState, startCluster } from "@ringtide/cli";
 import { fetchRing, fetchStatus, type StatusReport } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { portsFor } from "./ports.ts";
 
 interface TestClusterOptions {
@@ -48,44 +49,45 @@ export async function statusOf(addresses: readonly string[]): Promise<StatusRepo
   throw last;
 }
 
-/** Polls until `holds` returns true. Fails with the text `what` after the time limit. */
-export async function eventually(what: string, timeoutMs: number, holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    if (await holds()) return;
-    if (performance.now() > deadline) throw new Error(`not within ${timeoutMs} ms: ${what}`);
-    await new Promise((done) => setTimeout(done, 100));
-  }
-}
-
 /** Waits until every group of a new cluster is led by the node that it is named after. From then on, leaders stay. */
-export async function ledAtHome(addresses: readonly string[], timeoutMs = 30_000): Promise<void> {
-  await eventually("every group is led by its header", timeoutMs, async () => {
-    const rings = await Promise.all(addresses.map((address) => fetchRing(addressOf(address))));
-    return rings.every(({ groups }) => groups.every((group) => group.leader === group.header));
-  });
+export async function ledAtHome(addresses: readonly string[], limitMs?: number): Promise<void> {
+  await eventually(
+    "every group is led by its header",
+    async () => {
+      const rings = await Promise.all(addresses.map((address) => fetchRing(addressOf(address))));
+      return rings.every(({ groups }) => groups.every((group) => group.leader === group.header));
+    },
+    { limitMs },
+  );
 }
 
 /** Waits until every replica has applied everything that its group had committed when this was called. */
-export async function caughtUp(addresses: readonly string[], timeoutMs = 60_000): Promise<void> {
+export async function caughtUp(addresses: readonly string[], limitMs?: number): Promise<void> {
   const before = await statusOf(addresses);
   const commits = new Map(before.groups.map((g) => [g.group, Math.max(...g.replicas.map((r) => r.commitIndex ?? 0))]));
-  await eventually("all replicas caught up", timeoutMs, async () => {
-    const now = await statusOf(addresses);
-    return now.groups.every((g) => g.replicas.every((r) => (r.appliedIndex ?? -1) >= (commits.get(g.group) ?? 0)));
-  });
+  await eventually(
+    "all replicas caught up",
+    async () => {
+      const now = await statusOf(addresses);
+      return now.groups.every((g) => g.replicas.every((r) => (r.appliedIndex ?? -1) >= (commits.get(g.group) ?? 0)));
+    },
+    { limitMs },
+  );
 }
 
 /** FLUSH answers when the leaders have their files. Waits until the other replicas have them too. */
-export async function filesEverywhere(addresses: readonly string[], timeoutMs = 60_000): Promise<void> {
+export async function filesEverywhere(addresses: readonly string[], limitMs?: number): Promise<void> {
   const newest = ({ replicas }: StatusReport["groups"][number]) =>
     Math.max(...replicas.map(({ checkpointIndex = 0 }) => checkpointIndex));
   const checkpoints = new Map((await statusOf(addresses)).groups.map((one) => [one.group, newest(one)]));
-  await eventually("all replicas have closed their files", timeoutMs, async () =>
-    (await statusOf(addresses)).groups.every(
-      ({ group, replicas }) =>
-        group === "meta" ||
-        replicas.every(({ checkpointIndex = -1 }) => checkpointIndex >= (checkpoints.get(group) ?? 0)),
-    ),
+  await eventually(
+    "all replicas have closed their files",
+    async () =>
+      (await statusOf(addresses)).groups.every(
+        ({ group, replicas }) =>
+          group === "meta" ||
+          replicas.every(({ checkpointIndex = -1 }) => checkpointIndex >= (checkpoints.get(group) ?? 0)),
+      ),
+    { limitMs },
   );
 }

@@ -14,7 +14,7 @@ import {
   type OwnerDoor,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
-import { eventually } from "./cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
@@ -47,7 +47,7 @@ export const CENTRE: CopySettings = { kind: "sync", clusterName: "centre", targe
 /** Begins a copy as soon as the nodes of a new cluster know that all of them can. */
 export async function beginCopy(dataDirectory: string, name = "centre", settings = CENTRE): Promise<CopyFeed> {
   let feed: CopyFeed | undefined;
-  await eventually("the cluster knows what copies are", 30_000, async () => {
+  await eventually("the cluster knows what copies are", async () => {
     feed = await askToCopy<CopyFeed>(dataDirectory, { do: "begin", name, settings }).catch((error: unknown) => {
       if (hasCode(error, "UNSUPPORTED")) return undefined;
       throw error;

@@ -1,8 +1,6 @@
 import { connect, type Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
-import { eventually } from "./cluster.ts";
-
-const PATIENCE_MS = 120_000;
 
 /** A continuous query that counts the rows of each second. So each window has a point, and a missing one shows. */
 export class CountingQuery {
@@ -19,7 +17,7 @@ export class CountingQuery {
       await session.execute(
         "CREATE CQ counting BEGIN SELECT count(s) INTO root.counting.target(n) FROM root.counting.source GROUP BY (1s) END",
       );
-      await eventually("the first run has made the target", PATIENCE_MS, async () => {
+      await eventually("the first run has made the target", async () => {
         return (await (await session.execute("SHOW TIMESERIES root.counting")).toArray()).length === 2;
       });
       return new CountingQuery(session);
@@ -40,7 +38,7 @@ export class CountingQuery {
   async catchesUp(): Promise<void> {
     const nowMs = Date.now();
     let starts: number[] = [];
-    await eventually("the continuous query catches up", PATIENCE_MS, async () => {
+    await eventually("the continuous query catches up", async () => {
       const rows = await (await this.#session.execute("SELECT n FROM root.counting.target")).toArray();
       starts = rows.map(({ time }) => Number(time));
       return (starts.at(-1) ?? 0) >= nowMs;

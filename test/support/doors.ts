@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import {
   DOORS,
   type DoorName,
@@ -43,13 +41,4 @@ export function unformedNode(
       throw new RingtideError("NOT_FORMED", "no cluster");
     },
   };
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, HOST);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
 }

@@ -1,11 +1,9 @@
 import { rmSync } from "node:fs";
 import type { NodePorts } from "@ringtide/cli";
+import { eventually } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
-import { eventually } from "./cluster.ts";
 import { portsFor } from "./ports.ts";
 import { PROJECT, Script, type ScriptOptions, temporaryDirectory } from "./scripts.ts";
-
-const READY_MS = 60_000;
 
 interface StartOptions extends ScriptOptions {
   readonly script?: "start-node.sh" | "add-node.sh";
@@ -73,15 +71,13 @@ export class Seeds {
 
   /** Waits until /ready has these words. */
   says(node: number, words: string): Promise<void> {
-    return eventually(`node ${node} says '${words}'`, READY_MS, async () =>
-      (await this.page(node, "/ready")).includes(words),
-    );
+    return eventually(`node ${node} says '${words}'`, async () => (await this.page(node, "/ready")).includes(words));
   }
 }
 
 /** Waits until a node has printed these words. Fails at once when it has ended. */
 export function prints(node: Script, words: string): Promise<void> {
-  return eventually(`a node prints '${words}'`, READY_MS, async () => {
+  return eventually(`a node prints '${words}'`, async () => {
     if (node.child.exitCode !== null) throw new Error(`the node has ended: ${node.err}`);
     return `${node.out}${node.err}`.includes(words);
   });

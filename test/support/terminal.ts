@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { stripVTControlCharacters } from "node:util";
-import { eventually } from "./cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 
 const WAIT_MS = 20_000;
 /** Number of characters of the screen in the message of a failure. */
@@ -75,11 +75,15 @@ export class Terminal {
     let shown = "";
     let at = -1;
     try {
-      await eventually(`'${text}' on the screen`, WAIT_MS, () => {
-        shown = stripVTControlCharacters(this.#screen);
-        at = shown.indexOf(text, this.#seen);
-        return Promise.resolve(at >= 0);
-      });
+      await eventually(
+        `'${text}' on the screen`,
+        () => {
+          shown = stripVTControlCharacters(this.#screen);
+          at = shown.indexOf(text, this.#seen);
+          return Promise.resolve(at >= 0);
+        },
+        { limitMs: WAIT_MS },
+      );
     } catch (error) {
       throw new Error(
         `${String(error)}; what it shows instead: ${JSON.stringify(shown.slice(this.#seen).slice(-SHOWN_MAX))}`,

@@ -1,5 +1,5 @@
 import { type ConnectOptions, connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { isFull } from "./amount.ts";
+import { isFull } from "@ringtide/testkit/testing";
 
 const PAUSE_MS = 20;
 

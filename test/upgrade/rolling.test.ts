@@ -4,10 +4,10 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as today from "@ringtide/client";
 import { asRingtideError, VERSION } from "@ringtide/common";
+import { eventually, isFull } from "@ringtide/testkit/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
-import { isFull } from "../support/amount.ts";
-import { caughtUp, eventually, statusOf } from "../support/cluster.ts";
+import { caughtUp, statusOf } from "../support/cluster.ts";
 import { CountingQuery } from "../support/counting-query.ts";
 import { IotdbClient } from "../support/iotdb-client.ts";
 import { portsFor } from "../support/ports.ts";
@@ -39,9 +39,7 @@ const BEFORE: Readonly<Record<string, Before>> = {
 
 /** The last one joins when all others are updated. */
 const NODES = [1, 2, 3, 4];
-const JOIN_MS = 120_000;
 const RETRY_MS = 30_000;
-const VERSION_MS = 30_000;
 /** Four nodes are replaced, split and filled, with other tests beside them. */
 const TEST_MS = 600_000;
 
@@ -111,7 +109,7 @@ async function verifiedFrom({ address }: UpgradableNode): Promise<readonly strin
   const at = today.parseAddress(address);
   await today.operate(at, { do: "beginJob", kind: "verify" });
   let report: today.JobReport | undefined;
-  await eventually("the verification ends", RETRY_MS, async () => {
+  await eventually("the verification ends", async () => {
     report = await today.operate<today.JobReport>(at, { do: "job" });
     return report.state === "done";
   });
@@ -170,7 +168,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await replace(first, "today");
       // An operator can see the progress of the upgrade. A node that takes long to answer is shown without a version.
       const showsVersions = (asked: UpgradableNode, versions: readonly unknown[]) =>
-        eventually(`node ${nodes.indexOf(asked) + 1} shows the versions ${versions.join()}`, VERSION_MS, async () =>
+        eventually(`node ${nodes.indexOf(asked) + 1} shows the versions ${versions.join()}`, async () =>
           isDeepStrictEqual(
             (await statusOf([asked.address])).nodes.map((node) => node.version),
             versions,
@@ -209,7 +207,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await replace(second, "today");
       await compare("two");
       await replace(third, "today");
-      await eventually("the cluster uses what is new", VERSION_MS, async () =>
+      await eventually("the cluster uses what is new", async () =>
         nodes.some((node) => node.log.includes("newer version of the cluster")),
       );
       await caughtUp(addresses);
@@ -219,7 +217,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await compare("all");
       expect(await verifiedFrom(second)).toEqual(["done", "done", "done"]);
       const agree = async () => (await comparedFrom(second)) === "agrees";
-      await eventually("all replicas agree, with what they had before the upgrade", VERSION_MS, agree);
+      await eventually("all replicas agree, with what they had before the upgrade", agree);
       expect(await askAsIotdb(third, "late")).toBe(200);
       // Programs that name no user go on: the old client writes until the end.
       expect(await readAsUser("late", third, second)).toBe("");
@@ -244,7 +242,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
 
       const joining = all[SEEDS] as UpgradableNode;
       await joining.start("today");
-      await eventually("the groups have split, and replicas have moved to the node that joined", JOIN_MS, async () => {
+      await eventually("the groups have split, and replicas have moved to the node that joined", async () => {
         const { groups } = await statusOf([joining.address]);
         const [, ...own] = groups.filter(({ replicas }) => replicas.some(({ node, serves }) => node === 4 && serves));
         return own.length * SEEDS >= groups.length;
@@ -255,7 +253,7 @@ describe.each(readdirSync(VERSIONS))("a cluster of version %s", (version) => {
       await compare("joined");
       await tagsAreFound(addresses);
       await templateWorks("joined", addresses);
-      await eventually("all replicas agree after splits and moves", VERSION_MS, agree);
+      await eventually("all replicas agree after splits and moves", agree);
       for (const load of loads) await load.stop();
       await becomesReadOnly(first, joining);
       for (const node of nodes) expect(node.log).not.toContain("replicas differ");

@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { Content } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { insert, rowsFrom, useDirectories, useHosts } from "./support/fixtures.ts";

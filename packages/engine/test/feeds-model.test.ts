@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { compareDevice } from "./support/compare.ts";
 import { Copy } from "./support/copy.ts";

@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { compareDevice } from "./support/compare.ts";
 import { Host } from "./support/host.ts";

@@ -1,5 +1,6 @@
 import { Pacer } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { amount } from "@ringtide/testkit/testing";
 import {
   type Column,
   columnFromValues,
@@ -11,7 +12,6 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { mergeSources, partsNeeded } from "../src/sources/merge.ts";
 import { blockSource, type StoredBlock } from "../src/sources/source.ts";
 import { blocksForFile } from "../src/writing/blocks-for-file.ts";

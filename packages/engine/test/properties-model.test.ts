@@ -1,7 +1,7 @@
 import { PathPattern, slotOf } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { Alteration, Command, SchemaView, Series, SeriesDefinition } from "../src/api.ts";
 import { range } from "./support/blocks.ts";
 import { useDirectories, useHosts } from "./support/fixtures.ts";

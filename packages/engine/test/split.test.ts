@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { slotOf } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { SlotRun } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import type { Engine } from "../src/engine.ts";

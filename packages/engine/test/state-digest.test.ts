@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import type { FeedUpdate } from "../src/feeds/feed.ts";
 import { insert, rowsFrom, useDirectories, useHosts } from "./support/fixtures.ts";

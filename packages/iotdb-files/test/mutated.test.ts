@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { asRingtideError, type Disk, type DiskFile } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { pointsIn } from "../src/index.ts";
 import { FIXTURES } from "./expected.ts";
 

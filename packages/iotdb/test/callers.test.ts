@@ -2,8 +2,9 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { nullLogger } from "@ringtide/common";
 import { createMetrics } from "@ringtide/common/node";
+import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { freePort, HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { iotdbDoor } from "../src/index.ts";
 
 const HTTP = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";

@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { connect as connectPlain } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { freePort, HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
 import { iotdbDoor } from "../src/index.ts";
 import { logIn } from "./log-in.ts";

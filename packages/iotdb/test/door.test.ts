@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { nullLogger, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { freePort } from "@ringtide/testkit/testing";
 import { Frames } from "@ringtide/thrift";
 import { expect, it } from "vitest";
-import { freePort, unformedNode } from "../../../test/support/doors.ts";
+import { unformedNode } from "../../../test/support/doors.ts";
 import { iotdbDoor } from "../src/index.ts";
 
 it("large answers leave nothing behind on their connection", async () => {

@@ -1,10 +1,10 @@
 import type { DialectName } from "@ringtide/session";
+import { type Answer, clausesText, randomClauses, type Shape, withClauses } from "@ringtide/testkit/sql-model/clauses";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { MEASUREMENTS, type RandomData, randomData, STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
+import { amount } from "@ringtide/testkit/testing";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { type Answer, clausesText, randomClauses, type Shape, withClauses } from "../../../test/support/sql/clauses.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
-import { MEASUREMENTS, type RandomData, randomData, STORAGE_GROUPS } from "../../../test/support/sql/random-series.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const replay = process.env["QUERY_TEST_SEED"];

@@ -1,7 +1,7 @@
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { amount } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 

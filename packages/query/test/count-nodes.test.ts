@@ -1,9 +1,9 @@
 import { setTimeout } from "node:timers/promises";
 import { PathPattern, splitPath } from "@ringtide/common";
 import type { DialectName } from "@ringtide/session";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 function clusterWith(series: readonly string[], storageGroups: readonly string[]): TestCluster {

@@ -1,4 +1,14 @@
 import { type Expression, OF_ROWS, type TypeName } from "@ringtide/sql";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { type Cell, valueIn } from "@ringtide/testkit/sql-model/expressions";
+import {
+  BLOBS,
+  DATES,
+  type Ingredients,
+  randomExpression,
+  TEXTS,
+} from "@ringtide/testkit/sql-model/random-expressions";
+import { amount } from "@ringtide/testkit/testing";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -8,16 +18,6 @@ import {
   valuesIn,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
-import { type Cell, valueIn } from "../../../test/support/sql/expressions.ts";
-import {
-  BLOBS,
-  DATES,
-  type Ingredients,
-  randomExpression,
-  TEXTS,
-} from "../../../test/support/sql/random-expressions.ts";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";
 

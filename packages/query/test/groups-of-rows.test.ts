@@ -1,9 +1,9 @@
 import type { RowWindows } from "@ringtide/sql";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
+import { amount } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
-import { cutRows, type PlainRow } from "../../../test/support/sql/row-windows.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { type ResultRow, TestCluster } from "./support/test-cluster.ts";
 

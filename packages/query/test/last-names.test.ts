@@ -2,10 +2,10 @@ import { asRingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { lastNamesCache } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { amount } from "@ringtide/testkit/testing";
 import { type Column, DataType, lastRowsOf, SeriesType, typedAs, type Value, withTimesOf } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import { Engines } from "./support/engines.ts";
 import { collect, GROUPS, TestCluster } from "./support/test-cluster.ts";
 

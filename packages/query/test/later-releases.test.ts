@@ -1,7 +1,7 @@
 import type { DialectName } from "@ringtide/session";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const { INT32, DOUBLE } = DataType;

@@ -1,8 +1,8 @@
 import { AGGREGATES } from "@ringtide/sql";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import { isCollected } from "../src/functions/collectors.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";

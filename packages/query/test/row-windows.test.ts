@@ -1,5 +1,8 @@
 import { systemClock } from "@ringtide/common/node";
 import type { RowWindows } from "@ringtide/sql";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
+import { amount } from "@ringtide/testkit/testing";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -11,9 +14,6 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
-import { cutRows, type PlainRow } from "../../../test/support/sql/row-windows.ts";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
 import { windowsByRows } from "../src/operators/row-windows.ts";
 

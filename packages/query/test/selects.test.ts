@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { askRandomly, askStored } from "./support/questions.ts";
 
 const QUESTIONS_PER_SEED = 20;

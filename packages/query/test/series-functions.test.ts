@@ -1,4 +1,9 @@
 import { completeParameters, entryOf, type FunctionName } from "@ringtide/sql";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import type { TypeName } from "@ringtide/testkit/sql-model/model";
+import { type Parameters, type Point, SERIES_RULES } from "@ringtide/testkit/sql-model/series-functions";
+import { randomParameters } from "@ringtide/testkit/sql-model/series-parameters";
+import { amount } from "@ringtide/testkit/testing";
 import {
   type Column,
   type ColumnBatch,
@@ -10,11 +15,6 @@ import {
   valuesIn,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
-import { Dice } from "../../../test/support/sql/dice.ts";
-import type { TypeName } from "../../../test/support/sql/model.ts";
-import { type Parameters, type Point, SERIES_RULES } from "../../../test/support/sql/series-functions.ts";
-import { randomParameters } from "../../../test/support/sql/series-parameters.ts";
 import { MemoryBudget } from "../src/budget.ts";
 import { CHOICE_FUNCTIONS } from "../src/functions/choice-functions.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../src/functions/neighbour-functions.ts";

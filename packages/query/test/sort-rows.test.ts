@@ -1,7 +1,7 @@
 import { systemClock } from "@ringtide/common/node";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type ColumnBatch, columnFromValues, DataType, type Value, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { Dice } from "../../../test/support/sql/dice.ts";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
 import type { SortKey } from "../src/operators/sort-keys.ts";
 import { sortRows } from "../src/operators/sort-rows.ts";

@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { RandomCluster } from "./support/random-cluster.ts";
 
 /** RAFT_SEED=n replays one seed with its trace. RAFT_SEEDS=n runs that many seeds; `npm run test:full` runs 1000. */

@@ -1,5 +1,5 @@
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { RaftLog } from "../src/index.ts";
 import { encodeRecord, HEADER_BYTES, RecordKind } from "../src/record.ts";
 import { segmentName } from "../src/segment.ts";

@@ -1,7 +1,7 @@
 import { type GroupNumber, hasCode } from "@ringtide/common";
 import type { Entry, HardState } from "@ringtide/raft";
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { RaftLog } from "../src/index.ts";
 import { checksumHolds, HEADER_BYTES, RecordKind, readKind, recordLength } from "../src/record.ts";
 import { MemoryDisk, Seeded } from "./memory-disk.ts";

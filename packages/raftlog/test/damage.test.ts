@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { groupName } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { RaftLog } from "../src/index.ts";
 import { HEADER_BYTES } from "../src/record.ts";
 import { segmentName } from "../src/segment.ts";

@@ -1,6 +1,6 @@
 import { type GroupNumber, hasCode, type RingtideError } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { RaftLog } from "../src/index.ts";
 import { MemoryDisk, Seeded } from "./memory-disk.ts";
 import { contentOf, entries, entry, ManualClock, openLog, Warnings } from "./support.ts";

@@ -1,8 +1,8 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Entry, HardState } from "@ringtide/raft";
+import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import type { RaftLog } from "../src/index.ts";
 import { contentOf, directoryOf, entry, filesOf, freshDirectory, observedDisk, openLog } from "./support.ts";
 

@@ -1,7 +1,7 @@
 import { aheadNumber } from "@ringtide/engine";
+import { amount } from "@ringtide/testkit/testing";
 import { type Column, columnFromValues, DataType, encodeBlock, timesFromNumbers } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { Sender } from "../src/index.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
 import { GROUP, type Group } from "./support/group.ts";

@@ -1,8 +1,9 @@
 import { request as requestPlain } from "node:http";
 import { request as requestTls } from "node:https";
 import { text } from "node:stream/consumers";
+import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { freePort, HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
 import { httpDoor } from "../src/doors/http-door.ts";
 import { textPage } from "../src/monitoring/pages.ts";

@@ -1,7 +1,8 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type Logger, nullLogger, RingtideError } from "@ringtide/common";
+import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { freePort, HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { httpDoor } from "../src/doors/http-door.ts";
 import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
 import { monitoringPages, textPage } from "../src/monitoring/pages.ts";

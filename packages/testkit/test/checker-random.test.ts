@@ -1,9 +1,9 @@
 import { checkLinearizable, type Operation, SeededRandom } from "@ringtide/testkit";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { registerHistory } from "../src/history/checker/register-history.ts";
 import { RegisterSearch } from "../src/history/checker/search.ts";
+import { amount } from "../src/testing/index.ts";
 import { isLinearizable } from "./support/brute-force.ts";
 import { linearizableHistory, spoil } from "./support/histories.ts";
 

@@ -2,8 +2,8 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { QUERY_MUTATIONS } from "../src/mutations/catalogue/queries.ts";
+import { amount } from "../src/testing/index.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const HOOK = "./packages/testkit/src/mutations/load-hook.ts";

@@ -1,7 +1,7 @@
 import { hasCode } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { amount } from "../../../test/support/amount.ts";
 import { BlockHeader } from "../src/block/header.ts";
 import { Encoding } from "../src/encoding/codes.ts";
 import {

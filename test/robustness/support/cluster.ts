@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addressOf } from "@ringtide/cli";
 import { fetchStatus, type StatusReport } from "@ringtide/client";
-import { caughtUp, eventually, statusOf } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
+import { caughtUp, statusOf } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
 import { atExit } from "./at-exit.ts";
 import { directNetwork, type Network } from "./network.ts";
@@ -111,12 +112,16 @@ export class Cluster {
   async ready(nodes: readonly NodeProcess[] = this.nodes): Promise<void> {
     let problem = "";
     for (const node of nodes) {
-      await eventually("node serves", READY_MS, async () => {
-        const ended = nodes.find((each) => !each.isRunning);
-        if (ended !== undefined) throw new Error(`node ${ended.number} has ended:\n${ended.logTail()}`);
-        problem = await problemOf(node);
-        return problem === "";
-      }).catch((error: unknown) => {
+      await eventually(
+        "node serves",
+        async () => {
+          const ended = nodes.find((each) => !each.isRunning);
+          if (ended !== undefined) throw new Error(`node ${ended.number} has ended:\n${ended.logTail()}`);
+          problem = await problemOf(node);
+          return problem === "";
+        },
+        { limitMs: READY_MS },
+      ).catch((error: unknown) => {
         throw new Error(`node ${node.number}: ${problem}; ${String(error)}\n${node.logTail()}`);
       });
     }
@@ -149,10 +154,14 @@ export class Cluster {
 
   /** Waits until no node reports a full disk. After a write that did not fit, a node reports one for some seconds. */
   haveRoom(): Promise<void> {
-    return eventually("all nodes have room", READY_MS, async () => {
-      const { nodes } = await this.status();
-      return nodes.every(({ diskLevel }) => diskLevel === 0);
-    });
+    return eventually(
+      "all nodes have room",
+      async () => {
+        const { nodes } = await this.status();
+        return nodes.every(({ diskLevel }) => diskLevel === 0);
+      },
+      { limitMs: READY_MS },
+    );
   }
 
   /** Names of the groups that a node leads, data groups first. */

@@ -2,7 +2,8 @@ import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@ringtide/client";
 import { dataGroup } from "@ringtide/common";
-import { eventually, ledAtHome } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
+import { ledAtHome } from "../../support/cluster.ts";
 import { Cluster } from "./cluster.ts";
 import { FILE_DAMAGES, flipEverywhere, flipInLog, flipInStore, letScrub, placeOn } from "./damages.ts";
 import { type Event, Findings } from "./findings.ts";
@@ -67,10 +68,14 @@ const HOURS_MS = 10_000;
 const now = (by: string): Event => ({ by, atMs: Date.now() });
 
 async function mended({ findings }: Scene, times = 1): Promise<Event> {
-  await eventually("the damage is mended", MEND_MS, () => {
-    findings.look();
-    return Promise.resolve(findings.mended.length >= times);
-  });
+  await eventually(
+    "the damage is mended",
+    () => {
+      findings.look();
+      return Promise.resolve(findings.mended.length >= times);
+    },
+    { limitMs: MEND_MS },
+  );
   return findings.mended.at(-1) as Event;
 }
 
@@ -168,13 +173,17 @@ function olderCopy({ hasStarted, isWithOne }: Copy): Damage["happens"] {
       throw new Error(`the older copy was not refused:\n${node.logTail()}`);
     if (isWithOne) other.start();
     node.startWith({ replaces: true });
-    await eventually("the new node has all replicas of the old one", MEND_MS, async () => {
-      const { nodes, groups } = await cluster.status();
-      const areThere = nodes.every(({ alive, node: id }) => alive && id !== VICTIM) && nodes.length === 3;
-      return (
-        areThere && groups.every(({ replicas }) => replicas.length === 3 && replicas.every(({ serves }) => serves))
-      );
-    });
+    await eventually(
+      "the new node has all replicas of the old one",
+      async () => {
+        const { nodes, groups } = await cluster.status();
+        const areThere = nodes.every(({ alive, node: id }) => alive && id !== VICTIM) && nodes.length === 3;
+        return (
+          areThere && groups.every(({ replicas }) => replicas.length === 3 && replicas.every(({ serves }) => serves))
+        );
+      },
+      { limitMs: MEND_MS },
+    );
     return { sinceMs, found, mended: now("`add-node.sh --replace`") };
   };
 }
@@ -278,7 +287,7 @@ async function writeBase(cluster: Cluster, load: Load): Promise<void> {
   const session = await connect({ addresses: cluster.addresses });
   for (const rows of [BASE_ROWS / 2, BASE_ROWS]) {
     const has = () => Promise.resolve(load.writers.every((writer) => writer.acknowledgedRows >= rows));
-    await eventually(`each device has ${rows} rows`, MEND_MS, has);
+    await eventually(`each device has ${rows} rows`, has, { limitMs: MEND_MS });
     await session.execute("FLUSH");
   }
   await session.close();

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import type { Cluster } from "./cluster.ts";
 import type { NodeProcess } from "./node-process.ts";
 
@@ -41,11 +41,15 @@ export class LeaderWatch {
    */
   async allLedByOthers(groups: readonly string[], old: number, sinceMs: number, timeoutMs: number): Promise<number> {
     const firstMs = new Map<string, number>();
-    await eventually(`another node than ${old} leads ${groups.join(", ")}`, timeoutMs, async () => {
-      for (const { node, group, atMs } of this.elections())
-        if (node !== old && atMs >= sinceMs && !firstMs.has(group)) firstMs.set(group, atMs);
-      return groups.every((group) => firstMs.has(group));
-    });
+    await eventually(
+      `another node than ${old} leads ${groups.join(", ")}`,
+      async () => {
+        for (const { node, group, atMs } of this.elections())
+          if (node !== old && atMs >= sinceMs && !firstMs.has(group)) firstMs.set(group, atMs);
+        return groups.every((group) => firstMs.has(group));
+      },
+      { limitMs: timeoutMs },
+    );
     return Math.max(...groups.map((group) => firstMs.get(group) ?? 0)) - sinceMs;
   }
 }

@@ -1,6 +1,6 @@
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { slotOf } from "@ringtide/common";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 
 export interface LoadOptions {
   readonly addresses: readonly string[];
@@ -201,8 +201,10 @@ export class Load {
   /** Waits until each writer has an acknowledgement for a tablet that it sent after this call. */
   async goesOn(after: string, timeoutMs = STOP_MS): Promise<void> {
     const sinceMs = performance.now();
-    await eventually(`every writer goes on after ${after}`, timeoutMs, () =>
-      Promise.resolve(this.writers.every((writer) => writer.acknowledgedSentMs > sinceMs)),
+    await eventually(
+      `every writer goes on after ${after}`,
+      () => Promise.resolve(this.writers.every((writer) => writer.acknowledgedSentMs > sinceMs)),
+      { limitMs: timeoutMs },
     );
   }
 

@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync
 import { dirname } from "node:path";
 import { NODE_ENVIRONMENT } from "@ringtide/cli";
 import type { Death, Orders, Report } from "@ringtide/testkit";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import { PROJECT } from "../../support/scripts.ts";
 import { atExit } from "./at-exit.ts";
 
@@ -179,11 +179,15 @@ export class NodeProcess {
     this.#orders = { ...orders, version: this.#orders.version + 1 };
     const { version } = this.#orders;
     replaceFile(this.#controlFile, JSON.stringify(this.#orders));
-    await eventually(`node ${this.number} obeys ${JSON.stringify(orders)}`, ORDER_MS, async () => {
-      const report = this.report();
-      // The order may have killed it already.
-      return !this.isRunning || (report?.pid === this.pid && report.version >= version);
-    });
+    await eventually(
+      `node ${this.number} obeys ${JSON.stringify(orders)}`,
+      async () => {
+        const report = this.report();
+        // The order may have killed it already.
+        return !this.isRunning || (report?.pid === this.pid && report.version >= version);
+      },
+      { limitMs: ORDER_MS },
+    );
   }
 
   /** The last report of the current or last process. */

@@ -3,8 +3,8 @@ import { dirname } from "node:path";
 import { addressOf } from "@ringtide/cli";
 import { connect, type JobReport, operate } from "@ringtide/client";
 import { groupName, META_GROUP } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
 import { mendingBlockBytes } from "@ringtide/tsfile";
-import { eventually } from "../../support/cluster.ts";
 import { dataFilesIn, flip } from "../../support/damage.ts";
 import { Script } from "../../support/scripts.ts";
 import { Cluster } from "./cluster.ts";
@@ -57,17 +57,23 @@ export async function killInRepairs(targets: readonly Target[]): Promise<RunResu
 async function fill(cluster: Cluster): Promise<Load> {
   const { addresses } = cluster;
   const load = await Load.start({ addresses, storageGroup: "root.old", writers: 3, textBytes: 500, paceMs: 30 });
-  await eventually("there are rows for a file", STEP_MS, async () =>
-    load.writers.every((writer) => writer.acknowledgedRows >= FILE_ROWS),
+  await eventually(
+    "there are rows for a file",
+    async () => load.writers.every((writer) => writer.acknowledgedRows >= FILE_ROWS),
+    { limitMs: STEP_MS },
   ).finally(() => load.stop());
   const session = await connect({ addresses });
   await session.execute("FLUSH").finally(() => session.close());
   // FLUSH waits only for the file of the leader.
-  await eventually("each replica has the checkpoint", STEP_MS, async () => {
-    const groups = (await cluster.status()).groups.filter(({ group }) => group !== groupName(META_GROUP));
-    const indexes = groups.map(({ replicas }) => new Set(replicas.map(({ checkpointIndex = 0 }) => checkpointIndex)));
-    return indexes.every((ofGroup) => ofGroup.size === 1 && !ofGroup.has(0));
-  });
+  await eventually(
+    "each replica has the checkpoint",
+    async () => {
+      const groups = (await cluster.status()).groups.filter(({ group }) => group !== groupName(META_GROUP));
+      const indexes = groups.map(({ replicas }) => new Set(replicas.map(({ checkpointIndex = 0 }) => checkpointIndex)));
+      return indexes.every((ofGroup) => ofGroup.size === 1 && !ofGroup.has(0));
+    },
+    { limitMs: STEP_MS },
+  );
   return load;
 }
 
@@ -142,8 +148,8 @@ class RepairRun {
     const isOver = async () => isDone(await jobAt(witness), last);
     await eventually(
       "a node dies, or the job ends",
-      STEP_MS,
       async () => victims.every((node) => !node.isRunning) || (await isOver()),
+      { limitMs: STEP_MS },
     );
     for (const node of victims) if (node.isRunning) await node.order({});
     const dead = victims.filter((node) => !node.isRunning);
@@ -151,7 +157,7 @@ class RepairRun {
     await this.#cluster.ready();
     // Only an order that was not acknowledged, and that no node has, may be lost.
     if (!isAcknowledged && (await jobAt(witness)).since === last) await order(how, roles);
-    await eventually("the job ends by itself", END_MS, isOver).catch(async (error: unknown) => {
+    await eventually("the job ends by itself", isOver, { limitMs: END_MS }).catch(async (error: unknown) => {
       throw new Error(`${String(error)}: ${JSON.stringify(await jobAt(witness))}`);
     });
     await this.#requireWhole(mended);
@@ -174,13 +180,19 @@ class RepairRun {
     const path = this.#pathAt(mended);
     if (!readFileSync(path).equals(this.#bytes)) throw new Error(`the job is done, and ${path} is still damaged`);
     // After a start, a node calls a file mended only when it has read it again.
-    await eventually("the job calls the file mended", STEP_MS, async () =>
-      (await jobAt(mended)).damages.every(({ isMended }) => isMended),
+    await eventually(
+      "the job calls the file mended",
+      async () => (await jobAt(mended)).damages.every(({ isMended }) => isMended),
+      { limitMs: STEP_MS },
     );
-    await eventually("no copy is left behind", STEP_MS, async () => {
-      const incoming = readdirSync(dirname(path)).filter((name) => name.endsWith(".incoming"));
-      return incoming.length + readdirSync(`${mended.spec.dataDirectory}/repair`).length === 0;
-    });
+    await eventually(
+      "no copy is left behind",
+      async () => {
+        const incoming = readdirSync(dirname(path)).filter((name) => name.endsWith(".incoming"));
+        return incoming.length + readdirSync(`${mended.spec.dataDirectory}/repair`).length === 0;
+      },
+      { limitMs: STEP_MS },
+    );
     await this.#cluster.ready();
     await this.#cluster.caughtUp();
     const { lostRows, wrongRows, examples } = await lossOf(this.#cluster, this.#filled);
@@ -208,8 +220,8 @@ async function order({ repair }: RepairCase, { asked, mended }: Roles): Promise<
   const program = new Script("nodetool.sh", ["-h", host, "-p", String(port), "repair", ...options]);
   await eventually(
     "the order is answered",
-    STEP_MS,
     async () => program.err.includes(ACKNOWLEDGED) || program.child.exitCode !== null,
+    { limitMs: STEP_MS },
   ).finally(() => program.end());
   if (program.err.includes(ACKNOWLEDGED)) return true;
   if (await endsWithin(asked, STEP_MS)) return false;

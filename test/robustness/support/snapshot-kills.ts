@@ -1,6 +1,6 @@
 import { groupName, META_GROUP } from "@ringtide/common";
 import type { Death } from "@ringtide/testkit";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import { Cluster } from "./cluster.ts";
 import { Chores, died, endsWithin, type Kill, type RunResult, SETTINGS, type Target, verifyAfter } from "./kills.ts";
 import { Load } from "./load.ts";
@@ -101,13 +101,17 @@ class SnapshotRun {
     await receiver.kill();
     if (this.#turn > 1) await this.#restartOthers(receiver);
     if (withMeta) this.#chores.changeMeta();
-    await eventually(`node ${receiver.number} is behind`, BEHIND_MS, async () => {
-      const now = (await this.#cluster.status()).groups.filter(({ group }) => group !== META || withMeta);
-      return now.every(({ group, leader, replicas }) => {
-        const checkpoint = replicas.find(({ node }) => node === leader)?.checkpointIndex ?? 0;
-        return checkpoint > (has.get(group) ?? 0) + BEHIND_ENTRIES;
-      });
-    });
+    await eventually(
+      `node ${receiver.number} is behind`,
+      async () => {
+        const now = (await this.#cluster.status()).groups.filter(({ group }) => group !== META || withMeta);
+        return now.every(({ group, leader, replicas }) => {
+          const checkpoint = replicas.find(({ node }) => node === leader)?.checkpointIndex ?? 0;
+          return checkpoint > (has.get(group) ?? 0) + BEHIND_ENTRIES;
+        });
+      },
+      { limitMs: BEHIND_MS },
+    );
   }
 
   /** Restarts the other nodes. A snapshot that is held keeps the log behind it, so no node may hold one. */

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { connect, type Session } from "@ringtide/client";
 import type { Consistency } from "@ringtide/testkit";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import type { Cluster } from "./cluster.ts";
 import { type Load, type LoadWriter, textAt, valueAt } from "./load.ts";
 
@@ -86,11 +86,15 @@ export async function filesAgree(cluster: Cluster, timeoutMs = AGREE_MS): Promis
   }
   await cluster.caughtUp();
   let files: string[][] = [];
-  await eventually("replicas have the same files", timeoutMs, () => {
-    const now = cluster.nodes.map((node) => digestsOf(node.spec.dataDirectory));
-    files = now.map((each) => each ?? ["a file was merged away while it was read"]);
-    return Promise.resolve(now.every((each) => each !== undefined && each.join() === now[0]?.join()));
-  }).catch((error: unknown) => {
+  await eventually(
+    "replicas have the same files",
+    () => {
+      const now = cluster.nodes.map((node) => digestsOf(node.spec.dataDirectory));
+      files = now.map((each) => each ?? ["a file was merged away while it was read"]);
+      return Promise.resolve(now.every((each) => each !== undefined && each.join() === now[0]?.join()));
+    },
+    { limitMs: timeoutMs },
+  ).catch((error: unknown) => {
     throw new Error(`${String(error)}\n${files.map((each, i) => `node ${i + 1}: ${each.join(", ")}`).join("\n")}`);
   });
   return files[0]?.length ?? 0;

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { addressOf, type LocalClusterState, type LocalNode } from "@ringtide/cli";
 import { fetchStatus, type StatusReport } from "@ringtide/client";
 import { type Address, dataGroup, groupName } from "@ringtide/common";
-import { eventually } from "../cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import { RawClient } from "./raw-client.ts";
 
 /** Number of connections that a door accepts in this test. */
@@ -89,7 +89,7 @@ export class Target {
 
   /** Waits until each node leads the group of which it is the header. After that, leaders do not change. */
   async settle(): Promise<void> {
-    await eventually("every group is led by its header", 30_000, async () => {
+    await eventually("every group is led by its header", async () => {
       const { groups } = await this.status();
       const led = this.state.nodes.every(({ number }) =>
         groups.some((group) => group.group === groupName(dataGroup(number, 0)) && group.leader === number),

@@ -1,12 +1,11 @@
 import { connect } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
-import { eventually } from "../../support/cluster.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
 const TABLE = "root.iotdb";
 const PATH = `${TABLE}.exported`;
-const PATIENCE_MS = 240_000;
 
 /** Exports rows of a cluster that is being upgraded. Its programs run from when the first node is new. */
 export class Exporter {
@@ -36,7 +35,7 @@ export class Exporter {
     const { length } = await (await session.execute(`SELECT s FROM ${PATH}`)).toArray();
     await session.close();
     const rows = async () => (await columnOf(this.#programs.lake, TABLE, "s")).length;
-    await eventually("the table has the rows", PATIENCE_MS, async () => (await rows()) >= length);
+    await eventually("the table has the rows", async () => (await rows()) >= length);
     expect(await rows()).toBe(length);
   }
 

@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { amount } from "../../support/amount.ts";
+import { amount } from "@ringtide/testkit/testing";
 import type { Client } from "./released-programs.ts";
 
 const ROWS = 20;

@@ -1,8 +1,8 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
+import { amount, eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
-import { amount } from "../../support/amount.ts";
-import { endTestCluster, eventually, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Script } from "../../support/scripts.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
@@ -11,7 +11,6 @@ const OWN = "root.partner";
 const TARGET = "root.far";
 /** Each period closes files, which takes time from the other tests. */
 const PERIOD_SECONDS = amount(10, 2);
-const PATIENCE_MS = 60_000;
 
 /** A cluster of today that sends its rows to one that is being upgraded, and gets rows of it, all the time. */
 export class SyncPartner {
@@ -64,7 +63,7 @@ export class SyncPartner {
   }
 
   async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    await eventually(what, PATIENCE_MS, holds).catch((error: Error) => {
+    await eventually(what, holds).catch((error: Error) => {
       expect.fail([error.message, ...this.#senders.map(({ err }) => err)].join("\n"));
     });
   }

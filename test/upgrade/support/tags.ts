@@ -1,8 +1,8 @@
 import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
-import { eventually } from "../../support/cluster.ts";
 
 const DEVICE = "root.tagged.d";
 const ALTER = `ALTER TIMESERIES ${DEVICE}.s UPSERT ALIAS=heat TAGS(hall=7)`;
@@ -35,7 +35,7 @@ export function tagsAreRefused(address: string): Promise<void> {
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
     await at(address, async (session) => {
-      await eventually("the node knows tags", PATIENCE_MS, () =>
+      await eventually("the node knows tags", () =>
         session.execute(ALTER).then(
           () => true,
           (error: unknown) => (asRingtideError(error).code === "UNSUPPORTED" ? false : Promise.reject(error)),

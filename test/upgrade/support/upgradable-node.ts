@@ -2,10 +2,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { NODE_ENVIRONMENT, type NodePorts } from "@ringtide/cli";
-import { eventually } from "../../support/cluster.ts";
+import { eventually } from "@ringtide/testkit/testing";
 import { PROJECT } from "../../support/scripts.ts";
 
-const READY_MS = 60_000;
 /** The nodes that form the cluster. Later ones join it. */
 export const SEEDS = 3;
 
@@ -77,7 +76,7 @@ export class UpgradableNode {
     });
     closeSync(out);
     this.#child = child;
-    await eventually(`node at ${this.address} is ready`, READY_MS, async () => {
+    await eventually(`node at ${this.address} is ready`, async () => {
       if (child.exitCode !== null) throw new Error(`the node at ${this.address} ended:\n${this.log}`);
       return this.log.includes("ready: clients on");
     });

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { nullLogger, utf8Bytes } from "@ringtide/common";
 import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
 import { type Command, Engine, encodeCommand, IndexCache } from "@ringtide/engine";
+import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type ColumnBatch, columnFromValues, encodeBlock, eraOf, type Point, timesFromBigints } from "@ringtide/tsfile";
-import type { Dice } from "../../../../test/support/sql/dice.ts";
 import { type NaiveSeries, pathOf } from "./naive-reader.ts";
 import { GROUPS, groupOf, STRATEGY } from "./test-cluster.ts";
 

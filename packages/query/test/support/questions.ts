@@ -1,6 +1,5 @@
-import { seriesTypeOf } from "@ringtide/tsfile";
-import type { Answer } from "../../../../test/support/sql/clauses.ts";
-import { Dice } from "../../../../test/support/sql/dice.ts";
+import type { Answer } from "@ringtide/testkit/sql-model/clauses";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
   type Asked,
   differenceOf,
@@ -8,16 +7,12 @@ import {
   told,
   UNDECIDED,
   withSmallerQuestion,
-} from "../../../../test/support/sql/random-answers.ts";
-import { askFixed, randomLast } from "../../../../test/support/sql/random-last.ts";
-import { randomSearch } from "../../../../test/support/sql/random-searches.ts";
-import {
-  type RandomData,
-  randomData,
-  STORAGE_GROUPS,
-  smallerData,
-} from "../../../../test/support/sql/random-series.ts";
-import { randomTagGroups } from "../../../../test/support/sql/random-tag-groups.ts";
+} from "@ringtide/testkit/sql-model/random-answers";
+import { askFixed, randomLast } from "@ringtide/testkit/sql-model/random-last";
+import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
+import { type RandomData, randomData, STORAGE_GROUPS, smallerData } from "@ringtide/testkit/sql-model/random-series";
+import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
+import { seriesTypeOf } from "@ringtide/tsfile";
 import { Engines } from "./engines.ts";
 import { TestCluster } from "./test-cluster.ts";
 

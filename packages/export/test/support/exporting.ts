@@ -1,0 +1,72 @@
+import type { SyncToolSettings } from "@ringtide/export";
+import type { CreatedExport, DoctorReport, ExportCommand, ExportsReport, TaskReport } from "@ringtide/proto";
+import type { Release, SimClusterOptions } from "@ringtide/testkit";
+import { ExportSite, LAKE, rowsOfCluster, TableReader } from "@ringtide/testkit";
+
+type Order = Partial<Omit<Extract<ExportCommand, { do: "createExport" }>, "do">>;
+
+interface Options extends Partial<SimClusterOptions> {
+  readonly settings?: Partial<SyncToolSettings>;
+  /** Default: collectors and one SyncTool run. */
+  readonly starts?: boolean;
+  /** Of the first nodes. */
+  readonly releases?: readonly Release[];
+}
+
+const LIMIT_MS = 120_000;
+
+/** A simulated cluster of one node, unless the options say otherwise, with the programs of the export. */
+export async function exporting({ settings = {}, starts = true, releases = [], ...options }: Options = {}) {
+  const replicas = { default_replica_num: String(Math.min(3, options.nodes ?? 1)) };
+  const site = new ExportSite({ seed: 1, nodes: 1, ...options, flags: { ...replicas, ...options.flags } });
+  const { cluster, store } = site;
+  const during = <T>(work: Promise<T>) => cluster.runFor(work, LIMIT_MS);
+  site.settings = settings;
+  for (const [i, release] of releases.entries()) cluster.node(i).release = release;
+  await cluster.form();
+  const { session } = await during(cluster.connect());
+  if (starts) {
+    site.startCollectors();
+    site.startTool(0);
+    await cluster.run(3000);
+  }
+  const ask = <T>(...what: Parameters<ExportSite["ask"]>) => during(site.ask<T>(...what));
+  const tasks = async () => (await ask<ExportsReport>({ do: "exports" })).tasks;
+  const until = async (what: string, holds: () => Promise<boolean>) => {
+    for (const untilMs = cluster.world.nowMs + LIMIT_MS; !(await holds()); await cluster.run(500))
+      if (cluster.world.nowMs > untilMs) throw new Error(`not in time: ${what}: ${JSON.stringify(await tasks())}`);
+  };
+  const lines = (rows: ReadonlyMap<string, string>) => Array.from(rows, (row) => row.join(" ")).sort();
+  const table = async (folder: string) => lines(await new TableReader(store, `${LAKE}/${folder}`).rows());
+  return {
+    ...{ site, cluster, store, session, during, ask, tasks, until, table },
+    sql: async (...statements: string[]) => {
+      for (const statement of statements) await during(session.execute(statement));
+    },
+    create: async (order: Order = {}, as = {}) => {
+      const usual = { path: "root.a.**", mode: "FULL_AND_CONTINUOUS", destination: LAKE } as const;
+      return (await ask<CreatedExport>({ do: "createExport", ...usual, ...order }, as)).task;
+    },
+    /** Waits until the first task is so. */
+    task: async (what: string, holds: (task: TaskReport) => boolean) => {
+      let found: TaskReport | undefined;
+      await until(what, async () => {
+        [found] = await tasks();
+        return found !== undefined && holds(found);
+      });
+      return found as TaskReport;
+    },
+    /** Waits until the table has what the cluster has. */
+    follows: (storageGroup = "root.a") =>
+      until(`the table of ${storageGroup} follows`, async () => {
+        const here = lines(await during(rowsOfCluster(session, storageGroup)));
+        return here.join() === (await table(storageGroup)).join();
+      }),
+    problems: async () =>
+      (await ask<DoctorReport>({ do: "doctor" })).problems.filter(({ problem }) => problem.startsWith("export")),
+  };
+}
+
+export function insert(device: string, time: number, value: number | string, measurement = "s"): string {
+  return `INSERT INTO ${device}(time, ${measurement}) VALUES (${time}, ${value})`;
+}

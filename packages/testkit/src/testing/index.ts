@@ -1,0 +1,5 @@
+export { SeededRandom } from "../random/seeded-random.ts";
+export { amount, checksSpeed, isFull } from "./amount.ts";
+export { freePort, freePorts } from "./free-ports.ts";
+export { SEED, seeds } from "./seed.ts";
+export { eventually, HANG_LIMIT_MS, letTimePass } from "./waiting.ts";

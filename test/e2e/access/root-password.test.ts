@@ -1,0 +1,64 @@
+import { statSync } from "node:fs";
+import { addressOf, type LocalClusterState, restartNode } from "@ringtide/cli";
+import { connect, fetchStatus } from "@ringtide/client";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { runScript } from "../../support/scripts.ts";
+
+/** The tests go on with the cluster as the one before left it. */
+let state: LocalClusterState;
+
+const PASSWORD = "it's \\ new";
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 3, replicas: 3 });
+});
+
+afterAll(() => endTestCluster(state));
+
+/** The flags that name a node, and its data directory. */
+function node(number: number) {
+  const { rpc = "", dataDirectory = "" } = state.nodes[number - 1] ?? {};
+  const address = addressOf(rpc);
+  return { address, dataDirectory, at: ["-h", address.host, "-p", String(address.port)] };
+}
+
+it("is open to everybody until root has a password", async () => {
+  expect(await runScript("nodetool.sh", [...node(1).at, "ring"])).toMatchObject({ code: 0, err: "" });
+});
+
+it("gives root a password with the key of any node, and then wants to know who calls", async () => {
+  const { at, address, dataDirectory } = node(2);
+  expect(statSync(`${dataDirectory}/owner-key`).mode & 0o777).toBe(0o600);
+  const env = { RINGTIDE_NEW_PASSWORD: PASSWORD };
+  expect(await runScript("set-root-password.sh", [...at, "--data", dataDirectory], { env })).toEqual({
+    code: 0,
+    out: "root has a new password\n",
+    err: "",
+  });
+  await expect(fetchStatus(address)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+  const session = await connect({ addresses: state.nodes.map(({ rpc }) => rpc), user: "root", password: PASSWORD });
+  await session.execute("CREATE USER ann 'secret'");
+  await session.close();
+});
+
+it("lets the shell and nodetool in with a password, and explains itself without", async () => {
+  for (const [script, ...args] of [
+    ["start-cli.sh", "-e", "SHOW DATABASES"],
+    ["nodetool.sh", "status"],
+  ] as const) {
+    const as = (env: Readonly<Record<string, string>>) => runScript(script, [...node(3).at, ...args], { env });
+    expect(await as({ RINGTIDE_PASSWORD: PASSWORD })).toMatchObject({ code: 0 });
+    expect((await as({})).err).toMatch(/^UNAUTHENTICATED: this cluster has passwords: name a user with -u NAME/);
+  }
+  const asAnn = await runScript("nodetool.sh", [...node(3).at, "-u", "ann", "-pw", "secret", "drain"]);
+  expect(asAnn).toMatchObject({ code: 1, err: expect.stringMatching(/^NO_PERMISSION: /) });
+});
+
+it("lets the launcher start nodes again, which have new keys then", async () => {
+  state = await restartNode(state.directory, 1);
+  const env = { RINGTIDE_NEW_PASSWORD: "another one" };
+  const { at, dataDirectory } = node(1);
+  const done = await runScript("set-root-password.sh", [...at, "--data", dataDirectory], { env });
+  expect(done).toMatchObject({ code: 0, err: "" });
+});

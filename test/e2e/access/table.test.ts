@@ -1,0 +1,178 @@
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import {
+  connect,
+  fetchRing,
+  fetchStatus,
+  type OperatorCommand,
+  operate,
+  type Session,
+  tabletFromArrays,
+} from "@ringtide/client";
+import { asRingtideError, hasCode, markdownTable, PRIVILEGES } from "@ringtide/common";
+import { NEEDS } from "@ringtide/session";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { IotdbClient } from "../../support/iotdb-client.ts";
+import { compareWithManual } from "../../support/manual-table.ts";
+import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
+
+/** Tries every statement and order with every privilege at every door. The result is a table of the manual. */
+
+const PASSWORD = "secret";
+const BEGIN = "<!-- begin of the table of privileges: test/e2e/access writes it -->";
+const END = "<!-- end of the table of privileges -->";
+
+let state: LocalClusterState | undefined;
+const node = () => {
+  const [first] = state?.nodes ?? [];
+  if (first === undefined) throw new Error("the cluster does not run");
+  return first;
+};
+
+/** A user with one privilege. `none` has nothing. */
+const users = ["none", ...PRIVILEGES];
+/** Users for statements that need several privileges. */
+const WITH_SEVERAL = new Map([
+  ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
+  ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
+]);
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1 });
+  const root = await connect({ addresses: [node().rpc], user: "root", password: "root" });
+  await root.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
+  await root.execute(`CREATE USER other '${PASSWORD}'`);
+  await root.execute("CREATE ROLE staff");
+  for (const user of users) {
+    await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
+    if (user !== "none") await root.execute(`GRANT USER ${user} PRIVILEGES ${user} ON root`);
+  }
+  for (const [user, privileges] of WITH_SEVERAL) {
+    await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
+    await root.execute(`GRANT USER ${user} PRIVILEGES ${privileges.join(", ")} ON root`);
+  }
+  await root.close();
+});
+
+afterAll(() => endTestCluster(state));
+
+const TABLET = tabletFromArrays({
+  device: "root.a.d",
+  times: [2n],
+  columns: [{ name: "s", type: "DOUBLE", values: [2] }],
+});
+
+type Try = () => Promise<unknown>;
+
+/** Whether the call was let through. What became of it then does not matter here. */
+async function isAllowed(act: Try): Promise<boolean> {
+  try {
+    await act();
+    return true;
+  } catch (error) {
+    if (hasCode(error, "NO_PERMISSION")) return false;
+    const { code } = asRingtideError(error);
+    expect([
+      "ACCESS_EXISTS",
+      "ACCESS_NOT_FOUND",
+      "STATEMENT_UNKNOWN",
+      "NODE_UNKNOWN",
+      "DISK_NOT_FOUND",
+      "PATH_NOT_FOUND",
+    ]).toContain(
+      code.replace(
+        /^(TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
+        "PATH_NOT_FOUND",
+      ),
+    );
+    return true;
+  }
+}
+
+/** What each call needs: the users who are let through, in words. */
+async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string> {
+  const allowed: string[] = [];
+  for (const user of users) if (await tryAs(user)) allowed.push(user);
+  if (allowed.length === users.length) return "every user";
+  for (const [user, privileges] of allowed.length === 0 ? WITH_SEVERAL : [])
+    if (await tryAs(user)) return privileges.map((name) => `\`${name}\``).join(" and ");
+  expect(allowed).not.toContain("none");
+  return allowed.map((name) => `\`${name}\``).join(" or ");
+}
+
+const NO_PERMISSION = 602;
+
+const ORDERS: readonly OperatorCommand[] = [
+  { do: "groups" },
+  { do: "moves" },
+  { do: "holders", path: "root.a.d" },
+  { do: "partitions", path: "root.a.d" },
+  { do: "logs" },
+  { do: "config" },
+  { do: "pause", isPaused: false },
+  { do: "cancel" },
+  { do: "remove", node: 99 },
+  { do: "keep", node: 99 },
+  { do: "replicas", replicas: 1 },
+  { do: "undrain" },
+  { do: "lead", group: "data(1,0)", node: 99 },
+  { do: "forceQuorum", isTrial: true },
+  { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false },
+  { do: "verify" },
+  { do: "job" },
+  { do: "planJob", kind: "verify" },
+  { do: "beginJob", kind: "full", node: 99 },
+  { do: "stopJob" },
+];
+
+it("each call needs the privilege that the manual names, at every door", { timeout: 300_000 }, async () => {
+  expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
+  const sessions = new Map<string, Session>();
+  const clients = new Map<string, IotdbClient>();
+  for (const user of [...users, ...WITH_SEVERAL.keys()]) {
+    sessions.set(user, await connect({ addresses: [node().rpc], user, password: PASSWORD }));
+    clients.set(user, await IotdbClient.connect(node().iotdb ?? "", "V_0_13", { user, password: PASSWORD }));
+  }
+  const rows: string[][] = [];
+  for (const sql of [...Object.values(STATEMENTS), ...ABOUT_ROLES, "a tablet"]) {
+    const own = await whoMay((user) =>
+      isAllowed(async () => {
+        const session = sessions.get(user);
+        if (sql === "a tablet") await session?.insert(TABLET);
+        else await (await session?.execute(sql))?.toArray();
+      }),
+    );
+    const theirs = await whoMay(async (user) => {
+      const client = clients.get(user);
+      if (sql !== "a tablet") return (await client?.execute(sql))?.status.code !== NO_PERMISSION;
+      const request = { device: "root.a.d", measurements: ["s"], values: ["1"], time: 3n };
+      return (await client?.call("insertStringRecord", { request }))?.code !== NO_PERMISSION;
+    });
+    rows.push([sql === "a tablet" ? sql : `\`${sql}\``, own, theirs]);
+  }
+  for (const session of sessions.values()) await session.close();
+  for (const client of clients.values()) client.close();
+
+  const address = addressOf(node().rpc);
+  const as = (user: string) => ({ user, password: PASSWORD });
+  const calls: readonly (readonly [string, (user: string) => Try])[] = [
+    ["nodetool status", (user) => () => fetchStatus(address, as(user))],
+    ["nodetool ring", (user) => () => fetchRing(address, as(user))],
+    ...ORDERS.map(
+      (order) => [`nodetool: ${order.do}`, (user: string) => () => operate(address, order, as(user))] as const,
+    ),
+  ];
+  for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user))), "–"]);
+  for (const page of ["/metrics", "/health", "/ready"])
+    rows.push([
+      `http_port: ${page}`,
+      await whoMay(async (user) => {
+        const authorization = `Basic ${Buffer.from(`${user}:${PASSWORD}`).toString("base64")}`;
+        const { status } = await fetch(`http://127.0.0.1:${address.port + 1}${page}`, { headers: { authorization } });
+        expect([200, 403]).toContain(status);
+        return status === 200;
+      }),
+      "–",
+    ]);
+  compareWithManual("users.md", [BEGIN, END], markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
+});

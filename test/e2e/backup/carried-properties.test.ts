@@ -1,0 +1,210 @@
+import { rmSync } from "node:fs";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { restoreCluster, succeeded } from "../../support/backups.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
+import { IotdbClient } from "../../support/iotdb-client.ts";
+import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+
+/* Whatever copies series takes their aliases, tags, attributes and types along. */
+
+const SLOW = { timeout: 600_000 };
+const PATIENCE_MS = 240_000;
+
+let state: LocalClusterState;
+let session: Session;
+let groups = 0;
+/** A storage group for each test. */
+let top: string;
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1 });
+  session = await connect({ addresses: rpcAddresses(state), zone: "UTC" });
+});
+afterAll(async () => {
+  await session.close();
+  await endTestCluster(state);
+});
+beforeEach(async () => {
+  top = `root.g${++groups}`;
+  for (const statement of [
+    `CREATE TIMESERIES ${top}.pump.speed(rpm) WITH DATATYPE=DOUBLE, LOSS=SDT, COMPDEV=0.5 TAGS(hall='7', '__proto__'='it''s ?') ATTRIBUTES(maker='x')`,
+    `CREATE TIMESERIES ${top}.pump.plain INT32`,
+    `CREATE ALIGNED TIMESERIES ${top}.truck(born("the day") DATE, seen TIMESTAMP, raw BLOB, label STRING)`,
+    `INSERT INTO ${top}.pump(time, speed, plain) VALUES (1, 1480, 5)`,
+    `INSERT INTO ${top}.truck(time, born, seen, raw, label) VALUES (1, '2024-02-29', 1700000000123, X'00FF80', 'ä'), (2, '1969-12-31', NULL, X'', NULL)`,
+  ])
+    await session.execute(statement);
+});
+
+/** All that a cluster says of the series below a path, without that path. */
+async function everything(asked: Session, path: string): Promise<string> {
+  const lines: string[] = [];
+  for (const statement of ["SHOW TIMESERIES DETAILS", "SHOW DEVICES DETAILS", "SELECT ** FROM"]) {
+    const result = await asked.execute(`${statement} ${path}`);
+    lines.push(result.columns.map(({ type }) => type).join());
+    for await (const { time, values } of result) lines.push([time, ...values].join(" | "));
+  }
+  return lines.join("\n").replaceAll(path, "");
+}
+
+async function sessionOf(other: LocalClusterState): Promise<Session> {
+  onTestFinished(() => endTestCluster(other));
+  const opened = await connect({ addresses: rpcAddresses(other), zone: "UTC" });
+  onTestFinished(() => opened.close());
+  return opened;
+}
+
+async function backUp(): Promise<string> {
+  const store = temporaryDirectory();
+  onTestFinished(() => rmSync(store, { recursive: true }));
+  await succeeded(runScript("backup.sh", ["--to", store, "-h", state.nodes[0]?.rpc ?? ""]));
+  return store;
+}
+
+/** The alias goes to another series. No row changes. */
+async function alter(): Promise<void> {
+  await session.execute(`ALTER TIMESERIES ${top}.pump.speed UPSERT ALIAS=pace TAGS(hall='8')`);
+  await session.execute(`ALTER TIMESERIES ${top}.pump.plain UPSERT ALIAS=rpm`);
+  await session.execute(`ALTER TIMESERIES ${top}.pump.speed DROP maker`);
+}
+
+it("SELECT INTO keeps the types, and marks aligned devices", async () => {
+  await session.execute(`SELECT born, seen, raw, label INTO ALIGNED ${top}.copy.truck(::) FROM ${top}.truck`);
+  const expected = (await everything(session, `${top}.truck`)).replace('"the day"', "").replaceAll(top, "");
+  expect((await everything(session, `${top}.copy.truck`)).replaceAll(top, "")).toBe(expected);
+  await expect(session.execute(`SELECT plain INTO ${top}.truck(born) FROM ${top}.pump`)).rejects.toMatchObject({
+    code: "TYPE_MISMATCH",
+  });
+  await session.execute(`SELECT rpm + 1 INTO ${top}.pump(rpm) FROM ${top}.pump`);
+  expect(await (await session.execute(`SELECT speed FROM ${top}.pump`)).toArray()).toMatchObject([{ values: [1481] }]);
+});
+
+it("a cluster that is restored from a backup has them", SLOW, async () => {
+  await alter();
+  const restored = await sessionOf(await restoreCluster({ nodes: 1, words: ["--from", await backUp()] }));
+  expect(await everything(restored, top)).toBe(await everything(session, top));
+});
+
+it("a part that is restored has them, also where inserts have made its series again", SLOW, async () => {
+  const [before, store] = [await everything(session, top), await backUp()];
+  expect(before).toMatch(/rpm.*"hall":"7".*SDT.*\.truck \| true/s);
+  const restore = (...words: string[]) =>
+    runScript("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", "-sg", ...words]);
+  await succeeded(restore(top, "--as", "root.other"));
+  expect(await everything(session, "root.other")).toBe(before);
+
+  await session.execute(`DELETE TIMESERIES ${top}.pump.speed`);
+  await session.execute(`INSERT INTO ${top}.pump(time, speed) VALUES (1, 0)`);
+  await succeeded(restore(top));
+  expect(await everything(session, top)).toMatch(/speed \| rpm .*"hall":"7".*"maker":"x"/);
+
+  expect(await restore(`${top}.pump.speed`, "--as", `${top}.pump.old`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`the alias of ${top}.pump.old is left out: ALIAS_EXISTS`),
+  });
+  expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
+});
+
+it("a part that is restored has them also where clients of IoTDB gave properties that SQL lacks", SLOW, async () => {
+  const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
+  onTestFinished(() => client.close());
+  const settings = new Map(Object.entries({ loss: "SDT", compdev: "2", compressor: "x", "why?": "y" }));
+  const series = { path: `${top}.odd.s`, type: 4, encoding: 8, compression: 1, alias: "t", settings };
+  expect(await client.call("createTimeseries", { request: series })).toMatchObject({ code: 200 });
+  const words = ["--from", await backUp(), "--into", state.nodes[0]?.rpc ?? "", "-sg", `${top}.odd`];
+  expect(await runScript("restore.sh", [...words, "--as", `${top}.even`])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`a part of the properties of ${top}.even.s is left out`),
+  });
+  expect(await everything(session, `${top}.even`)).toMatch(/\.s \| t \|.*SDT \| \{"compdev":"2"\}/);
+});
+
+it("a part that is restored with another precision has the same instants in a TIMESTAMP", SLOW, async () => {
+  await session.execute(`INSERT INTO ${top}.truck(time, seen, label) VALUES (3, ${2n ** 62n}, 'too late')`);
+  const finer = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
+  const there = await sessionOf(finer);
+  const words = ["--from", await backUp(), "--into", finer.nodes[0]?.rpc ?? "", "-sg", `${top}.truck`];
+  const { code, err } = await runScript("restore.sh", words);
+  expect(await (await there.execute(`SELECT seen, label FROM ${top}.truck`)).toArray()).toEqual([
+    { time: 1000, values: [1_700_000_000_123_000n, "ä"] },
+    { time: 3000, values: [null, "too late"] },
+  ]);
+  expect([code, err.match(/\S+ is left out/g)]).toEqual([1, [`${top}.truck.seen is left out`]]);
+});
+
+it("a part that is restored below a template uses it again", SLOW, async () => {
+  const fleet = `${top}.fleet`;
+  for (const statement of [
+    "CREATE SCHEMA TEMPLATE meter (n INT32, t TEXT)",
+    `SET SCHEMA TEMPLATE meter TO ${fleet}`,
+    `INSERT INTO ${fleet}.d(time, n) VALUES (1, 7)`,
+    `ALTER TIMESERIES ${fleet}.d.n ADD TAGS hall='7'`,
+  ])
+    await session.execute(statement);
+  const [before, store] = [await everything(session, fleet), await backUp()];
+  await session.execute(`DEACTIVATE SCHEMA TEMPLATE meter FROM ${fleet}.d`);
+  await succeeded(runScript("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", "-sg", fleet]));
+  expect(await everything(session, fleet)).toBe(before);
+});
+
+it("a centre gets them from an edge, and what ALTER changes later", SLOW, async () => {
+  const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
+  const there = await sessionOf(centre);
+  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const own = ["--data_dirs", state.nodes[0]?.dataDirectory ?? "", "--home", state.directory];
+  const flags = [...own, "--server_ip", host, "--server_port", `${port}`, "--sync_period_in_second", "1"];
+  const sender = new Script("start-sync-client.sh", flags);
+  onTestFinished(() => sender.end());
+  const arrives = async () => {
+    const expected = await everything(session, top);
+    await expect.poll(() => everything(there, top), { timeout: PATIENCE_MS, interval: 200 }).toBe(expected);
+  };
+  await arrives();
+  await alter();
+  await arrives();
+  await session.execute(`ALTER TIMESERIES ${top}.pump.speed DROP hall, '__proto__'`);
+  await arrives();
+
+  await there.execute(`DELETE TIMESERIES ${top}.truck.seen`);
+  await session.execute(`INSERT INTO ${top}.truck(time, seen) VALUES (5, 5)`);
+  const seen = () => there.execute(`SHOW TIMESERIES ${top}.truck.seen`).then((result) => result.toArray());
+  await expect.poll(seen, { timeout: PATIENCE_MS, interval: 200 }).toHaveLength(1);
+  expect((await seen())[0]?.values).toContain("TIMESTAMP");
+});
+
+it("tables have the types, and a second table follows the properties", SLOW, async () => {
+  const programs = await ExportPrograms.of(state);
+  onTestFinished(() => programs.end());
+  const { lake } = programs;
+  programs.collector(0, "--data_dirs", state.directory);
+  programs.tool(1);
+  await succeeded(programs.helper("create", "-t", top, "-m", "2", "-d", lake));
+  const cells = async (table: string, column: string) =>
+    (await columnOf(lake, table, column)).filter((value) => value !== null);
+  const has = (column: string, ...expected: readonly object[]) =>
+    expect
+      .poll(async () => (await cells(`series.${top}`, column)).map((text) => JSON.parse(String(text))), {
+        timeout: PATIENCE_MS,
+      })
+      .toEqual(expected);
+  await has("born", { type: "DATE", alias: '"the day"', aligned: true });
+  await has("plain");
+
+  // The file is read and written again.
+  await session.execute(`INSERT INTO ${top}.truck(time, label) VALUES (1, 'ö')`);
+  await eventually("the row changes", async () => (await cells(top, "label")).join() === "ö");
+  expect(await cells(top, "born")).toEqual([19_782, -1]);
+  expect(await cells(top, "seen")).toEqual([1_700_000_000_123_000n]);
+  expect(await cells(top, "raw")).toEqual(["0x00ff80", "0x"]);
+
+  await session.execute(`ALTER TIMESERIES ${top}.pump.plain ADD TAGS unit=m`);
+  await has("plain", { type: "INT32", tags: { unit: "m" }, aligned: false });
+  await session.execute(`ALTER TIMESERIES ${top}.pump.plain DROP unit`);
+  await has("plain");
+  const tags = JSON.parse(`{"__proto__":"it's ?","hall":"7"}`);
+  await has("speed", { type: "DOUBLE", alias: "rpm", tags, attributes: { maker: "x" }, aligned: false });
+});

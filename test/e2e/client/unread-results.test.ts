@@ -1,0 +1,131 @@
+import { readdirSync, readlinkSync } from "node:fs";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Result, type Session, tabletFromArrays } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { RawClient } from "../../support/bad-input/raw-client.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { leaveInHeader } from "../../support/leaving-client.ts";
+
+/* Clients that ask for results and do not read them, at a node with the default settings. */
+const WIDE_COLUMNS = 4000;
+/** More rows than a node and a connection hold for a client that does not read. */
+const LONG_ROWS = 1_000_000;
+const LONG = "SELECT s FROM root.long.d";
+
+let state: LocalClusterState;
+let address = "";
+let session: Session;
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1 });
+  address = rpcAddresses(state)[0] ?? "";
+  session = await connect({ addresses: [address] });
+});
+
+async function writeLong(): Promise<void> {
+  const rows = 100_000;
+  for (let from = 0; from < LONG_ROWS; from += rows) {
+    const times = Float64Array.from({ length: rows }, (_, i) => from + i);
+    const values = times.map((time) => Math.sin(time));
+    await session.insert(
+      tabletFromArrays({ device: "root.long.d", times, columns: [{ name: "s", type: "DOUBLE", values }] }),
+    );
+  }
+}
+
+afterAll(async () => {
+  await session.close();
+  await endTestCluster(state);
+});
+
+/** Data files that the node has open, including deleted ones. */
+function openDataFiles(): string[] {
+  const directory = `/proc/${state.nodes[0]?.pid}/fd`;
+  return readdirSync(directory)
+    .map((fd) => {
+      try {
+        return readlinkSync(`${directory}/${fd}`);
+      } catch {
+        return ""; // closed in the meantime
+      }
+    })
+    .filter((path) => path.includes(".tsfile"));
+}
+
+describe.runIf(process.platform === "linux")("a client that leaves while the header of a wide result is sent", () => {
+  it("leaves nothing open", async () => {
+    for (const time of [1, 2]) {
+      await session.execute(`INSERT INTO root.wide.d(time, s) VALUES (${time}, 1)`);
+      await session.execute("FLUSH");
+    }
+    const columns = new Array(WIDE_COLUMNS).fill("s").join(", ");
+    const raw = await RawClient.open(addressOf(address), 4711);
+    for (let i = 0; i < 5; i++) await leaveInHeader(addressOf(address), 4711, `SELECT ${columns} FROM root.wide.d`);
+    raw.close();
+    await session.execute("FULL MERGE");
+    await eventually("one file is open: the two that it was made of are closed", async () => {
+      const [file, ...others] = openDataFiles();
+      return others.length === 0 && file?.endsWith(".tsfile") === true;
+    });
+  });
+});
+
+describe("results that are begun and not read on", () => {
+  beforeAll(writeLong);
+
+  it("keep nobody waiting, and go on when their client does", async () => {
+    const reader = await connect({ addresses: [address] });
+    const results = await Promise.all(Array.from({ length: 40 }, () => reader.execute(LONG)));
+    expect(await (await session.execute("SELECT count(s) FROM root.long.d")).toArray()).toMatchObject([
+      { values: [BigInt(LONG_ROWS)] },
+    ]);
+    let rows = 0;
+    for await (const batch of results[0]?.batches() ?? []) rows += batch.rows;
+    expect(rows).toBe(LONG_ROWS);
+    await reader.close();
+  });
+
+  it("may be read in loops that each ask more", async () => {
+    const loop = async () => {
+      let rows = 0;
+      for await (const { rows: some } of (await session.execute(LONG)).batches()) {
+        rows += some;
+        expect(await (await session.execute("SELECT LAST s FROM root.long.d")).toArray()).toHaveLength(1);
+      }
+      return rows;
+    };
+    expect(await Promise.all(Array.from({ length: 6 }, loop))).toEqual(new Array(6).fill(LONG_ROWS));
+  });
+
+  it("take no more memory than queries may: others are OVERLOADED until they are read or cancelled", async () => {
+    const rows = 4000;
+    const times = Float64Array.from({ length: rows }, (_, i) => i);
+    const columns = [{ name: "s", type: "DOUBLE" as const, values: times.map(Math.sin) }];
+    for (let d = 0; d < 600; d += 50)
+      await session.insert(
+        Array.from({ length: 50 }, (_, i) => tabletFromArrays({ device: `root.each.d${d + i}`, times, columns })),
+      );
+    await session.execute("FLUSH");
+    const reader = await connect({ addresses: [address], retryTimeoutMs: 1 });
+    const begun: Result[] = [];
+    const begin = async () => {
+      for (let i = 0; i < 60; i++) begun.push(await reader.execute("SELECT s FROM root.each.*"));
+    };
+    await expect(begin()).rejects.toMatchObject({ code: "OVERLOADED" });
+    expect(begun.length).toBeGreaterThan(2);
+    await Promise.all(begun.map((result) => result.cancel()));
+    await reader.close();
+    expect(await (await session.execute("SELECT count(s) FROM root.each.d7")).toArray()).toMatchObject([
+      { values: [BigInt(rows)] },
+    ]);
+  });
+
+  it("are complete though their client took longer than the query may", async () => {
+    const result = await session.execute(LONG, { timeoutMs: 10_000 });
+    await new Promise((done) => setTimeout(done, 12_000));
+    let rows = 0;
+    for await (const batch of result.batches()) rows += batch.rows;
+    expect(rows).toBe(LONG_ROWS);
+  });
+});

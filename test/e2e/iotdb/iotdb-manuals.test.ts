@@ -1,0 +1,69 @@
+import { readFileSync } from "node:fs";
+import type { LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type Ask, throughDoor, throughSession } from "../../manuals/answers.ts";
+import { difference } from "../../manuals/differences.ts";
+import { makeData } from "../../manuals/plant.ts";
+import { type Example, FILES, REFUSED, readExamples } from "../../manuals/read.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { IotdbClient } from "../../support/iotdb-client.ts";
+import { PROJECT } from "../../support/scripts.ts";
+
+/*
+ * The queries of the manuals of IoTDB 0.12, 0.13, 1.3 and 2.0 (tree model). What our shell is asked, and each release's
+ * clients, has the answer that the manual prints.
+ */
+
+const ZONE = "+08:00";
+const RELEASES = { "0.12": "V_0_12", "0.13": "V_0_13", "1.0": "V_1_0" };
+
+let state: LocalClusterState | undefined;
+let session: Session;
+const clients: IotdbClient[] = [];
+const askers = new Map<string, Ask>();
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1 });
+  session = await connect({ addresses: rpcAddresses(state), zone: ZONE });
+  askers.set("ringtide", throughSession(session));
+  for (const [release, version] of Object.entries(RELEASES)) {
+    const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", version);
+    await client.call("setTimeZone", { request: { zone: ZONE } });
+    clients.push(client);
+    askers.set(release, throughDoor(client));
+  }
+});
+
+afterAll(async () => {
+  for (const client of clients) client.close();
+  await session.close();
+  await endTestCluster(state);
+});
+
+async function differencesIn(example: Example): Promise<readonly string[]> {
+  await makeData(session, example);
+  const found: string[] = [];
+  for (const shown of example.statements)
+    for (const asker of shown.askers) {
+      const answer = await askers.get(asker)?.(shown.sql);
+      const other = answer && difference(shown, answer, asker !== "ringtide");
+      if (other !== undefined) found.push(`${asker}: ${shown.sql}\n  ${other}`);
+    }
+  return found;
+}
+
+describe.each(FILES)("the manuals' examples in %s", (file) => {
+  it.each(readExamples(file))("$name", async (example) => {
+    expect(await differencesIn(example)).toEqual([]);
+  });
+});
+
+describe("what the manuals have and Ringtide refuses", () => {
+  const page = readFileSync(`${PROJECT}/docs/iotdb-compatibility.md`, "utf8");
+
+  it.each(readExamples(REFUSED))("$name: has a reason in our manual", async (example) => {
+    expect(page).toContain(example.name);
+    expect(await differencesIn(example)).toEqual([]);
+  });
+});

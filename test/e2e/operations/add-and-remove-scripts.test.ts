@@ -1,0 +1,71 @@
+import { rmSync } from "node:fs";
+import { addNode, type LocalClusterState } from "@ringtide/cli";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterEach, expect, it } from "vitest";
+import { endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../../support/cluster.ts";
+import { portsFor } from "../../support/ports.ts";
+import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+
+let state: LocalClusterState | undefined;
+const scripts: Script[] = [];
+const directories: string[] = [];
+
+afterEach(async () => {
+  for (const script of scripts.splice(0)) await script.end();
+  await endTestCluster(state);
+  state = undefined;
+  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true });
+});
+
+function start(name: string, args: readonly string[]): Script {
+  const script = new Script(name, args);
+  scripts.push(script);
+  return script;
+}
+
+const isReady = (node: Script) => eventually(`ready: ${node.err}`, () => Promise.resolve(node.err.includes("ready: ")));
+
+it("add-node.sh and remove-node.sh take a node in, restart it with either script, and let it go for good", async () => {
+  state = await startTestCluster({ nodes: 1 });
+  const [seed] = state.nodes;
+  const [ports] = await portsFor(1);
+  if (seed === undefined || ports === undefined) throw new Error("no node or no ports");
+  const home = temporaryDirectory();
+  directories.push(home);
+  const [host, clientPort] = seed.rpc.split(":") as [string, string];
+  const flags = Object.entries({
+    conf: `${PROJECT}/conf`,
+    home,
+    internal_meta_port: ports.meta,
+    internal_data_port: ports.data,
+    cluster_rpc_port: ports.rpc,
+    seed_nodes: `${seed.meta}:${seed.data.split(":")[1]}:${clientPort}`,
+    http_port: 0,
+  }).flatMap(([key, value]) => [`--${key}`, `${value}`]);
+
+  for (const name of ["add-node.sh", "start-node.sh"]) {
+    const node = start(name, flags);
+    await isReady(node);
+    node.child.kill("SIGTERM");
+    expect((await node.finished()).code).toBe(0);
+  }
+  const last = start("add-node.sh", flags);
+  await isReady(last);
+  const remove = (metaPort: number | string) =>
+    runScript("remove-node.sh", ["-h", host, "-p", clientPort, host, `${metaPort}`]);
+  expect(await remove(1)).toMatchObject({ code: 1, out: "not found\n" });
+  expect(await remove(ports.meta)).toMatchObject({ code: 0, out: "removed\n" });
+  const { code, err } = await last.finished();
+  expect(err).toMatch(/\nthis node was removed from the cluster, and stops\n$/);
+  expect(code).toBe(0);
+  const again = await start("start-node.sh", flags).finished();
+  expect(again).toMatchObject({ code: 1, err: expect.stringMatching(/^NODE_REMOVED: /m) });
+  expect(await remove(seed.meta.split(":")[1] ?? "")).toMatchObject({ code: 1, out: "cluster too small\n" });
+});
+
+it("local-cluster.sh add returns when the new node has replicas, also beside a single one", async () => {
+  state = await startTestCluster({ nodes: 1, replicas: 1 });
+  state = await addNode(state.directory);
+  const { nodes } = await statusOf(rpcAddresses(state));
+  expect(nodes.map(({ replicas }) => replicas)).toEqual([3, 3]);
+});

@@ -1,0 +1,262 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { addressOf, killNode, type LocalClusterState } from "@ringtide/cli";
+import {
+  type CancelReport,
+  type ConfigReport,
+  connect,
+  type DoctorReport,
+  type DrainReport,
+  type GroupsReport,
+  type HoldersReport,
+  type LogsReport,
+  type MovesReport,
+  type OperatorCommand,
+  operate,
+  type PartitionsReport,
+  type RemovalReport,
+  type RingReport,
+  type StatusReport,
+  tabletFromArrays,
+  type VerifyReport,
+} from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { SHORT_LOGS, SMALL_FILES } from "../../robustness/support/settings.ts";
+import { endTestCluster, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { type Finished, runScript, Script } from "../../support/scripts.ts";
+
+/** The tests go on with the cluster as the one before left it. */
+let state: LocalClusterState;
+
+const DEVICES = Array.from({ length: 12 }, (_, i) => `root.plant.line${i}`);
+const ROWS = 200;
+
+beforeAll(async () => {
+  // New replicas need files, and get them so slowly that a test can watch them.
+  const flags = { ...SMALL_FILES, ...SHORT_LOGS, snapshot_bytes_per_second: String(1024 * 1024) };
+  state = await startTestCluster({ nodes: 4, replicas: 3, flags });
+  const session = await connect({ addresses: rpcAddresses(state) });
+  const times = Array.from({ length: ROWS }, (_, i) => i);
+  const values = times.map((time) => String(time).repeat(4000).slice(0, 4000));
+  for (const device of DEVICES)
+    await session.insert(tabletFromArrays({ device, times, columns: [{ name: "note", type: "TEXT", values }] }));
+  await session.execute("FLUSH");
+  await session.close();
+  await filesEverywhere(rpcAddresses(state));
+  await ledAtHome(rpcAddresses(state));
+});
+
+afterAll(() => endTestCluster(state));
+
+function ask(node: number, ...args: readonly string[]): Promise<Finished> {
+  const { host, port } = addressOf(state.nodes[node - 1]?.rpc ?? "");
+  return runScript("nodetool.sh", ["-h", host, "-p", String(port), ...args]);
+}
+
+async function json<T>(node: number, ...args: readonly string[]): Promise<T> {
+  const { out, err } = await ask(node, "--format", "json", ...args);
+  expect(out, err).not.toBe("");
+  return JSON.parse(out) as T;
+}
+
+/** Asks as nodetool does, without starting the program: for questions that are repeated, or must not come late. */
+const question = <T>(node: number, command: OperatorCommand) =>
+  operate<T>(addressOf(state.nodes[node - 1]?.rpc ?? ""), command);
+
+/** Waits until the doctor finds these problems and no others. On a busy machine a node may be slow for a moment. */
+async function findsOnly(node: number, ...expected: readonly string[]): Promise<void> {
+  await eventually(`the doctor finds only: ${expected.join()}`, async () => {
+    const { problems } = await question<DoctorReport>(node, { do: "doctor" });
+    return isDeepStrictEqual(new Set(problems.map(({ problem }) => problem)), new Set(expected));
+  });
+}
+
+it("verify finds a file that is missing, and says when all replicas agree", async () => {
+  expect(await ask(1, "verify")).toMatchObject({ code: 0, err: "" });
+  const of = await json<VerifyReport>(1, "verify", "-sg", "root.plant");
+  const states = of.groups.flatMap(({ replicas }) => replicas.map(({ state }) => state));
+  expect(states.length).toBeGreaterThanOrEqual(3);
+  expect(new Set(states)).toEqual(new Set(["agrees"]));
+  const groups = join(state.nodes[1]?.dataDirectory ?? "", "groups");
+  const [name = ""] = readdirSync(groups, { recursive: true, encoding: "utf8" }).filter((one) =>
+    one.endsWith(".tsfile"),
+  );
+  rmSync(join(groups, name));
+  const { code, out } = await ask(1, "verify");
+  expect(code).toBe(1);
+  expect(out).toContain(`damaged: ${basename(name)} of `);
+  await eventually("the file was fetched again", async () => (await ask(1, "verify")).code === 0);
+  expect(existsSync(join(groups, name))).toBe(true);
+});
+
+it("verify --advanced compares all replicas while rows are written", async () => {
+  const session = await connect({ addresses: rpcAddresses(state) });
+  let isDone = false;
+  const writing = (async () => {
+    for (let time = 0; !isDone; time++)
+      for (const device of ["root.beside.a", "root.beside.b", "root.beside.c"])
+        await session.insert(
+          tabletFromArrays({ device, times: [time], columns: [{ name: "note", type: "TEXT", values: ["more"] }] }),
+        );
+  })();
+  try {
+    for (let round = 0; round < 3; round++) {
+      const { code, out, err } = await ask(1 + round, "verify", "--advanced", "--json");
+      expect({ code, err }, out).toEqual({ code: 0, err: "" });
+      const { groups } = JSON.parse(out) as VerifyReport;
+      expect(groups).toHaveLength(4);
+      for (const { comparedAt, difference } of groups)
+        expect([Number(comparedAt) > 0, difference]).toEqual([true, undefined]);
+    }
+  } finally {
+    isDone = true;
+    await writing;
+    await session.close();
+  }
+  expect(await ask(1, "verify", "--advanced", "-sg", "root.nowhere")).toMatchObject({ code: 1, out: "" });
+});
+
+it("shows groups, slots, places, logs and configuration", async () => {
+  const { groups } = await json<GroupsReport>(1, "slots");
+  expect(groups.map((group) => Object.keys(group))).toEqual(groups.map(() => ["group", "members", "leader", "slots"]));
+  expect(groups.reduce((sum, { slots }) => sum + slots, 0)).toBe(10_000);
+  expect((await ask(1, "groups")).out).toMatch(/│ data\(1,0\) │ 1 +│ 1 +│ 1, 2, 3 +│/);
+  // Each node has no replica of one group, and has to ask who leads it.
+  for (const node of [1, 2, 3, 4])
+    expect((await json<RingReport>(node, "ring")).groups.map(({ leader }) => leader)).toEqual([1, 2, 3, 4]);
+  const status = await json<StatusReport>(1, "status");
+  expect(status.nodes.map(({ replicas, leads }) => [replicas, leads])).toEqual([1, 2, 3, 4].map(() => [3, 1]));
+
+  const held = await json<HoldersReport>(1, "host", "-p", "root.plant.line3.note");
+  expect(held).toMatchObject({ storageGroup: "root.plant", device: "root.plant.line3" });
+  expect((await json<HoldersReport>(1, "host", "-p", "root.plant.line3")).groups).toEqual(held.groups);
+  expect((await json<HoldersReport>(1, "host", "-sg", "root.plant")).groups).toHaveLength(4);
+  const range = ["-st", "2026-01-01", "-et", "2026-01-31"];
+  const { partitions } = await json<PartitionsReport>(1, "partition", "-p", "root.plant.line3", ...range);
+  expect(partitions).toHaveLength(5);
+  expect(partitions[0]).toMatchObject({ slot: held.slot, group: held.groups[0]?.group });
+
+  const logs = await json<LogsReport>(2, "logview");
+  expect(logs.node).toBe(2);
+  expect(logs.groups.map(({ group }) => group)).toEqual(["meta", "data(1,0)", "data(2,0)", "data(4,0)"]);
+  expect((await ask(2, "logview", "-d")).out).toContain("  voters      1, 2, 3, 4\n");
+  const { settings } = await json<ConfigReport>(1, "config");
+  expect(settings.find(({ key }) => key === "default_replica_num")).toMatchObject({ value: "3", source: "flag" });
+  expect(settings.find(({ key }) => key === "cluster_name")).toMatchObject({ source: "file" });
+  await findsOnly(1);
+  expect(await ask(1, "doctor")).toEqual({ code: 0, out: "nothing is wrong\n", err: "" });
+});
+
+it("moves leaderships, and leaves them where they were put", async () => {
+  expect(await ask(4, "transfer-leader", "data(1,0)", "2")).toMatchObject({ code: 0, out: "node 2 leads data(1,0)\n" });
+  expect((await ask(4, "transfer-leader", "data(1,0)", "4")).err).toMatch(/^NOT_A_VOTER: node 4 has no replica of/);
+  expect((await ask(4, "transfer-leader", "meta", "3")).out).toBe("node 3 leads meta\n");
+  expect(await json<DrainReport>(3, "drain")).toEqual({ node: 3, leads: [] });
+  await findsOnly(1, "node-drained");
+  expect((await ask(1, "status")).out).toMatch(/│ 3 +│ \S+ +│ drained │/);
+  expect((await ask(3, "drain", "--end")).out).toBe("node 3 takes leaderships again\n");
+  const { groups } = await json<GroupsReport>(1, "groups");
+  expect(groups.find(({ group }) => group === "data(1,0)")).toMatchObject({ leader: 2, home: 2 });
+});
+
+it("pauses, shows and cancels moves", async () => {
+  await ask(1, "moves", "--pause");
+  const trial = await json<RemovalReport>(1, "remove", "4", "--dry-run");
+  expect(trial).toMatchObject({ node: 4, changed: false, isPaused: true });
+  expect(trial.moves.map(({ from }) => from)).toEqual([[4], [4], [4]]);
+  expect((await ask(1, "remove", "4")).out).toMatch(/^leaving: moves are paused/);
+  const { host, port } = addressOf(state.nodes[0]?.rpc ?? "");
+  const { port: metaPort } = addressOf(state.nodes[3]?.meta ?? "");
+  const script = new Script("remove-node.sh", ["-h", host, "-p", `${port}`, host, `${metaPort}`]);
+  await eventually("the script says why it waits", async () => script.err.includes("moves are paused: node 4"));
+  await script.end();
+  const { problems } = await question<DoctorReport>(1, { do: "doctor" });
+  expect(problems.map(({ problem }) => problem)).toContain("moves-paused");
+  await ask(1, "moves", "--resume");
+  let seen: MovesReport | undefined;
+  await eventually("a new replica receives files", async () => {
+    seen = await question<MovesReport>(1, { do: "moves" });
+    return seen.moves.some(({ replicas }) => replicas.some((one) => one.state === "files" && one.missingBytes > 0));
+  });
+  expect(seen).toMatchObject({ leaving: [4], isPaused: false });
+  expect(seen?.msLeft).toBeGreaterThan(0);
+  const { cancelled } = await question<CancelReport>(2, { do: "cancel" });
+  expect(cancelled.length).toBeGreaterThan(0);
+  // The node that was asked knows it at once, the others a moment later.
+  await eventually(
+    "node 1 knows that nothing moves",
+    async () => {
+      return (await question<MovesReport>(1, { do: "moves" })).moves.length === 0;
+    },
+    { limitMs: 10_000 },
+  );
+  expect(await json<MovesReport>(1, "moves")).toMatchObject({ moves: [], isPaused: true, leaving: [4] });
+  expect((await ask(1, "moves", "--cancel")).out).toMatch(/^no group was moving\nMoves are paused now: /);
+  expect((await ask(1, "keep", "4")).out).toMatch(/^node 4 stays/);
+  await ask(1, "moves", "--resume");
+});
+
+it("removes a node, whose data the others have then", async () => {
+  const port = addressOf(state.nodes[3]?.meta ?? "").port;
+  expect(await ask(1, "remove", "127.0.0.1", "1")).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/^not found: /) as string,
+  });
+  const removed = await ask(4, "remove", "127.0.0.1", String(port));
+  expect(removed).toMatchObject({ code: 0, out: "removed: node 4 is no member of the cluster any more\n" });
+  expect(removed.err).toContain("node 4 leaves: ");
+  const session = await connect({ addresses: rpcAddresses(state).slice(0, 3) });
+  for (const device of DEVICES) {
+    let count = 0;
+    for await (const _ of await session.execute(`SELECT note FROM ${device}`)) count++;
+    expect(count, device).toBe(ROWS);
+  }
+  await session.close();
+  const refused = await ask(1, "remove", "3");
+  expect(refused.code).toBe(1);
+  expect(refused.out).toMatch(/^cluster too small: without node 3 there are 2 nodes/);
+});
+
+it("finds a node that is down, and a number of replicas that differs from the configuration", async () => {
+  expect((await ask(1, "replicas", "2")).out).toMatch(/^each slot gets 2 replicas: /);
+  await eventually("all groups have two", async () => {
+    const { groups } = await question<GroupsReport>(1, { do: "groups" });
+    return groups.every(({ members, wanted }) => members.length === 2 && wanted === undefined);
+  });
+  await findsOnly(1, "replicas-differ");
+  await killNode(state.directory, 3);
+  const { code, out } = await ask(1, "doctor");
+  expect(code).toBe(1);
+  expect((await ask(1, "verify")).code).toBe(2);
+  expect((await ask(1, "verify", "--advanced")).code).toBe(2);
+  expect(await ask(3, "verify")).toMatchObject({ code: 2, err: expect.stringMatching(/^NET_UNREACHABLE/) as string });
+  expect(out).toMatch(/^node-down: node 3 \(127.0.0.1, meta port \d+\) does not answer\n {2}→ start it/);
+});
+
+it("inspect says what is in data files and whether they are whole, and asks no node", async () => {
+  const groups = join(state.nodes[1]?.dataDirectory ?? "", "groups");
+  const whole = await runScript("nodetool.sh", ["inspect", groups, "--json"]);
+  expect(whole).toMatchObject({ code: 0, err: "" });
+  const files = whole.out
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as { file: string; points: number; devices: { rows: number }[] });
+  const [found] = files.filter(({ devices }) => devices.some(({ rows }) => rows === ROWS));
+  expect(found?.points).toBe(ROWS * (found?.devices.length ?? 0));
+
+  const copy = join(mkdtempSync(join(tmpdir(), "ringtide-test-")), "0-0000000000000001.tsfile");
+  const bytes = readFileSync(found?.file ?? "");
+  bytes[100] = (bytes[100] ?? 0) ^ 1;
+  writeFileSync(copy, bytes);
+  const damaged = await runScript("nodetool.sh", ["inspect", copy]);
+  rmSync(dirname(copy), { recursive: true });
+  expect(damaged.code).toBe(1);
+  expect(damaged.out).toMatch(/DAMAGED: .*checksum fails/);
+  expect(await runScript("nodetool.sh", ["inspect", copy])).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/^DISK_NOT_FOUND: there is no file or directory/) as string,
+  });
+});

@@ -1,0 +1,51 @@
+import { writeFileSync } from "node:fs";
+import { createCertificate } from "@ringtide/certs";
+import { addressOf } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import { expect, it, onTestFinished } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { runScript } from "../../support/scripts.ts";
+import { authority, CertificateDirectory, LOCAL } from "../../support/tls.ts";
+
+it("sends over TLS as a user who may only write below one path", async () => {
+  const certificates = new CertificateDirectory();
+  const certificate = await createCertificate(authority, LOCAL, { fromMs: Date.now() - 1000, days: 1 });
+  certificates.write(certificate);
+  const flags = { tls: "required", ...certificates.files };
+  const edge = await startTestCluster({ nodes: 1, flags });
+  onTestFinished(() => endTestCluster(edge));
+  const centre = await startTestCluster({ nodes: 1, flags });
+  onTestFinished(() => endTestCluster(centre));
+  const tls = { authorities: authority.certificate };
+  const from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""], tls });
+  onTestFinished(() => from.close());
+  const to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""], tls });
+  onTestFinished(() => to.close());
+  await from.execute("INSERT INTO root.line1.m1(time, s) VALUES (1, 1.5)");
+  await to.execute("CREATE USER factory7 'seven-7'");
+  for (const privilege of ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "SET_STORAGE_GROUP"])
+    await to.execute(`GRANT USER factory7 PRIVILEGES ${privilege} ON root.f7`);
+
+  const password = `${edge.directory}/password`;
+  writeFileSync(password, "seven-7\n", { mode: 0o600 });
+  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const run = (...more: string[]) =>
+    runScript("start-sync-client.sh", [
+      ...["--server_ip", host, "--server_port", `${port}`, "--home", edge.directory, "--once"],
+      ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--user", "factory7", "--password_file", password],
+      ...more,
+    ]);
+  const encrypted = ["--tls_ca", certificates.files.tls_authorities];
+  expect(await run("--target_path", "root.f7")).toMatchObject({ code: 1, err: expect.stringContaining("TLS_FAILED") });
+  expect(await run(...encrypted, "--target_path", "root.f8")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("NO_PERMISSION"),
+  });
+  expect(await run(...encrypted, "--target_path", "root.f7")).toMatchObject({ code: 0 });
+  expect(await (await to.execute("SELECT s FROM root.f7.line1.m1")).toArray()).toHaveLength(1);
+  writeFileSync(password, "another\n");
+  expect(await run(...encrypted, "--target_path", "root.f7", "--from-start")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("password_file"),
+  });
+});

@@ -1,0 +1,52 @@
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import type { CopySource } from "@ringtide/proto";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { askToCopy, beginCopy } from "../../support/copy-client.ts";
+import { Script } from "../../support/scripts.ts";
+
+/* Two clusters that back each other up. */
+
+let clusters: readonly [LocalClusterState, LocalClusterState];
+beforeAll(async () => {
+  const start = (cluster_name: string) => startTestCluster({ nodes: 1, flags: { cluster_name } });
+  clusters = await Promise.all([start("north"), start("south")]);
+});
+afterAll(async () => {
+  await Promise.all(clusters.map(endTestCluster));
+});
+
+function dataOf({ nodes }: LocalClusterState): string {
+  return nodes[0]?.dataDirectory ?? "";
+}
+
+/** Sends what a cluster has of its own. */
+async function send(name: string, from: LocalClusterState, to: LocalClusterState): Promise<void> {
+  const { host, port } = addressOf(to.nodes[0]?.sync ?? "");
+  const own = ["--data_dirs", dataOf(from), "--home", from.directory, "--server_ip", host, "--server_port", `${port}`];
+  const what = ["--target_path", `root.${name}`, "--sync_storage_groups", "root.own"];
+  expect(await new Script("start-sync-client.sh", [...own, ...what, "--once"]).finished()).toMatchObject({ code: 0 });
+}
+
+async function sourcesOf(cluster: LocalClusterState) {
+  const { sources } = await askToCopy<CopySource>(dataOf(cluster), { do: "greet" });
+  return sources.map(({ path }) => path);
+}
+
+it("has clusters send each other their own rows, as often as they like", async () => {
+  const [north, south] = clusters;
+  for (const cluster of clusters) {
+    await beginCopy(dataOf(cluster), "another");
+    const session = await connect({ addresses: [cluster.nodes[0]?.rpc ?? ""] });
+    await session.execute("INSERT INTO root.own.d(time, s) VALUES (1, 1.5)");
+    await session.close();
+  }
+  for (let round = 0; round < 2; round++) {
+    await send("north", north, south);
+    await send("south", south, north);
+  }
+  // What each greeting says of the other cluster must not come back in the next one, and make it longer.
+  expect(await sourcesOf(north)).toEqual(["root.south"]);
+  expect(await sourcesOf(south)).toEqual(["root.north"]);
+});

@@ -1,0 +1,64 @@
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session, type SyncReport, tabletFromArrays } from "@ringtide/client";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { Link } from "../../support/link.ts";
+import { runScript, Script } from "../../support/scripts.ts";
+
+let edge: LocalClusterState;
+let centre: LocalClusterState;
+let from: Session;
+let to: Session;
+beforeAll(async () => {
+  edge = await startTestCluster({ nodes: 1 });
+  // It has one node, because the client would reach others past the link.
+  centre = await startTestCluster({ nodes: 1 });
+  from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
+  to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
+});
+afterAll(async () => {
+  for (const session of [from, to]) await session?.close();
+  for (const state of [edge, centre]) await endTestCluster(state);
+});
+
+const DEVICES = Array.from({ length: 100 }, (_, i) => `root.line.d${i}`);
+const ROWS = 1000;
+const PERIOD_SECONDS = 8;
+
+/** Rows that take about 8 bytes each, however they are compressed. */
+function backlogOf(device: string) {
+  const times = Array.from({ length: ROWS }, (_, i) => i);
+  const values = times.map(() => Math.random() * 1e9);
+  return tabletFromArrays({ device, times, columns: [{ name: "s", type: "DOUBLE", values }] });
+}
+
+async function countOf(condition: string): Promise<number> {
+  const rows = await (await to.execute(`SELECT count(s) FROM root.line.*${condition}`)).toArray();
+  return (rows[0]?.values ?? []).reduce<number>((sum, count) => sum + Number(count), 0);
+}
+
+it("brings new rows within two periods, while most of what an outage has left waits", async () => {
+  for (const device of DEVICES) await from.insert(backlogOf(device));
+  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const link = await Link.to(port, { bytesPerSecond: 20_000, delayMs: 20 });
+  onTestFinished(() => link.close());
+  const start = (port: number, ...more: string[]) =>
+    new Script("start-sync-client.sh", [
+      ...["--server_port", `${port}`, "--target_path", "root", "--home", edge.directory],
+      ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", ...more],
+    ]);
+  const client = start(link.port, "--sync_period_in_second", `${PERIOD_SECONDS}`);
+  onTestFinished(() => client.end());
+  await expect.poll(() => countOf(""), { timeout: 20_000 }).toBeGreaterThan(0);
+  for (const device of DEVICES) await from.execute(`INSERT INTO ${device}(time, s) VALUES (${ROWS + 1}, 1)`);
+  const newest = () => countOf(` WHERE time > ${ROWS}`);
+  await expect.poll(newest, { timeout: 2000 * PERIOD_SECONDS }).toBe(DEVICES.length);
+  expect(await countOf("")).toBeLessThan((DEVICES.length * ROWS) / 2);
+  const { host, port: door } = addressOf(edge.nodes[0]?.rpc ?? "");
+  const report = await runScript("nodetool.sh", ["-h", host, "-p", `${door}`, "sync", "--json"]);
+  expect((JSON.parse(report.out) as SyncReport).copies).toMatchObject([{ state: "sends" }]);
+  // The rest goes past the slow link, to save time.
+  await client.end();
+  expect(await start(port, "--once").finished()).toMatchObject({ code: 0 });
+  expect(await countOf("")).toBe(DEVICES.length * (ROWS + 1));
+});

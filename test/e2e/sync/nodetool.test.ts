@@ -1,0 +1,58 @@
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type SyncReport } from "@ringtide/client";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { beginCopy, CENTRE } from "../../support/copy-client.ts";
+import { runScript } from "../../support/scripts.ts";
+import { greet, syncConnection } from "../../support/sync-client.ts";
+
+let state: LocalClusterState;
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1 });
+});
+afterAll(() => endTestCluster(state));
+
+async function nodetool(...args: readonly string[]) {
+  const { host, port } = addressOf(state.nodes[0]?.rpc ?? "");
+  return runScript("nodetool.sh", ["-h", host, "-p", String(port), "sync", ...args]);
+}
+
+async function report(): Promise<SyncReport> {
+  return JSON.parse((await nodetool("--json")).out) as SyncReport;
+}
+
+it("shows copies elsewhere and sources while nothing runs beside the node, pauses them, and forgets them", async () => {
+  expect(await nodetool()).toMatchObject({
+    code: 0,
+    out: "no rows are sent to other clusters, and none come from there\n",
+  });
+  await beginCopy(state.nodes[0]?.dataDirectory ?? "");
+  const session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
+  await session.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
+  await session.close();
+  const connection = syncConnection(addressOf(state.nodes[0]?.sync ?? ""));
+  await greet(connection, { targetPath: "root.edge" });
+  connection.close();
+
+  const { copies, sources } = await report();
+  expect(copies).toMatchObject([
+    { name: "centre", settings: CENTRE, state: "waits", bytesBehind: expect.any(Number) as number },
+  ]);
+  expect(copies[0]?.bytesBehind).toBeGreaterThan(0);
+  expect(sources).toMatchObject([{ clusterName: "edge", targetPath: "root.edge", bytesPerSecond: 0 }]);
+  expect(sources[0]?.secondsSilent).toBeLessThan(60);
+
+  expect(await nodetool("--pause", "centre")).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^centre is paused: /),
+  });
+  expect((await report()).copies).toMatchObject([{ state: "paused" }]);
+  expect((await nodetool("--resume", "centre")).out).toBe("centre gets rows again\n");
+  expect((await nodetool("--acknowledge", "centre")).out).toBe("centre has lost nothing since the last time\n");
+  expect((await nodetool("--forget", "nobody")).err).toMatch(
+    /^CONFIG_INVALID_VALUE: nothing is sent to or from 'nobody'/,
+  );
+  expect((await nodetool("--forget", "edge")).out).toBe("edge is forgotten, until it sends again\n");
+  expect((await nodetool("--forget", "centre")).out).toMatch(/^centre gets no more rows/);
+  expect(await report()).toEqual({ copies: [], troubles: [], sources: [] });
+});

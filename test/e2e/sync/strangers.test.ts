@@ -1,0 +1,46 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect } from "node:net";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { LINK_ADDRESS } from "../../support/sites.ts";
+import { greet, syncConnection } from "../../support/sync-client.ts";
+
+let state: LocalClusterState;
+const flags = { ip_white_list: "127.0.0.1" };
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1, flags });
+});
+afterAll(() => endTestCluster(state));
+
+const door = () => addressOf(state.nodes[0]?.sync ?? "");
+const log = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8");
+
+it.each([
+  ["with a length before its messages", [0, 0, 0, 30, 0x80, 1, 0, 1, 0, 0, 0, 5]],
+  ["without", [0x80, 1, 0, 1, 0, 0, 0, 5]],
+])("closes a sender made for Apache IoTDB, %s, and the log says what to do", async (_, bytes) => {
+  const before = log().length;
+  const { host, port } = door();
+  const socket = connect(port, host);
+  socket.resume();
+  socket.write(Uint8Array.from(bytes));
+  await once(socket, "close");
+  await expect.poll(() => log().slice(before)).toContain("as the sync client and the pipes of Apache IoTDB do");
+});
+
+it("closes a caller whose address is not in the white list, and the log names it", async () => {
+  const before = log().length;
+  const socket = connect({ ...door(), localAddress: LINK_ADDRESS });
+  socket.on("error", () => undefined).resume(); // it may be reset
+  await new Promise((resolve) => socket.on("close", resolve));
+  await expect.poll(() => log().slice(before)).toContain("its address is not in the port's white list");
+  expect(log().slice(before)).toContain(LINK_ADDRESS);
+});
+
+it("goes on serving its own senders", async () => {
+  const connection = syncConnection(door());
+  expect((await greet(connection)).clusterName).not.toBe("");
+  connection.close();
+});

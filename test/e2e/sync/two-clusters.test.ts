@@ -1,0 +1,175 @@
+import { writeFileSync } from "node:fs";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session, tabletFromArrays } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { runScript, Script } from "../../support/scripts.ts";
+
+/* An edge and a centre of real nodes, and the program that sends. */
+
+const scripts: Script[] = [];
+const sessions: Session[] = [];
+let edge: LocalClusterState;
+let centre: LocalClusterState;
+let from: Session;
+let to: Session;
+
+beforeAll(async () => {
+  [edge, centre] = await Promise.all([
+    startTestCluster({ nodes: 1 }),
+    startTestCluster({ nodes: 3, flags: { cluster_name: "centre" } }),
+  ]);
+  from = await connect({ addresses: edge.nodes.map(({ rpc }) => rpc) });
+  to = await connect({ addresses: centre.nodes.map(({ rpc }) => rpc) });
+  sessions.push(from, to);
+});
+afterEach(async () => {
+  for (const script of scripts.splice(0)) await script.end();
+});
+afterAll(async () => {
+  for (const session of sessions) await session.close();
+  await Promise.all([edge, centre].map(endTestCluster));
+});
+
+/** All rows of the edge arrive here. */
+const TARGET = ["--target_path", "root.f7"];
+
+function startClient(...flags: string[]): Script {
+  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const own = ["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--home", edge.directory];
+  const script = new Script("start-sync-client.sh", [
+    ...own,
+    "--server_ip",
+    host,
+    "--server_port",
+    `${port}`,
+    ...flags,
+  ]);
+  scripts.push(script);
+  return script;
+}
+
+async function rowsOf(session: Session, path: string) {
+  return (await (await session.execute(`SELECT * FROM ${path}`)).toArray()).map(({ time, values }) => [
+    time,
+    ...values,
+  ]);
+}
+
+it("has rows of the edge at the centre after a period, without a FLUSH", async () => {
+  await from.execute("INSERT INTO root.line1.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, NULL)");
+  const client = startClient("--sync_period_in_second", "1", ...TARGET);
+  const arrived = async () => (await rowsOf(to, "root.f7.line1.m1").catch(() => [])).length === 2;
+  await eventually(`two rows: ${client.err}`, arrived);
+  expect(await rowsOf(to, "root.f7.line1.m1")).toEqual(await rowsOf(from, "root.line1.m1"));
+  await from.execute("DELETE FROM root.line1.m1.t WHERE time = 1");
+  await from.execute("INSERT INTO root.line1.m1(time, s) VALUES (3, 3.5)");
+  await eventually("the third row", async () => (await rowsOf(to, "root.f7.line1.m1")).length === 3);
+  expect(await rowsOf(to, "root.f7.line1.m1")).toEqual(await rowsOf(from, "root.line1.m1"));
+  process.kill(client.child.pid ?? 0, "SIGTERM");
+  expect(await client.finished()).toMatchObject({ code: 0 });
+});
+
+it("keeps its rows while the centre is read-only, and sends them afterwards", async () => {
+  await from.execute("INSERT INTO root.line1.held(time, s) VALUES (1, 1.5)");
+  await to.execute("SET SYSTEM TO READONLY");
+  const client = startClient("--sync_period_in_second", "1", ...TARGET);
+  try {
+    await eventually("the centre refuses", async () => `${client.out}${client.err}`.includes("read-only"));
+    expect(await rowsOf(to, "root.f7.line1.held")).toEqual([]);
+  } finally {
+    await to.execute("SET SYSTEM TO WRITABLE");
+  }
+  await eventually("the row arrives", async () => (await rowsOf(to, "root.f7.line1.held")).length === 1);
+});
+
+it("tells the operators of the edge what keeps it from sending", async () => {
+  await to.execute("CREATE USER wary 'right-7'");
+  const password = `${edge.directory}/wrong`;
+  writeFileSync(password, "wrong-7\n", { mode: 0o600 });
+  const shown = async () => {
+    const { host, port } = addressOf(edge.nodes[0]?.rpc ?? "");
+    return (await runScript("nodetool.sh", ["-h", host, "-p", `${port}`, "sync"])).out;
+  };
+  const stranger = startClient(
+    ...TARGET,
+    "--sync_period_in_second",
+    "1",
+    "--user",
+    "wary",
+    "--password_file",
+    password,
+  );
+  await eventually("the node knows", async () => (await shown()).includes("UNAUTHENTICATED: "));
+  await stranger.end();
+  startClient(...TARGET, "--sync_period_in_second", "1");
+  await eventually("all is well", async () => !(await shown()).includes("cannot send"));
+});
+
+it("brings every row once although the sender is killed again and again", async () => {
+  const [devices, rows] = [40, 20_000];
+  const times = Array.from({ length: rows }, (_, i) => i);
+  for (let d = 0; d < devices; d++) {
+    const values = times.map((time) => Math.sin(time * (d + 1)));
+    await from.insert(
+      tabletFromArrays({ device: `root.line2.d${d}`, times, columns: [{ name: "s", type: "DOUBLE", values }] }),
+    );
+  }
+  const counts = async (session: Session, path: string) => {
+    const answer = await session.execute(`SELECT count(s), max_value(s) FROM ${path}.*`);
+    return (await answer.toArray()).map(({ values }) => values);
+  };
+  const flags = [...TARGET, "--max_bytes_per_second", "2000000"];
+  let kills = 0;
+  for (; kills < 100; kills++) {
+    const client = startClient(...flags, "--once");
+    const timer = setTimeout(() => client.child.kill("SIGKILL"), 700 + 100 * kills);
+    const { code, err } = await client.finished();
+    clearTimeout(timer);
+    if (code === 0) break;
+    expect(code, err).toBe(null);
+  }
+  expect(kills).toBeGreaterThan(1);
+  expect(await counts(to, "root.f7.line2")).toEqual(await counts(from, "root.line2"));
+});
+
+it("says whether both have the same, and what differs", async () => {
+  await from.execute("INSERT INTO root.line3.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, 'b')");
+  await from.execute("INSERT INTO root.line7.m1(time, s) VALUES (1, 1.5)");
+  const verify = (...flags: string[]) => startClient(...TARGET, "--verify", ...flags).finished();
+  expect(await verify()).toMatchObject({ code: 0, out: "", err: expect.stringContaining("equal: ") });
+  await to.execute("DELETE FROM root.f7.line3.m1.s WHERE time = 2");
+  expect(await verify("root.line3")).toMatchObject({
+    code: 1,
+    out: "root.line3.m1.s 1970-01-01: here 2 rows, 1.5 to 2.5, sum 4; there 1 rows, 1.5 to 1.5, sum 1.5\n",
+  });
+  expect(await verify("root.line7")).toMatchObject({ code: 0 });
+  expect(await verify("root.lin1")).toMatchObject({ code: 2, err: expect.stringContaining("PATH_NOT_FOUND") });
+  await to.execute("CREATE USER blind 'blind-7'");
+  for (const privilege of ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "SET_STORAGE_GROUP", "DELETE_TIMESERIES"])
+    await to.execute(`GRANT USER blind PRIVILEGES ${privilege} ON root.f7`);
+  const password = `${edge.directory}/password`;
+  writeFileSync(password, "blind-7\n", { mode: 0o600 });
+  expect(await verify("--user", "blind", "--password_file", password)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("READ_TIMESERIES"),
+  });
+});
+
+it("leaves out what does not fit at the centre, and brings it when it is told to", async () => {
+  await to.execute("SET STORAGE GROUP TO root.f7.line4");
+  await to.execute("CREATE TIMESERIES root.f7.line4.m1.s WITH DATATYPE=TEXT");
+  await from.execute("INSERT INTO root.line4.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, 'b'), (3, 3.5, 'c')");
+  const once = (...flags: string[]) => startClient(...TARGET, ...flags).finished();
+  expect(await once("--once")).toMatchObject({ code: 1, err: expect.stringContaining("path: root.line4.m1.s") });
+  expect(await rowsOf(to, "root.f7.line4.m1")).toEqual([
+    [1, null, "a"],
+    [2, null, "b"],
+    [3, null, "c"],
+  ]);
+  await to.execute("DELETE TIMESERIES root.f7.line4.m1.s");
+  const resent = await once("--resend", "root.line4.m1.s", "-st", "1970-01-01T00:00:00.002Z");
+  expect(resent).toMatchObject({ code: 0, err: expect.stringContaining("2 rows have arrived") });
+  expect((await rowsOf(to, "root.f7.line4.m1")).map(([, s]) => s)).toEqual([null, 2.5, 3.5]);
+});

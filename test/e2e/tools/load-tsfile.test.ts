@@ -1,0 +1,254 @@
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
+import { amount, eventually } from "@ringtide/testkit/testing";
+import { blobText, parseDate } from "@ringtide/tsfile";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+
+const WRITERS = `${FIXTURES}/writers`;
+const SERVERS = `${FIXTURES}/servers`;
+let state: LocalClusterState;
+let session: Session;
+let cwd: string;
+
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: amount(1, 3) });
+  session = await connect({ addresses: rpcAddresses(state) });
+});
+afterAll(async () => {
+  await session.close();
+  await endTestCluster(state);
+});
+beforeEach(() => {
+  cwd = temporaryDirectory();
+});
+afterEach(async () => {
+  rmSync(cwd, { recursive: true });
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+});
+
+function flags(...words: readonly string[]): readonly string[] {
+  const { host, port } = addressOf(rpcAddresses(state)[0] ?? "");
+  return ["-h", host, "-p", String(port), ...words];
+}
+
+const load = (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd });
+
+async function column(statement: string, place = 0): Promise<readonly string[]> {
+  return (await (await session.execute(statement)).toArray()).map(({ values }) => String(values[place]));
+}
+
+/** All points of the cluster. */
+async function stored(): Promise<Series> {
+  const series: Series = new Map();
+  const result = await session.execute("SELECT ** FROM root");
+  for await (const { time, values } of result)
+    for (const [i, value] of values.entries()) {
+      const { name: path = "", type } = result.columns[i] ?? {};
+      if (value === null) continue;
+      const day = type === "DATE" ? parseDate(String(value)) : undefined;
+      const asInFile = value instanceof Uint8Array ? blobText(value) : (day ?? value);
+      series.set(path, (series.get(path) ?? new Map()).set(BigInt(time ?? 0), asInFile));
+    }
+  return series;
+}
+
+const expected = (name: string) => expectedIn(`${WRITERS}/${name}.expected.zst`);
+/** Puts a file of a writer into the folder `in`. */
+function put(name: string, as: string): string {
+  cpSync(`${WRITERS}/${name}.tsfile`, `${cwd}/in/${as}`);
+  return `${cwd}/in/${as}`;
+}
+
+it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/data`) && !name.endsWith("-us")))(
+  "gives the answers of IoTDB %s after a load of its data folder",
+  async (release) => {
+    const { code, out, err } = await load(`${SERVERS}/${release}/data`);
+    expect(code, out + err).toBe(0);
+    expect(differences(await stored(), expectedIn(`${SERVERS}/${release}/expected.zst`))).toEqual([]);
+    expect(readdirSync(cwd)).toEqual([]);
+  },
+);
+
+it("brings the types, aliases, tags and attributes of a data folder, and which devices are aligned", async () => {
+  const { out } = await load(`${SERVERS}/2.0.1-beta-properties/data`);
+  expect(out).toContain("aliases, tags or attributes of 4 series");
+  const rows = await (await session.execute("SHOW TIMESERIES root.plant")).toArray();
+  expect(
+    rows.map(({ values: [path, alias, , type, , , tags, attributes] }) => [path, alias, type, tags, attributes]),
+  ).toEqual([
+    ["root.plant.again.v", null, "DOUBLE", null, null],
+    ["root.plant.pump.heat", "temperature", "DOUBLE", '{"unit":"C"}', null],
+    ["root.plant.pump.late", null, "TEXT", null, '{"note":"温度"}'],
+    ["root.plant.pump.plain", null, "BOOLEAN", null, null],
+    ["root.plant.pump.speed", "rpm", "INT32", '{"hall":"seven","unit":"perMinute"}', '{"maker":"x"}'],
+    ["root.plant.truck.born", "birthday", "DATE", '{"kind":"day1"}', null],
+    ["root.plant.truck.raw", null, "BLOB", null, null],
+  ]);
+  expect(await column("SHOW DEVICES DETAILS root.plant", 1)).toEqual(["false", "false", "true"]);
+});
+
+it.each(["0.13.4-encodings", "2.5.0-aligned", "2.5.0-names", "2.5.0-table"])(
+  "stores the points of %s",
+  async (name) => {
+    const { out } = await load("--database", "db", "-s", `${WRITERS}/${name}.tsfile`);
+    const wanted = expected(name);
+    const points = Array.from(wanted.values()).reduce((sum, { size }) => sum + size, 0);
+    expect(out).toContain(`loaded ${points.toLocaleString("en-US")} points of 1 file`);
+    expect(differences(await stored(), wanted)).toEqual([]);
+  },
+);
+
+it("names each file that it cannot read with the cause, and loads the others", async () => {
+  const whole = readFileSync(put("0.12.6-pages", "9-9-0.tsfile"));
+  put("0.12.6-open", "open.tsfile");
+  put("0.11.4", "old.tsfile");
+  put("2.5.0-table", "table.tsfile");
+  writeFileSync(`${cwd}/in/cut.tsfile`, whole.subarray(0, 1000));
+  writeFileSync(`${cwd}/in/damaged.tsfile`, Buffer.from(whole).fill(0xff, 40, 50));
+  writeFileSync(`${cwd}/in/empty.tsfile`, "");
+  writeFileSync(`${cwd}/in/text.tsfile`, "Time,root.a.d.s\n1,2\n");
+  writeFileSync(`${put("0.12.6-compressions", "deletions.tsfile")}.mods`, "nonsense\n");
+  const { code, out, err } = await load("in");
+  for (const cause of [
+    /cut\.tsfile: TSFILE_UNREADABLE: it has no end.* run FLUSH.*--recover/,
+    /open\.tsfile: .* it has no end/,
+    /old\.tsfile: .* it is of version 1 or 2/,
+    /damaged\.tsfile: .* it is damaged .*at byte \d+/,
+    /empty\.tsfile: .* it is empty/,
+    /text\.tsfile: .* it is no TsFile/,
+    /table\.tsfile: .* give --database/,
+    /deletions\.tsfile: .* its deletions in \.mods are damaged: line 1/,
+  ])
+    expect(err).toMatch(cause);
+  expect([code, out]).toEqual([1, expect.stringContaining("of 9 files; incomplete: 8 files")]);
+  expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
+
+  expect(await load("--recover", "in/open.tsfile")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("passed over"),
+  });
+  expect(await column("SHOW DEVICES root.small.**")).toEqual(["root.small.a", "root.small.b"]);
+});
+
+it("widens values for a series of another type where nothing is lost, and names the others", async () => {
+  const wanted = expected("2.5.0-aligned");
+  const device = "root.aligned.nulls";
+  const types = { INT32_RLE_SNAPPY: "INT64", FLOAT_GORILLA_SNAPPY: "DOUBLE", INT64_TS_2DIFF_SNAPPY: "DOUBLE" };
+  for (const [name, type] of Object.entries(types))
+    await session.execute(`CREATE TIMESERIES ${device}.${name} ${type}`);
+  const { code, err } = await load(`${WRITERS}/2.5.0-aligned.tsfile`);
+  expect(err.match(/^left out: .*TYPE_MISMATCH.*/gm)).toEqual([
+    `left out: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: it is DOUBLE in the cluster, and INT64 in the file`,
+  ]);
+  expect(code).toBe(1);
+  wanted.delete(`${device}.INT64_TS_2DIFF_SNAPPY`);
+  const widened = wanted.get(`${device}.INT32_RLE_SNAPPY`) ?? new Map();
+  for (const [time, value] of widened) widened.set(time, BigInt(value));
+  expect(differences(await stored(), wanted)).toEqual([]);
+});
+
+it("refuses times that would lose digits, and makes storage groups at the level that is asked for", async () => {
+  const file = `${WRITERS}/0.12.6-pages.tsfile`;
+  const { code, err } = await load("-tp", "us", file);
+  expect([code, err]).toEqual([1, expect.stringMatching(/their times in us do not fit a cluster that keeps ms/)]);
+  await load(`${SERVERS}/2.0.1-beta-us/data`);
+  const whole = Array.from(expectedIn(`${SERVERS}/2.0.1-beta-us/expected.zst`), ([path, points]) => {
+    const fitting = Array.from(points).filter(([time]) => time % 1000n === 0n);
+    return [path, new Map(fitting.map(([time, value]) => [time / 1000n, value]))] as const;
+  });
+  const found = await stored();
+  expect(whole.some(([, { size }]) => size > 0)).toBe(true);
+  expect(differences(new Map(whole.map(([path]) => [path, found.get(path) ?? new Map()])), new Map(whole))).toEqual([]);
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+  rmSync(`${cwd}/load-tsfile.json`);
+  expect(await load("--sgLevel", "2", "--verify", "false", "-f", file)).toMatchObject({ code: 0 });
+  for (const group of await column("SHOW STORAGE GROUP")) expect(group.split(".")).toHaveLength(3);
+});
+
+it("goes on after kill -9, and not beyond a file that has failed", async () => {
+  for (let version = 1; version <= 30; version++) put("0.12.6-compressions", `1-${version}-0.tsfile`);
+  const last = put("0.12.6-open", "1-31-0.tsfile");
+  const script = new Script("load-tsfile.sh", flags("in"), { cwd });
+  await eventually("it has begun", async () => script.err.includes("31 files"));
+  // Progress is noted every two seconds.
+  script.child.kill("SIGSTOP");
+  await sleep(2100);
+  script.child.kill("SIGCONT");
+  await eventually("it has noted its progress", async () => existsSync(`${cwd}/load-tsfile.json`));
+  await script.end();
+  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on after .*not loaded/s) });
+  expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
+  for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
+  expect((await load("in")).err).toContain("was deleted since: the load begins anew");
+  expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
+  cpSync(`${WRITERS}/0.12.6-compressions.tsfile`, last);
+  expect(await load("in")).toMatchObject({ code: 0 });
+  expect(existsSync(`${cwd}/load-tsfile.json`)).toBe(false);
+});
+
+it("moves and deletes files as IoTDB's script does, but none that has to be loaded again", async () => {
+  mkdirSync(`${cwd}/in/below`, { recursive: true });
+  writeFileSync(`${put("0.12.6-compressions", "below/1-1-0.tsfile")}.resource`, "");
+  put("0.12.6-open", "1-2-0.tsfile");
+  put("0.12.6-pages", "1-3-0.tsfile");
+  const left = () =>
+    readdirSync(cwd, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.includes(".tsfile"))
+      .sort();
+  await load("-s", "in", "-os", "mv", "-sd", "done", "-of", "none", "-tn", "4");
+  const done = ["done/below/1-1-0.tsfile", "done/below/1-1-0.tsfile.resource"];
+  expect(left()).toEqual([...done, "in/1-2-0.tsfile", "in/1-3-0.tsfile"]);
+  await load("--source", "in", "--on_success", "delete", "--on_fail", "mv");
+  expect(left()).toEqual([...done, "fail/1-2-0.tsfile", "in/1-3-0.tsfile"]);
+  writeFileSync(`${put("0.12.6-compressions", "below/1-1-0.tsfile")}.mods`, "");
+  const { code, err } = await load("-s", "in", "-s", "in/1-3-0.tsfile", "-os", "mv", "-sd", "done");
+  expect([code, err]).toEqual([1, expect.stringMatching(/1-1-0\.tsfile stays where it is.*moved to done: 1 file/s)]);
+  await load("in", "-os", "delete");
+  expect(left()).toEqual(["done/1-3-0.tsfile", ...done, "fail/1-2-0.tsfile"]);
+  expect(await load("fail", "-of", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("use mv") });
+});
+
+/** Creates the user `mover`, and returns a `load` in his name. */
+async function loadOfUser(privileges: string) {
+  await session.execute("CREATE USER mover 'secret'");
+  onTestFinished(async () => void (await session.execute("DROP USER mover")));
+  await session.execute(`GRANT USER mover PRIVILEGES ${privileges}`);
+  const env = { RINGTIDE_USER: "mover", RINGTIDE_PASSWORD: "secret" };
+  return (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd, env });
+}
+
+it("refuses a user who may not insert, names the privilege, and neither moves nor deletes a file", async () => {
+  const loadAsUser = await loadOfUser("READ_TIMESERIES, CREATE_TIMESERIES, SET_STORAGE_GROUP ON root");
+  writeFileSync(`${put("0.12.6-pages", "1-1-0.tsfile")}.resource`, "");
+  for (const action of ["mv", "delete"]) {
+    const { code, out, err } = await loadAsUser("in", "-os", action, "-of", "mv");
+    expect(err).toMatch(/^NO_PERMISSION: user mover needs the privilege INSERT_TIMESERIES on root\.\S+$/m);
+    expect([code, out]).toEqual([1, ""]);
+    expect(readdirSync(cwd, { recursive: true }).sort()).toEqual(["in", "in/1-1-0.tsfile", "in/1-1-0.tsfile.resource"]);
+  }
+  expect(await column("SHOW TIMESERIES")).toEqual([]);
+});
+
+it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage groups", async () => {
+  const loadAsUser = await loadOfUser("INSERT_TIMESERIES ON root.values");
+  const levelsAfterLoad = async () => {
+    expect(await loadAsUser("--sg-level", "2", `${WRITERS}/0.12.6-pages.tsfile`)).toMatchObject({ code: 0 });
+    expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
+    return new Set((await column("SHOW STORAGE GROUP")).map((group) => group.split(".").length - 1));
+  };
+  expect(await levelsAfterLoad()).toEqual(new Set([1]));
+  await session.execute("DELETE STORAGE GROUP root.values");
+  await session.execute("GRANT USER mover PRIVILEGES SET_STORAGE_GROUP ON root.values");
+  expect(await levelsAfterLoad()).toEqual(new Set([2]));
+});
+
+it("says what is missing before it loads anything", async () => {
+  expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("name a TsFile or a folder") });
+  expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: there is no file or folder none\n" });
+  expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("has no file whose name ends with") });
+});

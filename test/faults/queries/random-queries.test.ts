@@ -1,0 +1,58 @@
+import { killNode, type LocalClusterState, startCluster } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import { amount, isFull } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { untilAllAreNew } from "../../support/all-nodes-new.ts";
+import { askNodes, askRound, type Round } from "../../support/ask-nodes.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+
+/** SQL_TEST_SEED sets another run, or with SQL_TEST_QUESTIONS=100 a round of one. Without it, each full run is new. */
+const SEED = Number(process.env["SQL_TEST_SEED"] ?? (isFull ? Date.now() % 1_000_000 : 1));
+const QUESTIONS = Number(process.env["SQL_TEST_QUESTIONS"] ?? amount(2000, 10_000));
+
+let state: LocalClusterState;
+let last: Round | undefined;
+
+async function execute(...statements: readonly string[]): Promise<void> {
+  const session = await connect({ addresses: rpcAddresses(state) });
+  for (const statement of statements) await session.execute(statement);
+  await session.close();
+}
+
+async function askAgain(): Promise<void> {
+  expect(last).toBeDefined();
+  if (last !== undefined) await askRound(rpcAddresses(state), last);
+}
+
+beforeAll(async () => {
+  state = await startTestCluster({ flags: { allow_times_after_9999: "true" } });
+  const sessions = await Promise.all(rpcAddresses(state).map((address) => connect({ addresses: [address] })));
+  await untilAllAreNew(sessions);
+  await Promise.all(sessions.map((session) => session.close()));
+});
+
+afterAll(async () => {
+  await endTestCluster(state);
+});
+
+it("three nodes answer random queries as a plain evaluation of each row does", {
+  timeout: 60_000 + 100 * QUESTIONS,
+}, async () => {
+  const outcomes = await askNodes(rpcAddresses(state), SEED, QUESTIONS);
+  last = outcomes.last;
+  console.log(`SQL_TEST_SEED=${SEED}: ${QUESTIONS} questions, ${outcomes.undecided} of them not judged`);
+  expect(outcomes.undecided).toBeLessThanOrEqual(QUESTIONS / 100);
+});
+
+it("they answer the same after kill -9 of all nodes", async () => {
+  await Promise.all(state.nodes.map(({ number }) => killNode(state.directory, number)));
+  state = await startCluster({ directory: state.directory, nodes: 3, replicas: 3, basePort: undefined, flags: {} });
+  await askAgain();
+});
+
+it("they answer the same once everything is in files, and while these are merged", async () => {
+  await execute("FLUSH");
+  await askAgain();
+  await execute("FULL MERGE", "CLEAR CACHE");
+  await askAgain();
+});

@@ -1,0 +1,104 @@
+import { readFileSync } from "node:fs";
+import { addressOf, type LocalClusterState, restartNode } from "@ringtide/cli";
+import { encodeItems } from "@ringtide/engine";
+import { SeededRandom } from "@ringtide/testkit";
+import { amount } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { chunkOf, greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
+
+const SENDERS = amount(150, 1000);
+const CHUNKS = 32;
+const ROWS = 512;
+const COLUMNS = 8;
+const MIB = 1024 * 1024;
+const BUDGET_MIB = 256;
+
+let state: LocalClusterState;
+beforeAll(async () => {
+  state = await startTestCluster({ nodes: 1, flags: { memory_budget_bytes: String(BUDGET_MIB * MIB) } });
+});
+afterAll(() => endTestCluster(state));
+
+/** The most memory that the node's process ever had. */
+function mostMemoryMib(): number {
+  const status = readFileSync(`/proc/${state.nodes[0]?.pid}/status`, "utf8");
+  return Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
+}
+
+/** Chunks of 32 KiB that cannot be compressed. All senders have the same: making them is not what is tried. */
+const random = new SeededRandom(1);
+const CONTENT = Array.from({ length: CHUNKS }, (_, i) => {
+  const times = Array.from({ length: ROWS }, (_, row) => BigInt(i * ROWS + row));
+  const column = () => ["DOUBLE", times.map(() => random.unit())] as const;
+  const columns = Object.fromEntries(Array.from({ length: COLUMNS }, (_, c) => [`s${c}`, column()]));
+  return encodeItems([rowsOf({ major: 2 ** 33, minor: i + 1 }, "root.many.d", times, columns)]);
+});
+
+interface Served {
+  /** The first connection may take seconds: a busy machine drops some of many that come at once. */
+  readonly greetedMs: number;
+  readonly answeredMs: readonly number[];
+}
+
+/** Sends everything, within the window, and again what was not answered when a connection ended, as senders do. */
+let repeats = 0;
+async function sendAll(feed: number): Promise<Served> {
+  const answeredMs: number[] = [];
+  let greetedMs = Infinity;
+  for (let attempt = 1; answeredMs.length < CONTENT.length; attempt++) {
+    const connection = syncConnection(addressOf(state.nodes[0]?.sync ?? ""));
+    try {
+      let { windowBytes } = await greet(connection, { feed });
+      greetedMs = Math.min(greetedMs, performance.now());
+      const sender = new Sender(connection);
+      const underWay = [{ bytes: 0, answer: sender.range({ feed, end: { index: 9, name: feed } }) }];
+      let underWayBytes = 0;
+      const takeAnswer = async () => {
+        const [first] = underWay.splice(0, 1);
+        const answer = await first?.answer;
+        if (answer?.error) throw answer.error;
+        if (first === undefined || first.bytes === 0) return;
+        underWayBytes -= first.bytes;
+        windowBytes = answer?.windowBytes ?? 0;
+        answeredMs.push(performance.now());
+      };
+      for (const items of CONTENT.slice(answeredMs.length)) {
+        while (underWayBytes > 0 && underWayBytes + items.length > windowBytes) await takeAnswer();
+        underWay.push({ bytes: items.length, answer: sender.part({ chunk: chunkOf(items) }) });
+        underWayBytes += items.length;
+      }
+      while (underWay.length > 0) await takeAnswer();
+    } catch (error) {
+      expect(error).toMatchObject({ code: expect.stringMatching(/^NET_|^OVERLOADED$/) as string });
+      repeats++;
+      await new Promise((resolve) => setTimeout(resolve, 1000 * attempt * Math.random()));
+    } finally {
+      connection.close();
+    }
+  }
+  return { greetedMs, answeredMs };
+}
+
+it(`${SENDERS} senders at once take turns within the memory of the node, also after its restart`, async () => {
+  for (const firstFeed of [1, 1 + SENDERS]) {
+    const startedMs = performance.now();
+    const served = await Promise.all(Array.from({ length: SENDERS }, (_, i) => sendAll(firstFeed + i)));
+    const inOrder = served.flatMap(({ answeredMs }) => answeredMs).sort((a, b) => a - b);
+    const answeredUntil = (ms: number) => inOrder.filter((one) => one < ms).length / inOrder.length;
+    const passedBy = served.map(
+      ({ greetedMs, answeredMs: [first = 0] }) => answeredUntil(first) - answeredUntil(greetedMs),
+    );
+    const mostPassedBy = Math.max(...passedBy);
+    const longestMs = Math.max(...served.map(({ greetedMs, answeredMs: [first = 0] }) => first - greetedMs));
+    const memoryMib = mostMemoryMib();
+    console.log(
+      `${SENDERS} senders ended after ${((inOrder.at(-1) ?? 0) - startedMs).toFixed()} ms; one waited for ${longestMs.toFixed()} ms for its first answer, while others got ${(100 * mostPassedBy).toFixed()} % of all; the node had ${memoryMib.toFixed()} MiB; ${repeats} repeats`,
+    );
+    // Nobody is served completely while others wait for their first turn.
+    expect(mostPassedBy).toBeLessThan(0.75);
+    // A sender that waits has little there: its window gets smaller, the more there are.
+    expect(memoryMib).toBeLessThan(BUDGET_MIB + 350 + SENDERS * 0.4);
+    state = await restartNode(state.directory, 1);
+  }
+}, 900_000);

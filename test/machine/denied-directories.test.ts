@@ -1,0 +1,43 @@
+import { spawnSync } from "node:child_process";
+import { chmodSync, mkdirSync, rmSync } from "node:fs";
+import { afterAll, expect, it } from "vitest";
+import { PROJECT, runScript, temporaryDirectory } from "../support/scripts.ts";
+
+const directory = temporaryDirectory();
+const closed = `${directory}/closed`;
+/** Root can write everywhere except on a read-only file system. */
+const isRoot = process.getuid?.() === 0;
+mkdirSync(closed);
+chmodSync(closed, 0o555);
+const isClosed =
+  !isRoot ||
+  (spawnSync("mount", ["--bind", closed, closed]).status === 0 &&
+    spawnSync("mount", ["-o", "remount,bind,ro", closed]).status === 0);
+if (!isClosed)
+  console.warn("SKIPPED: directories that cannot be written. Root may write all, and mounting is not allowed here.");
+
+afterAll(() => {
+  if (isRoot && isClosed) spawnSync("umount", ["-l", closed]);
+  rmSync(directory, { recursive: true, force: true });
+});
+
+it.runIf(isClosed)("a node says at its start which directory it may not write, and what names it", async () => {
+  const start = (...args: string[]) => runScript("start-node.sh", ["-c", `${PROJECT}/conf`, ...args]);
+  for (const [key, path, ...args] of [
+    ["--home", closed, "--home", `${closed}/home`],
+    ["data_dirs", closed, "--home", directory, "--data_dirs", "closed/data"],
+    ["log_dir", closed, "--home", directory, "--log_dir", closed],
+  ] as const) {
+    const { code, err } = await start(...args);
+    expect({ key, code }).toEqual({ key, code: 1 });
+    expect(err).toMatch(/^DISK_DENIED: [^\n]* \((EROFS|EACCES)\)[^\n]*\n$/);
+    expect(err).toContain(path);
+    expect(err).toContain(`It comes from ${key}\n`);
+  }
+});
+
+it.runIf(isClosed)("a local cluster says which directory it may not make", async () => {
+  const { code, err } = await runScript("local-cluster.sh", ["start", "--nodes", "1", "--dir", `${closed}/cluster`]);
+  expect(code).toBe(1);
+  expect(err).toMatch(/^DISK_DENIED: mkdir of [^\n]*closed\/cluster failed: [^\n]* \((EROFS|EACCES)\)\n$/);
+});

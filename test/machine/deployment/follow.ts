@@ -1,0 +1,144 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { connect, fetchStatus } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { logToFile } from "./log-file.ts";
+import { Machine } from "./machine.ts";
+import { blocks, ports } from "./page.ts";
+
+/*
+ * Follows docs/deployment.md on three machines, which are namespaces. Cuts one off for a while, reboots each of them, and
+ * adds a fourth. It must run in its own network, mount and process namespaces, as deployment.test.ts starts it. Then
+ * nothing of it stays on the machine.
+ */
+const ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
+const CLIENT_PORT = 55560;
+const UNIT = "/etc/systemd/system/ringtide.service";
+const UP_MS = 60_000;
+
+const began = performance.now();
+function say(what: string): void {
+  console.log(`${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s  ${what}`);
+}
+
+function check(what: string, actual: unknown, expected: unknown): void {
+  const [is, should] = [JSON.stringify(actual), JSON.stringify(expected)];
+  if (is !== should) throw new Error(`${what}: ${is} instead of ${should}`);
+  say(`${what}: ${is}`);
+}
+
+process.on("uncaughtExceptionMonitor", () => {
+  for (const { address } of machines) sh(`tail -n 9 ${directory}/${address}/own/var/log/journal-of-ringtide || true`);
+});
+
+const sh = (script: string) => execFileSync("bash", ["-ec", script], { stdio: "inherit" });
+sh(
+  "mount -t tmpfs tmpfs /mnt && ip link set lo up && ip link add br0 type bridge && ip link set br0 up && ip addr add 10.0.0.254/24 dev br0",
+);
+const directory = mkdtempSync(join("/mnt", "machines-"));
+const machines = ADDRESSES.map((address) => new Machine(address, `${directory}/${address}`));
+const [first, , third] = machines;
+if (first === undefined || third === undefined) throw new Error("no machines");
+
+/** The state that the page asks for: all nodes are up, every group has a leader, and every replica serves. */
+async function isWhole(): Promise<boolean> {
+  const reports = await Promise.all(
+    machines.map(({ address: host }) => fetchStatus({ host, port: CLIENT_PORT }).catch(() => undefined)),
+  );
+  return reports.every(
+    (report) =>
+      report?.nodes.every((node) => node.alive) === true &&
+      report.groups.every((group) => group.leader > 0 && group.replicas.every((replica) => replica.serves === true)),
+  );
+}
+
+/** True when the cluster's groups have replicas on a node, besides that of the meta group. */
+async function hasReplicas(node: number): Promise<boolean> {
+  const { groups } = await fetchStatus({ host: ADDRESSES[0] ?? "", port: CLIENT_PORT });
+  return groups.filter(({ replicas }) => replicas.some((replica) => replica.node === node)).length > 1;
+}
+
+const withAddress = (script: string, { address }: Machine) => script.replace("address=10.0.0.1", `address=${address}`);
+
+async function onEach(script: string): Promise<void> {
+  await Promise.all(machines.map((machine) => machine.run(withAddress(script, machine))));
+}
+
+await Promise.all(machines.map((machine) => machine.boot()));
+say(`three machines, ${ADDRESSES.join(", ")}`);
+for (const script of [...blocks("Install"), ...blocks("Configure")]) await onEach(script);
+const [startService = "", look = ""] = blocks("Start");
+await onEach(startService);
+say("installed, configured and started as the page says");
+if ((await first.run("type -P systemd-analyze || true")) === "")
+  say("SKIPPED: there is no systemd-analyze to check the unit");
+else check("what systemd has against the unit", await first.run(`systemd-analyze verify ${UNIT} 2>&1`), "");
+await eventually("the cluster is there", isWhole, { limitMs: UP_MS });
+const shown = await first.run(look);
+check("the row that the page writes comes back", shown.includes("21.5"), true);
+
+const listening = await first.run("cat /proc/net/tcp");
+const open = [...listening.matchAll(/: \w+:(\w{4}) \w+:0000 0A/g)].map(([, port = ""]) => Number.parseInt(port, 16));
+check(
+  "ports of the page's table that are closed",
+  ports().filter((port) => !open.includes(port)),
+  [],
+);
+
+const session = await connect({ addresses: ADDRESSES.map((host) => `${host}:${CLIENT_PORT}`) });
+/** Rows of the kitchen. The first is that of the page. */
+let rows = 1;
+async function write(): Promise<void> {
+  await session.execute(`INSERT INTO root.home.kitchen(time, temperature) VALUES (${rows++}, 1)`);
+}
+/** The rows that one machine finds. At `mid` it could answer from an older replica while its group elects a leader. */
+async function rowsAt({ address }: Machine, consistency: "strong" | "weak" = "strong"): Promise<number> {
+  const reader = await connect({ addresses: [`${address}:${CLIENT_PORT}`] });
+  const found = await (await reader.execute("SELECT temperature FROM root.home.kitchen", { consistency })).toArray();
+  await reader.close();
+  return found.length;
+}
+
+// The third is the header of the kitchen's group: others have to lead it meanwhile.
+await third.unplug();
+await write();
+await eventually(
+  "the others miss the third",
+  async () => {
+    const { nodes } = await fetchStatus({ host: first.address, port: CLIENT_PORT });
+    return nodes.some(({ alive }) => !alive);
+  },
+  { limitMs: UP_MS },
+);
+await third.plugInAgain();
+await eventually("the third is back", isWhole, { limitMs: UP_MS });
+check(`rows at ${third.address}, which was cut off while one was written`, await rowsAt(third), rows);
+await eventually("the third has the row itself", async () => (await rowsAt(third, "weak")) === rows, {
+  limitMs: UP_MS,
+});
+
+for (const machine of machines) {
+  await machine.shutDown();
+  await write();
+  await machine.boot();
+  await eventually(`${machine.address} is back`, isWhole, { limitMs: UP_MS });
+  say(`${machine.address} rebooted: a row was written meanwhile, and the node is back`);
+}
+
+await logToFile(first, say);
+await eventually(`${first.address} is back`, isWhole, { limitMs: UP_MS });
+
+const fourth = new Machine("10.0.0.4", `${directory}/10.0.0.4`);
+await fourth.boot();
+machines.push(fourth);
+const [toJoin = ""] = blocks("A fourth machine");
+for (const script of [...blocks("Install"), ...blocks("Configure"), toJoin, startService])
+  await fourth.run(withAddress(script, fourth));
+await eventually("the fourth machine has joined", async () => (await isWhole()) && (await hasReplicas(4)), {
+  limitMs: UP_MS,
+});
+check("rows at the fourth machine", await rowsAt(fourth), rows);
+check("rows at the end", await rowsAt(first), ADDRESSES.length + 2);
+await session.close();
+process.exit(); // this ends the machines with their namespaces

@@ -1,0 +1,42 @@
+import { eventually } from "@ringtide/testkit/testing";
+import type { Machine } from "./machine.ts";
+import { blocks } from "./page.ts";
+
+const DIRECTORY = "/var/log/ringtide";
+/** Has the node log a line, if it runs already: its port for clients does not speak HTTP/1. */
+const CAUSE_A_LINE = (host: string) =>
+  `(exec 3<>/dev/tcp/${host}/55560 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3) 2>/dev/null || true`;
+const ROTATIONS = 3;
+/** How long the node may take to start. It looks at its file once in a second. */
+const MOST_MS = 60_000;
+
+/** Has the service write to a file, as the page says. `say` gets what was done. */
+export async function logToFile(machine: Machine, say: (what: string) => void): Promise<void> {
+  const [directory = "", rotate = ""] = blocks("Logs");
+  const [settings = ""] = blocks("Logs", "ini");
+  const dropIns = "/etc/systemd/system/ringtide.service.d";
+  await machine.run(directory);
+  await machine.run(`mkdir -p ${dropIns} && cat >${dropIns}/override.conf <<'END'\n${settings}END`); // systemctl edit
+  await machine.run("systemctl restart ringtide");
+  say(`${machine.address} logs to a file`);
+  if ((await machine.run("type -P logrotate || true")) === "") {
+    say("SKIPPED: there is no logrotate to rotate the file");
+    return;
+  }
+  await machine.run(rotate);
+  for (let i = 1; i <= ROTATIONS; i++) {
+    await eventually(
+      "the node writes to the new file",
+      async () => {
+        await machine.run(CAUSE_A_LINE(machine.address));
+        return (await machine.run(`wc -c <${DIRECTORY}/ringtide.log`)).trim() !== "0";
+      },
+      { limitMs: MOST_MS },
+    );
+    await machine.run("logrotate --force /etc/logrotate.d/ringtide");
+  }
+  const files = (await machine.run(`ls ${DIRECTORY}`)).trim().split("\n");
+  const expected = ["ringtide.log", "ringtide.log.1", "ringtide.log.2.gz", "ringtide.log.3.gz"];
+  if (files.join() !== expected.join()) throw new Error(`after ${ROTATIONS} rotations there are ${files.join()}`);
+  say(`its log was rotated ${ROTATIONS} times`);
+}

@@ -1,0 +1,169 @@
+import { connect, type Session } from "@ringtide/client";
+import type { Answer, ResultRow } from "@ringtide/testkit/sql-model/clauses";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import {
+  type Asked,
+  differenceOf,
+  randomQuestion,
+  told,
+  UNDECIDED,
+  withSmallerQuestion,
+} from "@ringtide/testkit/sql-model/random-answers";
+import { type AskedInto, askInto, randomInto, TARGETS } from "@ringtide/testkit/sql-model/random-intos";
+import { askFixed, type FixedQuestion, randomLast } from "@ringtide/testkit/sql-model/random-last";
+import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
+import { sqlOf } from "@ringtide/testkit/sql-model/random-selects";
+import { type RandomData, randomData } from "@ringtide/testkit/sql-model/random-series";
+import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
+import { writeSeries } from "@ringtide/testkit/sql-model/write-series";
+import { SeriesType, type SeriesTypeName, type Value } from "@ringtide/tsfile";
+import { caughtUp } from "./cluster.ts";
+
+const QUESTIONS_PER_ROUND = 100;
+/** Of each hundred. The others are plain SELECTs. */
+const SHARES = { searches: 10, tagGroups: 6, intos: 6 };
+/** SELECT LAST. They are not counted. */
+const LASTS_PER_ROUND = 6;
+
+/** Questions about the data that the nodes have. */
+export interface Round {
+  readonly seed: number;
+  readonly data: RandomData;
+  readonly questions: readonly Asked[];
+  readonly fixed: readonly FixedQuestion[];
+  readonly intos: readonly AskedInto[];
+}
+
+interface Outcomes {
+  /** The last round, whose data the nodes still have. */
+  readonly last: Round | undefined;
+  readonly undecided: number;
+}
+
+/**
+ * Asks so many random questions at the nodes. After each hundred, other data take the place of the old ones. Throws for
+ * the first wrong answer.
+ */
+export async function askNodes(addresses: readonly string[], seed: number, count: number): Promise<Outcomes> {
+  let last: Round | undefined;
+  let undecided = 0;
+  for (let left = count; left > 0; left -= QUESTIONS_PER_ROUND) {
+    const ofRound = seed + (count - left) / QUESTIONS_PER_ROUND;
+    const dice = new Dice(ofRound);
+    const data = randomData(dice, BigInt(Date.now()));
+    await withSessions(addresses, data.zone, async (sessions) => await writeSeries(dice, sessions, data));
+    last = { seed: ofRound, data, ...randomRound(dice, data, Math.min(left, QUESTIONS_PER_ROUND)) };
+    undecided += await askRound(addresses, last);
+  }
+  return { last, undecided };
+}
+
+function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "seed" | "data"> {
+  const some = <T>(share: number, make: (dice: Dice, data: RandomData) => T) =>
+    Array.from({ length: Math.floor((count * share) / QUESTIONS_PER_ROUND) }, () => make(dice, data));
+  const counted = [...some(SHARES.searches, randomSearch), ...some(SHARES.tagGroups, randomTagGroups)];
+  const intos = some(SHARES.intos, randomInto);
+  const length = count - counted.length - intos.length;
+  return {
+    questions: Array.from({ length }, () => ({ question: randomQuestion(dice, data), data })),
+    fixed: [...counted, ...some(LASTS_PER_ROUND, randomLast)],
+    intos,
+  };
+}
+
+const LEVELS = ["strong", "mid", "weak"] as const;
+
+/** Asks each question at one node. Returns how many answers could not be judged. */
+export async function askRound(addresses: readonly string[], round: Round): Promise<number> {
+  const { seed, data, questions, fixed } = round;
+  // At `weak`, a node answers by itself.
+  await caughtUp(addresses);
+  let undecided = 0;
+  await withSessions(addresses, data.zone, async (sessions) => {
+    const askAt = async (session: Session, node: number) => {
+      for (const [at, one] of fixed.entries()) {
+        const consistency = LEVELS[Math.floor(at / sessions.length) % LEVELS.length] ?? "strong";
+        const ask = async (sql: string) => await answerOf(session, sql, consistency);
+        if (at % sessions.length === node)
+          await askFixed(one, ask).catch((error: unknown) => {
+            throw new Error(`SQL_TEST_SEED=${seed}: ${String(error)}`, { cause: error });
+          });
+      }
+      for (const [at, asked] of questions.entries()) {
+        if (at % sessions.length !== node) continue;
+        const consistency = LEVELS[Math.floor(at / sessions.length) % LEVELS.length] ?? "strong";
+        const compare = async (one: Asked) =>
+          await differenceOf(one, async (sql) => await answerOf(session, sql, consistency));
+        const difference = await compare(asked);
+        if (difference === UNDECIDED) undecided++;
+        else if (difference !== undefined) {
+          const text = await told(asked, difference, { smallerThan: withSmallerQuestion, differenceOf: compare });
+          throw new Error(`SQL_TEST_SEED=${seed}, at node ${node + 1}, ${consistency}: ${text}`);
+        }
+      }
+    };
+    await Promise.all(sessions.map(askAt));
+    undecided += await askIntos(sessions, round);
+  });
+  return undecided;
+}
+
+/** They come last, and leave nothing behind. Returns how many could not be judged. */
+async function askIntos(sessions: readonly Session[], { seed, intos }: Round): Promise<number> {
+  const differences = await Promise.all(
+    intos.map(async (asked, at) => {
+      const ask = async (sql: string) => await answerOf(sessions[at % sessions.length] as Session, sql, "strong");
+      const difference = await differenceOf(asked, (select) =>
+        askInto(asked, { select, below: `${TARGETS}.q${at}` }, ask),
+      );
+      if (difference === undefined || difference === UNDECIDED) return difference;
+      // Most differences are those of the query itself, which can be made smaller.
+      const plain = { question: asked.question, data: asked.data };
+      const compare = async (one: Asked) => await differenceOf(one, ask);
+      const own = await compare(plain);
+      if (own === undefined || own === UNDECIDED)
+        throw new Error(`SQL_TEST_SEED=${seed}, with INTO only: ${sqlOf(asked.question)}\n${difference}`);
+      const text = await told(plain, own, { smallerThan: withSmallerQuestion, differenceOf: compare });
+      throw new Error(`SQL_TEST_SEED=${seed}: ${text}`);
+    }),
+  );
+  const [session] = sessions as readonly [Session];
+  const made = await answerOf(session, `SHOW DATABASES ${TARGETS}`, "strong");
+  if (made.rows.length > 0) await session.execute(`DELETE STORAGE GROUP ${TARGETS}`);
+  return differences.filter((difference) => difference === UNDECIDED).length;
+}
+
+/** A value of the client as the model has it. */
+function plainValue(value: Value | Uint8Array | null, type: string | undefined): Value | null {
+  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString("hex")}`;
+  return type === "DATE" && value !== null ? Number(String(value).replaceAll("-", "")) : value;
+}
+
+async function answerOf(session: Session, sql: string, consistency: (typeof LEVELS)[number]): Promise<Answer> {
+  const result = await session.execute(sql, { consistency });
+  const rows: ResultRow[] = [];
+  for await (const { time, values } of result)
+    rows.push({
+      time: time === undefined ? undefined : BigInt(time),
+      values: values.map((value, at) => plainValue(value, result.columns[at]?.type)),
+    });
+  return {
+    names: result.columns.map(({ name }) => name),
+    types: result.columns.map(({ type }) => SeriesType[type as SeriesTypeName]),
+    rows,
+  };
+}
+
+/** Times and days mean those of the zone. */
+async function withSessions(
+  addresses: readonly string[],
+  zone: string,
+  use: (sessions: readonly Session[]) => Promise<void>,
+): Promise<void> {
+  const sessions = await Promise.all(addresses.map(async (address) => await connect({ addresses: [address], zone })));
+  try {
+    await use(sessions);
+  } finally {
+    await Promise.all(sessions.map((session) => session.close()));
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Waits until its standard input closes, which the system does even when the test runner is killed with SIGKILL. Then
+ * kills every process of the run and removes the run's directory, its one argument.
+ *
+ * A process belongs to the run if it has inherited that directory as TMPDIR, or if it is a node whose data lies there.
+ */
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const ROUNDS = 200;
+const ROUND_MS = 50;
+
+const [directory = ""] = process.argv.slice(2);
+if (!/\/rt-\w{6}$/.test(directory)) throw new Error(`'${directory}' is not the directory of a test run`);
+
+/** The arguments and environment of each process, separated by spaces. */
+function processes(): { pid: number; text: string }[] {
+  if (process.platform !== "linux") {
+    const table = execFileSync("ps", ["-axwwE", "-o", "pid=,command="], { encoding: "utf8", maxBuffer: 2 ** 28 });
+    return table.split("\n").map((text) => ({ pid: Number.parseInt(text, 10), text }));
+  }
+  return readdirSync("/proc")
+    .filter((name) => /^\d+$/.test(name))
+    .map((pid) => ({ pid: Number(pid), text: `${procFile(pid, "cmdline")} ${procFile(pid, "environ")}` }));
+}
+
+function procFile(pid: string, name: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, "utf8").replaceAll("\0", " ");
+  } catch {
+    return ""; // the process has ended, or belongs to another user
+  }
+}
+
+function belongsToRun(text: string): boolean {
+  return [` TMPDIR=${directory}`, ` --data_dirs ${directory}/`, ` --home ${directory}/`].some((mark) =>
+    text.includes(mark),
+  );
+}
+
+function kill(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
+
+await once(process.stdin.resume(), "close");
+
+// Repeated, because a script may start a node while it is being killed.
+for (let round = 1; ; round++) {
+  const left = processes().filter(({ pid, text }) => pid !== process.ppid && belongsToRun(text));
+  if (left.length === 0) break;
+  if (round > ROUNDS) throw new Error(`these test processes do not end: ${left.map(({ pid }) => pid).join(", ")}`);
+  for (const { pid } of left) kill(pid);
+  await sleep(ROUND_MS);
+}
+rmSync(directory, { recursive: true, force: true });
