@@ -1,52 +1,69 @@
+import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** As sbin/lib.sh has it: of the programs that tests start. */
-const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/compiled") };
+/** The tiers of tests. CONTRIBUTING.md says what belongs in each, and which of them a change needs. */
 
-/** What the processes of integration tests load first. As a URL, because NODE_OPTIONS ends a path at a blank. */
-const loadedFirst = pathToFileURL(join(import.meta.dirname, "test/support/bundled/start.mjs")).href;
+if (process.env["TESTS"] === "full") {
+  process.env["SEED"] ||= String(randomInt(1, 1_000_000_000));
+  process.stderr.write(`SEED=${process.env["SEED"]}\n`);
+}
 
-/** More than there are processors: most tests wait for elections, timers and disks of real nodes. */
-const maxWorkers = 2 * availableParallelism();
-/** Fewer, because each of these files runs several nodes, and nodes that starve miss their time limits. */
-const maxClusters = Math.ceil(1.5 * availableParallelism());
+/** What the programs that tests start load first. As a URL, because NODE_OPTIONS ends a path at a space. */
+const USE_BUNDLES = pathToFileURL(join(import.meta.dirname, "test/support/bundled/start.mjs")).href;
 
-/**
- * Unit tests are beside their packages; integration tests start real processes; the simulator takes all cores, so it waits
- * for the unit tests. Files share the modules that they load (`isolate`), and no test changes what others load: loading was
- * a third of the work of unit tests.
- */
+/** Only there to end a hang. It is above the limit of `eventually`, whose failure names the condition. */
+const HANG_LIMIT_MS = 180_000;
+
+/** Capped, because each worker reserves one of 32 blocks of ports and may run several nodes. */
+const MAX_WORKERS = Math.min(availableParallelism(), 8);
+
+const RULES = ["test/rules/*.test.ts", "packages/*/test/{generated,mutations}.test.ts"];
+
+type Tier = NonNullable<TestProjectInlineConfiguration["test"]>;
+
+function inProcess(name: string, include: string[], exclude: string[] = []): Tier {
+  return {
+    name,
+    include,
+    exclude,
+    setupFiles: ["test/support/run/each-worker.ts"],
+    // Node runs the sources itself, as in production, and the files of a worker share the modules that they load.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    isolate: false,
+    maxWorkers: MAX_WORKERS,
+    testTimeout: HANG_LIMIT_MS,
+    hookTimeout: HANG_LIMIT_MS,
+  };
+}
+
+function withProcesses(name: string, ...folders: string[]): Tier {
+  const include = [name, ...folders].map((folder) => `test/${folder}/**/*.test.ts`);
+  return {
+    ...inProcess(name, [...include, `packages/*/test/**/*.${name}.test.ts`]),
+    env: { NODE_OPTIONS: `--import=${USE_BUNDLES}` },
+    globalSetup: ["test/support/run/installed.ts", "test/support/bundled/setup.ts"],
+  };
+}
+
+/** In the order in which they run. In a package, the name of a file says its tier: `split.sim.test.ts`. */
+const TIERS: readonly Tier[] = [
+  inProcess("rules", RULES),
+  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{sim,e2e,faults,machine}.test.ts"]),
+  inProcess("simulated", ["packages/*/test/**/*.sim.test.ts"]),
+  withProcesses("smoke"),
+  withProcesses("upgrade"),
+  withProcesses("e2e"),
+  withProcesses("faults", "robustness"),
+  withProcesses("machine"),
+];
+
 export default defineConfig({
   test: {
-    projects: [
-      {
-        test: {
-          name: "unit",
-          env,
-          include: ["packages/*/test/**/*.test.ts"],
-          isolate: false,
-          maxWorkers,
-          testTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: "integration",
-          env: { ...env, NODE_OPTIONS: `--import=${loadedFirst}` },
-          globalSetup: ["test/support/installed.ts", "test/support/bundled/setup.ts"],
-          include: ["test/**/*.test.ts"],
-          exclude: ["test/simulator.test.ts"],
-          isolate: false,
-          maxWorkers: maxClusters,
-          sequence: { groupOrder: 1 }, // vitest runs projects together only when they have as many workers
-          testTimeout: 180_000,
-          hookTimeout: 120_000,
-        },
-      },
-      { test: { name: "simulator", env, include: ["test/simulator.test.ts"], fileParallelism: false } },
-    ],
+    globalSetup: ["test/support/run/run-directory.ts"],
+    reporters: ["default", "./test/support/run/time-report.ts"],
+    projects: TIERS.map((tier, groupOrder) => ({ test: { ...tier, sequence: { groupOrder } } })),
   },
 });
