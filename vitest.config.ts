@@ -2,11 +2,12 @@ import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { HANG_LIMIT_MS, isFull } from "@ringtide/testkit/testing";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
 /** The tiers of tests. CONTRIBUTING.md says what belongs in each, and which of them a change needs. */
 
-if (process.env["TESTS"] === "full") {
+if (isFull) {
   process.env["SEED"] ||= String(randomInt(1, 1_000_000_000));
   process.stderr.write(`SEED=${process.env["SEED"]}\n`);
 }
@@ -14,8 +15,11 @@ if (process.env["TESTS"] === "full") {
 /** What the programs that tests start load first. As a URL, because NODE_OPTIONS ends a path at a space. */
 const USE_BUNDLES = pathToFileURL(join(import.meta.dirname, "test/support/bundled/start.mjs")).href;
 
-/** Only there to end a hang. It is above the limit of `eventually`, whose failure names the condition. */
-const HANG_LIMIT_MS = 180_000;
+/**
+ * Only there to end a hang. It is above the limit of `eventually`, whose failure names the condition. At full length some
+ * tests take an hour, so they get no limit.
+ */
+const TEST_LIMIT_MS = isFull ? 0 : 1.5 * HANG_LIMIT_MS;
 
 /** Capped, because each worker reserves one of 32 blocks of ports and may run several nodes. */
 const MAX_WORKERS = Math.min(availableParallelism(), 8);
@@ -34,8 +38,9 @@ function inProcess(name: string, include: string[], exclude: string[] = []): Tie
     experimental: { viteModuleRunner: false, nodeLoader: false },
     isolate: false,
     maxWorkers: MAX_WORKERS,
-    testTimeout: HANG_LIMIT_MS,
-    hookTimeout: HANG_LIMIT_MS,
+    testTimeout: TEST_LIMIT_MS,
+    hookTimeout: TEST_LIMIT_MS,
+    expect: { poll: { timeout: HANG_LIMIT_MS } },
   };
 }
 
