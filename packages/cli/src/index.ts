@@ -10,5 +10,5 @@ export {
   stopCluster,
 } from "./local-cluster/local-cluster.ts";
 export { choosePorts, type NodePorts } from "./local-cluster/ports.ts";
-export { NODE_ENVIRONMENT } from "./local-cluster/processes.ts";
+export { isNodeRunning, NODE_ENVIRONMENT } from "./local-cluster/processes.ts";
 export type { LocalClusterState, LocalNode } from "./local-cluster/state.ts";

@@ -1,0 +1,89 @@
+/**
+ * Clusters with default settings, shared by the test files of one worker, which run one after another. The run's watchdog
+ * ends them, so a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
+ *
+ * Start a cluster of your own to stop, add or remove nodes, to create users, passwords, sync targets or exports, or to
+ * assert on log files, counters or data files: these keep the traces of earlier test files.
+ */
+import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
+import { caughtUp, endTestCluster, ledAtHome, rpcAddresses, startTestCluster, statusOf } from "./cluster.ts";
+
+const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+
+/** What tests leave behind, in the order in which it can be removed. `list` has the names in its first column. */
+const LEFTOVERS: readonly { readonly list: string; readonly remove: (name: string) => string }[] = [
+  { list: "SHOW CONTINUOUS QUERIES", remove: (name) => `DROP CONTINUOUS QUERY ${quoted(name)}` },
+  { list: "SHOW DATABASES", remove: (name) => `DELETE DATABASE ${name}` },
+  // The list marks the TTL of a single device with "!".
+  { list: "SHOW ALL TTL", remove: (path) => `UNSET TTL FROM ${path.replace(/!$/, "")}` },
+  { list: "SHOW SCHEMA TEMPLATES", remove: (name) => `DROP SCHEMA TEMPLATE ${quoted(name)}` },
+];
+
+/** By the number of nodes. */
+const clusters = new Map<number, LocalClusterState>();
+
+/** Returns a cluster without storage groups, continuous queries, TTLs and templates. Each node has a replica of every group. */
+export async function sharedCluster({ nodes = 3 }: { readonly nodes?: 1 | 3 } = {}): Promise<LocalClusterState> {
+  const used = clusters.get(nodes);
+  // If it cannot be emptied, only this file fails: the next one starts a new cluster.
+  clusters.delete(nodes);
+  const isReusable = used !== undefined && (await isIntact(used));
+  if (isReusable) await empty(used);
+  else await endTestCluster(used);
+  const cluster = isReusable ? used : await startTestCluster({ nodes });
+  await ledAtHome(rpcAddresses(cluster));
+  clusters.set(nodes, cluster);
+  return cluster;
+}
+
+async function isIntact(cluster: LocalClusterState): Promise<boolean> {
+  if (!cluster.nodes.every(isNodeRunning)) return false;
+  return (await statusOf(rpcAddresses(cluster))).nodes.length === cluster.nodes.length;
+}
+
+async function empty(cluster: LocalClusterState): Promise<void> {
+  const addresses = rpcAddresses(cluster);
+  const session = await connect({ addresses });
+  try {
+    await session.execute("SET SYSTEM TO WRITABLE");
+    await session.execute("KILL ALL QUERIES");
+    // Repeated, because the last run of a dropped continuous query may create its storage group again.
+    await eventually("the shared cluster is empty", async () => (await removeLeftovers(session)) === 0);
+  } finally {
+    await session.close();
+  }
+  await caughtUp(addresses);
+  await Promise.all(addresses.map(emptyAt));
+}
+
+/** Returns how many there were. */
+async function removeLeftovers(session: Session): Promise<number> {
+  let removed = 0;
+  for (const { list, remove } of LEFTOVERS) {
+    const names = await namesOf(session, list, "strong");
+    for (const name of names) await session.execute(remove(name));
+    removed += names.length;
+  }
+  return removed;
+}
+
+/** Waits until the node's own replicas are empty too, so that a read at any consistency finds nothing. */
+async function emptyAt(address: string): Promise<void> {
+  const session = await connect({ addresses: [address] });
+  try {
+    for (const list of [...LEFTOVERS.map((kind) => kind.list), "SHOW TIMESERIES"])
+      await eventually(
+        `${list} is empty at ${address}`,
+        async () => (await namesOf(session, list, "weak")).length === 0,
+      );
+  } finally {
+    await session.close();
+  }
+}
+
+async function namesOf(session: Session, list: string, consistency: "strong" | "weak"): Promise<string[]> {
+  const rows = await (await session.execute(list, { consistency })).toArray();
+  return rows.map(({ values }) => String(values[0]));
+}
