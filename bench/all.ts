@@ -9,9 +9,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { VERSION } from "@ringtide/common";
+import { nodeArgumentsOf, programOf } from "../scripts/named-programs.ts";
+import { BENCH } from "./programs.ts";
 import { publish } from "./support/current-figures.ts";
 import { short } from "./support/figures.ts";
 import { type Header, printHeader } from "./support/header.ts";
@@ -19,13 +20,14 @@ import { type Header, printHeader } from "./support/header.ts";
 const RECORDED = new URL("./recorded.json", import.meta.url);
 const PAGE = new URL("../docs/benchmarks.md", import.meta.url);
 
+/** The name and the flags of each benchmark. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
-  ingest: ["ingest.ts"],
-  "ingest raw": ["ingest.ts", "--raw"],
-  "single rows": ["single-rows.ts"],
-  query: ["query.ts"],
-  schema: ["schema.ts"],
-  blocks: ["tsfile.ts"],
+  ingest: ["ingest"],
+  "ingest raw": ["ingest", "--raw"],
+  "single rows": ["rows"],
+  query: ["query"],
+  schema: ["schema"],
+  blocks: ["tsfile"],
 };
 
 /** Those with rows in the table of current figures. */
@@ -51,14 +53,14 @@ interface Recorded {
 }
 
 /** Returns the last line that a bench prints, which is JSON. */
-async function run([script = "", ...args]: readonly string[]): Promise<unknown> {
-  const path = fileURLToPath(new URL(script, import.meta.url));
-  const child = spawn(process.execPath, [path, ...args, "--json"], { stdio: ["ignore", "pipe", "inherit"] });
+async function run([name = "", ...args]: readonly string[]): Promise<unknown> {
+  const program = nodeArgumentsOf(programOf(BENCH, name));
+  const child = spawn(process.execPath, [...program, ...args, "--json"], { stdio: ["ignore", "pipe", "inherit"] });
   const closed = once(child, "close");
   let output = "";
   for await (const text of child.stdout.setEncoding("utf8")) output += text;
   const [code] = await closed;
-  if (code !== 0) throw new Error(`${script} ended with ${code}`);
+  if (code !== 0) throw new Error(`the benchmark ${name} exited with code ${code}`);
   return JSON.parse(output.trimEnd().split("\n").at(-1) ?? "");
 }
 
@@ -91,7 +93,7 @@ async function publishFigures(): Promise<void> {
     }
   const date = new Date().toISOString().slice(0, 10);
   writeFileSync(PAGE, publish(readFileSync(PAGE, "utf8"), samples, { version: VERSION, date }));
-  console.log("docs/benchmarks.md has the new figures. npm run docs:figures brings them into the README");
+  console.log("docs/benchmarks.md has the new figures. npm run generate -- figures copies them to the README");
 }
 
 async function compareWithRecorded(header: Header): Promise<void> {

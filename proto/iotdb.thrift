@@ -1,7 +1,7 @@
 // What clients made for Apache IoTDB send, and the answers that they understand: releases 0.12 to 2.x. The names of the
 // methods, the numbers of the fields and their types are theirs. Fields that no answer depends on are left out: so is the
 // number of the session, because a connection has only one.
-// `npm run generate --workspace packages/iotdb` makes code of this file.
+// `npm run generate -- thrift` makes code of this file.
 
 struct Address {
   1: required string host

@@ -1,11 +1,11 @@
-/** `npm run docs:figures` fills the README's lines on speed from the table of current figures in docs/benchmarks.md. */
+/** `npm run generate -- figures` copies the current figures from docs/benchmarks.md to the README. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { placeBetween, readCurrentFigures } from "../bench/support/current-figures.ts";
 
 const README = new URL("../README.md", import.meta.url);
 const PAGE = new URL("../docs/benchmarks.md", import.meta.url);
 
-const BEGIN = "<!-- begin of the figures: npm run docs:figures -->";
+const BEGIN = "<!-- begin of the figures: npm run generate -- figures -->";
 const END = "<!-- end of the figures -->";
 
 /** What the README has to be, by the table in `page`. */

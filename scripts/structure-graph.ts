@@ -102,9 +102,9 @@ export function renderStructure(): string {
   );
   return `# The packages by level
 
-A package imports packages of lower levels only, through their public entry. \`npm run docs:graph\` makes this page from
-the levels in \`scripts/package-levels.json\` and the dependencies in the package.json files. A test compares the page
-with them. \`npm run check\` sees to it that each import goes down, is declared, and is used.
+A package imports packages of lower levels only, through their public entry. \`npm run generate -- structure\` makes this
+page from the levels in \`scripts/package-levels.json\` and the dependencies in the package.json files. A test compares
+the page with them. \`npm run check\` sees to it that each import goes down, is declared, and is used.
 
 Every package imports \`${GROUND}\`: those arrows are left out of the graph.
 

@@ -23,6 +23,11 @@ export function range(samples: readonly number[]): Range {
   return { min: minMs, median: medianMs, max: maxMs };
 }
 
+/** Formats the range of the samples as `smallest / median / largest`. */
+export function rangeText(samples: readonly number[]): string {
+  return Object.values(range(samples)).map(short).join(" / ");
+}
+
 export function percentile(samples: readonly number[], share: number): number {
   const sorted = [...samples].sort((a, b) => a - b);
   return round(sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0);

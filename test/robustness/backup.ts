@@ -15,7 +15,7 @@ import { atExit } from "./support/at-exit.ts";
 import { type Destination, startDestination } from "./support/destinations.ts";
 import { pause } from "./support/load.ts";
 
-const USAGE = `Usage: npm run robustness:backup -- [--store disk|s3] [--kills N]
+const USAGE = `Usage: npm run robustness -- backup [--store disk|s3] [--kills N]
 
 Makes, tidies and restores backups of three nodes under load, while programs, nodes and the store are killed, a node joins and leaves, and files
 are merged. Each backup that is listed is verified and restored. In the end all nodes are lost, and the last backup goes to one, three and five

@@ -9,7 +9,7 @@ import { keepBusy, slowSyncs } from "./support/busy-machine.ts";
 import { Load, pause } from "./support/load.ts";
 import { machineLoad } from "./support/summary.ts";
 
-const USAGE = `Usage: npm run robustness:busy -- [--processes N] [--sync-ms N] [--project DIR]
+const USAGE = `Usage: npm run robustness -- busy [--processes N] [--sync-ms N] [--project DIR]
 
 Two nodes join a cluster of three real processes and leave again, on a busy machine, while six clients write. Prints the longest time for which
 one of them waited. Needs a C compiler. Exit code 1 when a write failed, 2 when it could not be run.`;

@@ -12,7 +12,7 @@ import { Load, type LoadWriter, pause, textAt, valueAt } from "./support/load.ts
 import { SHORT_LOGS, SMALL_FILES } from "./support/settings.ts";
 import { machineLoad } from "./support/summary.ts";
 
-const USAGE = `Usage: npm run robustness:changing -- [--case CASE]
+const USAGE = `Usage: npm run robustness -- changing [--case CASE]
 
 Adds a node to clusters of three real processes under load, or removes it again, and kills a node meanwhile. Then looks for every acknowledged
 row on every node that should have it. Prints a table. Exit code 1 when something that must hold does not, 2 when it could not be run.`;

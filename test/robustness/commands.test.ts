@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fromJsonLines } from "@ringtide/testkit";
 import { afterEach, beforeEach, expect, it } from "vitest";
 
@@ -12,9 +12,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-function start(program: string, ...args: readonly string[]) {
-  const path = join(import.meta.dirname, program);
-  return spawn(process.execPath, [path, ...args], { stdio: ["ignore", "pipe", "ignore"] });
+/** Starts the program in this file by its name, as `npm run robustness` does. */
+function start(file: string, ...args: readonly string[]) {
+  const command = [join(import.meta.dirname, "run.ts"), basename(file, ".ts"), ...args];
+  return spawn(process.execPath, command, { stdio: ["ignore", "pipe", "ignore"] });
 }
 
 it.each([

@@ -2,7 +2,7 @@ import { readArguments, runCommand } from "./support/arguments.ts";
 import { DAMAGES, type DamageResult, damageRun } from "./support/damage-run.ts";
 import { machineLoad } from "./support/summary.ts";
 
-const USAGE = `Usage: npm run robustness:damage -- [--only NAME]
+const USAGE = `Usage: npm run robustness -- damage [--only NAME]
 
 Does one damage after the other to a cluster of three real processes under load, each to a new cluster, and prints what found it and what mended it.
 Then looks for every acknowledged row on every node. Exit code 1 when a query or write has failed for good, a row is lost or the damage stays, 2

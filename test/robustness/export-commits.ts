@@ -10,7 +10,7 @@ import { mustHold, numberOf, readArguments, runCommand } from "./support/argumen
 import { atExit } from "./support/at-exit.ts";
 import { factsOf, readTable, requireSeries } from "./support/table-readers.ts";
 
-const USAGE = `Usage: npm run robustness:commits -- [--commits N]
+const USAGE = `Usage: npm run robustness -- commits [--commits N]
 
 Makes many small commits in one month of an exported table, and tidies it as a SyncTool does. Then counts its files, and has DuckDB, pandas
 and Spark read it. Exit code 1 when it has more than 50 small files or a reader finds other rows, 2 when it could not be run.`;

@@ -14,7 +14,7 @@ import { pause } from "./support/load.ts";
 import { COLUMNS, SyncWriter } from "./support/sync-writer.ts";
 import { factsOf, readersPython, readTable, requireSeries, type SeriesFacts } from "./support/table-readers.ts";
 
-const USAGE = `Usage: npm run robustness:export -- [--store disk|s3|hdfs] [--faults N]
+const USAGE = `Usage: npm run robustness -- export [--store disk|s3|hdfs] [--faults N]
 
 Exports new, late, changed and deleted rows while collectors, SyncTools, nodes and the destination are killed, a node joins, and files are
 merged. Then DuckDB, pandas and Spark read the table. Exit code 1 when something is missing, differs or is there twice, 2 when it could not be run.`;

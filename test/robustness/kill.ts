@@ -4,7 +4,7 @@ import { Load, pause } from "./support/load.ts";
 import { machineLoad, summarise, summaryText } from "./support/summary.ts";
 import { allWell, filesAgree, lossOf } from "./support/verify.ts";
 
-const USAGE = `Usage: npm run robustness:kill -- [--rounds N]
+const USAGE = `Usage: npm run robustness -- kill [--rounds N]
 
 Kills a node of a cluster of real processes under load with SIGKILL and starts it again, N times. Then looks for every acknowledged row on
 every node. Exit code 1 when one is lost or the cluster does not go on, 2 when it could not be run.`;

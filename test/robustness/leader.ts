@@ -3,7 +3,7 @@ import { Cluster } from "./support/cluster.ts";
 import { FAULTS, type LeaderFault, type LeaderLoss, loseLeaders } from "./support/leader-loss.ts";
 import { machineLoad, summarise, summaryText } from "./support/summary.ts";
 
-const USAGE = `Usage: npm run robustness:leader -- [--fault FAULT] [--runs N]
+const USAGE = `Usage: npm run robustness -- leader [--fault FAULT] [--runs N]
 
 Takes the leader of data groups away from a cluster of real processes under load, N times, and tells how long it took until others led all
 of its groups, and how long writers waited. Exit code 1 when an acknowledged row is lost or nobody leads, 2 when it could not be run.`;

@@ -3,7 +3,7 @@ import { Cluster } from "./support/cluster.ts";
 import { rowRun } from "./support/row-run.ts";
 import { machineLoad } from "./support/summary.ts";
 
-const USAGE = `Usage: node test/robustness/rows.ts [--seconds N]
+const USAGE = `Usage: npm run robustness -- rows [--seconds N]
 
 Writes a row of each device a second, one by one, through the client library's writer, while the nodes of a cluster of real processes are killed and
 started again in turn. Then looks for every row. Exit code 1 when one is missing or was not written, 2 when it could not be run.`;

@@ -9,7 +9,7 @@ import { pause } from "./support/load.ts";
 import { machineLoad } from "./support/summary.ts";
 import { COLUMNS, SyncWriter } from "./support/sync-writer.ts";
 
-const USAGE = `Usage: npm run robustness:sync -- [--points N] [--faults N]
+const USAGE = `Usage: npm run robustness -- sync [--points N] [--faults N]
 
 Writes to an edge of real nodes whose rows go to a centre, while nodes of both, the programs that send and the link between them die. Then
 compares both. Exit code 1 when something is missing or differs, 2 when it could not be run.`;

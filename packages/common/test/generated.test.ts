@@ -15,7 +15,7 @@ const GENERATED: Readonly<Record<string, () => string>> = {
   "docs/errors.md": renderErrorDocs,
 };
 
-/** `UPDATE_GENERATED=1 npx vitest run --project unit packages/common/test/generated.test.ts` writes the files again. */
+/** `npm run generate -- config` writes the files again. */
 describe("files made from the schema and the error table", () => {
   for (const [path, render] of Object.entries(GENERATED)) {
     it(`${path} is up to date`, () => {

@@ -43,7 +43,7 @@ export declare const ringtide: { readonly v1: { readonly [name: string]: Generat
 `;
 }
 
-const HEADER = "// Generated from proto/ by `npm run generate --workspace packages/proto`.\n";
+const HEADER = "// Generated from proto/ by `npm run generate -- proto`.\n";
 
 function types(files: readonly string[]): string {
   const root = new protobuf.Root();

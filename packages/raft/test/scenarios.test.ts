@@ -19,7 +19,7 @@ function replay(text: string): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** The output must stay as recorded. UPDATE_SCENARIOS=1 records it again; read the difference. */
+/** The output must stay as recorded. `npm run generate -- scenarios` records it again; read the difference. */
 describe("scenarios", () => {
   for (const name of readdirSync(directory).filter((file) => file.endsWith(".txt"))) {
     it(name, () => {

@@ -47,7 +47,7 @@ function parameterText([name, { kind, default: fallback = "", least, most, oneOf
   return `\`${name}\`${allowed === undefined ? "" : `: ${allowed}`}${fallback === "" || isLimit ? "" : ` (${fallback})`}`;
 }
 
-/** `UPDATE_GENERATED=1 npx vitest run --project unit packages/sql/test/generated.test.ts` writes the tables. */
+/** `npm run generate -- functions` writes the tables. */
 it("has every function in the manual", () => {
   const page = readFileSync(PAGE, "utf8");
   const current = Object.entries(TABLES).map(tableOf).reduce(withTable, page);

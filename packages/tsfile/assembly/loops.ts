@@ -1,6 +1,6 @@
 /*
  * The loops over the numbers of a block, as WebAssembly with vector instructions. This is AssemblyScript: TypeScript's
- * syntax with machine types. `npm run generate --workspace packages/tsfile` compiles it.
+ * syntax with machine types. `npm run generate -- wasm` compiles it.
  *
  * The functions read and write fixed areas of memory. Arithmetic on i32 is modulo 2^32.
  */

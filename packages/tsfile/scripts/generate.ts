@@ -17,7 +17,7 @@ export async function generate(): Promise<string> {
     },
   );
   if (error !== null || module === undefined) throw new Error(`assembly/loops.ts does not compile: ${stderr}`);
-  return `// Generated from assembly/loops.ts by \`npm run generate --workspace packages/tsfile\`.
+  return `// Generated from assembly/loops.ts by \`npm run generate -- wasm\`.
 export const MODULE =
   "${Buffer.from(module).toString("base64")}";
 `;

@@ -5,7 +5,7 @@ process.env["TESTCONTAINERS_RYUK_DISABLED"] ??= "true";
 
 /**
  * True when a Docker engine answers. Otherwise prints that the tests are skipped, or fails if nothing may be skipped
- * (`npm run test:containers`).
+ * (`CONTAINERS=required npm run test:machine -- containers`).
  */
 export async function hasEngine(): Promise<boolean> {
   try {

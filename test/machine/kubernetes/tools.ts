@@ -13,7 +13,7 @@ const TOOLS = {
 
 /**
  * True when the tools are on the PATH. Otherwise prints that the tests are skipped, or fails if nothing may be skipped
- * (`npm run test:kubernetes`).
+ * (`KUBERNETES_TOOLS=required ROBUSTNESS_MACHINE=required npm run test:machine -- kubernetes`).
  */
 export function hasTools(what: string, ...tools: readonly (keyof typeof TOOLS)[]): boolean {
   const lacking = tools.filter((tool) => spawnSync(tool, TOOLS[tool].probe).status !== 0);

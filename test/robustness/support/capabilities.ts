@@ -39,7 +39,7 @@ function lacks(capability: Capability): string | undefined {
 
 /**
  * True when the machine has the capability. Otherwise prints that the caller's tests are skipped, or fails if nothing
- * may be skipped (`npm run test:robustness:machine`).
+ * may be skipped (`ROBUSTNESS_MACHINE=required npm run test:machine`).
  */
 export function canTest(what: string, capability: Capability): boolean {
   const reason = lacks(capability);

@@ -1,4 +1,4 @@
-// Generated from proto/ by `npm run generate --workspace packages/proto`.
+// Generated from proto/ by `npm run generate -- proto`.
 import type { GeneratedMessage } from "../codec.ts";
 
 export declare const ringtide: { readonly v1: { readonly [name: string]: GeneratedMessage } };

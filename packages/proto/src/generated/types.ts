@@ -1,4 +1,4 @@
-// Generated from proto/ by `npm run generate --workspace packages/proto`.
+// Generated from proto/ by `npm run generate -- proto`.
 import { type MessageType, messageType } from "../codec.ts";
 import { ringtide } from "./messages.js";
 

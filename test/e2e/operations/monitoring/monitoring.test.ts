@@ -74,7 +74,7 @@ describe("the port for monitoring", () => {
   });
 });
 
-/** `UPDATE_GENERATED=1 npx vitest run test/e2e/operations/monitoring` writes the tables. */
+/** `npm run generate -- monitoring` writes the tables. */
 it("has every metric and alert in the manual", () => {
   const path = `${PROJECT}/docs/monitoring.md`;
   const current = withTable(withTable(read(path), alertTable()), metricTable(metricsOf(page)));

@@ -1,0 +1,78 @@
+/** Shows what the CPU time of ingest is spent on: a joint profile of all three nodes over some seconds. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { stopCluster } from "@ringtide/cli";
+import { addProfile, type CpuProfile, type Spent } from "../support/cpu-profile.ts";
+import { printTable, round } from "../support/figures.ts";
+import { generate, Loader } from "../support/load.ts";
+import { benchArguments, openTarget } from "../support/target.ts";
+import { loadAverage } from "../support/usage.ts";
+
+const WARM_UP_MS = 8000;
+const FUNCTIONS = 15;
+
+const args = benchArguments();
+
+const nowMicros = () => Number(process.hrtime.bigint() / 1000n);
+
+async function ingest(addresses: readonly string[], measureMs: number): Promise<readonly [from: number, to: number]> {
+  const loader = await Loader.open("ingest", generate(), addresses);
+  loader.isRaw = args.raw;
+  if (args.rate !== undefined) loader.pointsPerSecond = Number(args.rate) * 1e6;
+  const beganMs = performance.now();
+  let from = 0;
+  loader.goOn = () => {
+    const elapsedMs = performance.now() - beganMs;
+    if (from === 0 && elapsedMs > WARM_UP_MS) from = nowMicros();
+    return elapsedMs < WARM_UP_MS + measureMs;
+  };
+  for (let pass = 0; loader.goOn(); pass++) await loader.pass(pass);
+  const to = nowMicros();
+  await loader.close();
+  return [from, to];
+}
+
+/** Shares of the busy time, the largest first. */
+function sharesOf(spent: ReadonlyMap<string, number>): (readonly [string, number])[] {
+  const busy = [...spent].filter(([name]) => name !== "(idle)");
+  const total = busy.reduce((sum, [, micros]) => sum + micros, 0);
+  return busy.map(([name, micros]) => [name, round((100 * micros) / total)] as const).sort(([, a], [, b]) => b - a);
+}
+
+async function run(): Promise<void> {
+  if (args.connect !== undefined) throw new Error("only nodes that the bench starts itself can be profiled");
+  // The nodes inherit this variable. A profile is written when its process ends by itself.
+  const profiles = mkdtempSync(join(tmpdir(), "ringtide-profiles-"));
+  process.env["NODE_OPTIONS"] = `--cpu-prof --cpu-prof-dir=${profiles}`;
+  const target = await openTarget(args);
+  try {
+    const [from, to] = await ingest(target.addresses, Number(args.seconds) * 1000);
+    await stopCluster(target.directory as string);
+    const spent: Spent = { byPart: new Map(), byFunction: new Map() };
+    for (const name of readdirSync(profiles))
+      addProfile(spent, JSON.parse(readFileSync(join(profiles, name), "utf8")) as CpuProfile, from, to);
+    const parts = sharesOf(spent.byPart).filter(([, share]) => share >= 0.5);
+    const functions = sharesOf(spent.byFunction).slice(0, FUNCTIONS);
+    printTable(
+      [...parts, ["", 0] as const, ...functions].map(([name, share]) => [
+        name,
+        name === "" ? "" : `${share.toFixed(1)} %`,
+      ]),
+    );
+    console.log(`machine load at the end ${loadAverage()}`);
+    if (args.json)
+      console.log(
+        JSON.stringify({
+          ...target.header,
+          parts: Object.fromEntries(parts),
+          functions: Object.fromEntries(functions),
+        }),
+      );
+  } finally {
+    await target.end();
+    rmSync(profiles, { recursive: true, force: true });
+  }
+}
+
+await run();

@@ -1,0 +1,146 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { parseArgs } from "node:util";
+import { addressOf, destroyCluster, type LocalClusterState, startCluster } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import { Link } from "../../test/support/link.ts";
+import { PROJECT } from "../../test/support/scripts.ts";
+import { closedLoop, type LoopResult } from "../support/closed-loop.ts";
+import { percentile, printTable, round } from "../support/figures.ts";
+import { printHeader } from "../support/header.ts";
+import { generate, Loader } from "../support/load.ts";
+import { inRunDirectory } from "../support/run-directory.ts";
+import { cpuSecondsOfAll, diskBytes, loadAverage, rssMb } from "../support/usage.ts";
+
+const { values: args } = parseArgs({
+  options: {
+    dir: { type: "string", default: ".bench" },
+    turns: { type: "string", default: "3" },
+    seconds: { type: "string", default: "20" },
+    json: { type: "boolean", default: false },
+  },
+});
+const turns = Number(args.turns);
+const measureMs = Number(args.seconds) * 1000;
+
+const header = printHeader();
+const states: LocalClusterState[] = [];
+const end = async () => {
+  for (const { directory } of states.splice(0)) await destroyCluster(directory);
+};
+const median = (samples: readonly number[]) => percentile(samples, 0.5);
+
+async function start(directory: string, name: string, nodes: number): Promise<LocalClusterState> {
+  const state = await startCluster({
+    ...{ directory: `${directory}/${name}`, nodes, replicas: nodes, basePort: undefined },
+    flags: { cluster_name: name },
+  });
+  states.push(state);
+  return state;
+}
+
+const addressesOf = ({ nodes }: LocalClusterState) => nodes.map(({ rpc }) => rpc);
+const cpuOf = ({ nodes }: LocalClusterState) => cpuSecondsOfAll(nodes.map(({ pid }) => pid));
+
+function startSender(edge: LocalClusterState, port: number, ...flags: readonly string[]): ChildProcess {
+  const own = ["--home", edge.directory, "--data_dirs", edge.nodes[0]?.dataDirectory ?? ""];
+  const centre = ["--server_ip", "127.0.0.1", "--server_port", String(port), "--target_path", "root.far"];
+  return spawn(`${PROJECT}/sbin/start-sync-client.sh`, [...own, ...centre, ...flags], { stdio: "ignore" });
+}
+
+/** Sends all that is new. Returns how long that takes, and the most memory that the sender has. */
+async function sendAll(edge: LocalClusterState, port: number): Promise<{ seconds: number; mb: number }> {
+  const sinceMs = performance.now();
+  const sender = startSender(edge, port, "--once");
+  let mb = 0;
+  const timer = setInterval(() => {
+    if (sender.exitCode === null) mb = Math.max(mb, rssMb(sender.pid ?? 0));
+  }, 100);
+  const [code] = (await once(sender, "exit")) as [number];
+  clearInterval(timer);
+  if (code !== 0) throw new Error(`the sender ended with ${code}`);
+  return { seconds: (performance.now() - sinceMs) / 1000, mb };
+}
+
+/** Of the workload, for each turn. */
+const PASSES = 4;
+
+/** The same rows by the client library and by a sender, in turns. */
+async function backlog(edge: LocalClusterState, centre: LocalClusterState) {
+  const data = generate();
+  const here = await Loader.open("ingest", data, addressesOf(edge));
+  const there = await Loader.open("query", data, addressesOf(centre));
+  const doors = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
+  const shares: number[] = [];
+  const memory: number[] = [];
+  let rate = 0;
+  let byteShare = 0;
+  for (let turn = 0; turn < turns; turn++) {
+    const filesBefore = fileBytes(edge);
+    for (let pass = 0; pass < PASSES; pass++) await here.pass(turn * PASSES + pass);
+    const sinceMs = performance.now();
+    const before = there.points;
+    for (let pass = 0; pass < PASSES; pass++) await there.pass(turn * PASSES + pass);
+    const seconds = (performance.now() - sinceMs) / 1000;
+    const link = turn === 0 ? await Link.to(doors) : undefined;
+    const sent = await sendAll(edge, link?.port ?? doors[0] ?? 0);
+    memory.push(sent.mb);
+    if (link === undefined) {
+      shares.push(seconds / sent.seconds);
+      rate = (there.points - before) / sent.seconds;
+    } else {
+      byteShare = link.sentBytes / (fileBytes(edge) - filesBefore);
+      await link.close();
+    }
+  }
+  for (const loader of [here, there]) await loader.close();
+  return { speedToClient: round(median(shares)), pointsPerSecond: Math.round(rate), byteShare, senderMb: memory };
+}
+
+function fileBytes({ nodes }: LocalClusterState): number {
+  return diskBytes(nodes[0]?.dataDirectory ?? "", (path) => path.endsWith(".tsfile") && !path.includes("sync-client"));
+}
+
+/** Single rows at the edge, with and without a sender beside it, in turns. */
+async function singleRows(edge: LocalClusterState, port: number) {
+  const session = await connect({ addresses: addressesOf(edge) });
+  const results: Record<"with" | "without", { cpuMicros: number; loop: LoopResult }[]> = { with: [], without: [] };
+  for (let turn = 0; turn < 2 * turns; turn++) {
+    const name = turn % 2 === 0 ? "without" : "with";
+    const sender = name === "with" ? startSender(edge, port, "--sync_period_in_second", "10") : undefined;
+    const before = cpuOf(edge);
+    const put = async (i: number) => {
+      await session.execute(`INSERT INTO root.rows.d${i % 50}(time, a, b) VALUES (${Date.now() - 1e9 + i}, ${i}, 1.5)`);
+    };
+    // The program's start is not measured.
+    const loop = await closedLoop({ outstanding: 16, warmUpMs: 6000, measureMs, put });
+    results[name].push({ cpuMicros: ((cpuOf(edge) - before) * 1e6) / loop.acknowledged, loop });
+    if (sender !== undefined) {
+      sender.kill("SIGTERM");
+      await once(sender, "exit");
+    }
+  }
+  await session.close();
+  const share = (of: (one: { cpuMicros: number; loop: LoopResult }) => number) =>
+    round(median(results.with.map(of)) / median(results.without.map(of)));
+  return { cpuShare: share(({ cpuMicros }) => cpuMicros), p99Share: share(({ loop }) => loop.p99Ms) };
+}
+
+async function run(directory: string): Promise<void> {
+  const edge = await start(directory, "edge", 1);
+  const centre = await start(directory, "centre", 3);
+  const sent = await backlog(edge, centre);
+  const rows = await singleRows(edge, addressOf(centre.nodes[0]?.sync ?? "").port);
+  printTable([
+    ["backlog, to the client library's speed", String(sent.speedToClient)],
+    ["backlog", `${round(sent.pointsPerSecond / 1e6)} M points/s`],
+    ["bytes over the link, to those of the data files", String(round(sent.byteShare))],
+    ["memory of the sender, by turn", `${sent.senderMb.join(", ")} MB`],
+    ["processor time of the edge for a single row, to that without a sender", String(rows.cpuShare)],
+    ["p99 of single rows, to that without a sender", String(rows.p99Share)],
+    ["machine load at the end", loadAverage()],
+  ]);
+  if (args.json) console.log(JSON.stringify({ ...header, ...sent, ...rows }));
+}
+
+await inRunDirectory(args.dir, run, end);

@@ -1,0 +1,83 @@
+/**
+ * Measures sizes and speeds of device blocks by kind of data: `npm run bench -- tsfile [--json]`.
+ *
+ * A block has 1000 rows and 10 columns. Rates are per second of this process's CPU time, because machines are shared.
+ * Each rate is the best of five rounds of a fifth of a second. The batches are made beforehand.
+ */
+import { type ColumnBatch, checkBlock, encodeBlock, mergeBatches, openBlock } from "@ringtide/tsfile";
+import { COLUMNS, makeBatches, ROWS } from "../support/batches.ts";
+import { KINDS } from "../support/data-kinds.ts";
+import { printHeader } from "../support/header.ts";
+
+const BATCHES = 16;
+const ROUNDS = 5;
+const ROUND_MS = 200;
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+/** Values per second of CPU time. */
+function rate(valuesPerCall: number, call: (round: number) => void): number {
+  let best = 0;
+  for (let round = 0; round < ROUNDS; round++) {
+    const start = cpuMs();
+    let calls = 0;
+    let elapsed = 0;
+    while (elapsed < ROUND_MS) {
+      for (let i = 0; i < BATCHES; i++) call(i);
+      calls += BATCHES;
+      elapsed = cpuMs() - start;
+    }
+    best = Math.max(best, (calls * valuesPerCall) / (elapsed / 1000));
+  }
+  return Math.round(best);
+}
+
+let sink = 0;
+
+function measure(kind: string) {
+  const batches = makeBatches(kind, BATCHES);
+  const blocks = batches.map((batch) => encodeBlock(batch));
+  const points = ROWS * COLUMNS;
+  const bytes = blocks.reduce((sum, block) => sum + block.length, 0);
+  return {
+    name: kind,
+    bytesPerPoint: Math.round((1000 * bytes) / (points * BATCHES)) / 1000,
+    encodePerCpuSecond: rate(points, (i) => {
+      sink += encodeBlock(batches[i] as ColumnBatch).length;
+    }),
+    decodePerCpuSecond: rate(points, (i) => {
+      sink += openBlock(blocks[i] as Uint8Array).batch().rows;
+    }),
+    checkPerCpuSecond: rate(points, (i) => {
+      sink += checkBlock(blocks[i] as Uint8Array).rows;
+    }),
+  };
+}
+
+/** Values per second of CPU time when merging two versions whose rows alternate. */
+function measureMerge(): number {
+  const batches = makeBatches("walk", BATCHES);
+  const shifted = batches.map((batch) => ({
+    ...batch,
+    times: batch.times && { base: batch.times.base, offsets: batch.times.offsets.map((offset) => offset + 500) },
+  }));
+  return rate(2 * ROWS * COLUMNS, (i) => {
+    sink += mergeBatches([batches[i] as ColumnBatch, shifted[i] as ColumnBatch]).rows;
+  });
+}
+
+const header = printHeader();
+const results = Object.keys(KINDS).map(measure);
+const mergePerCpuSecond = measureMerge();
+const millions = (perSecond: number) => (perSecond / 1e6).toFixed(1).padStart(8);
+console.log("kind                      bytes/value   encode   decode    check   (million values a CPU-second)");
+for (const row of results)
+  console.log(
+    `${row.name.padEnd(26)}${row.bytesPerPoint.toFixed(3).padStart(10)} ${millions(row.encodePerCpuSecond)} ${millions(row.decodePerCpuSecond)} ${millions(row.checkPerCpuSecond)}`,
+  );
+console.log(`merge of two interleaved versions: ${millions(mergePerCpuSecond).trim()} million values a CPU-second`);
+if (sink === 0) throw new Error("nothing was measured");
+if (process.argv.includes("--json")) console.log(JSON.stringify({ ...header, kinds: results, mergePerCpuSecond }));

@@ -1,0 +1,72 @@
+import type { Script } from "../scripts/named-programs.ts";
+
+export const BENCH: Script = {
+  usage: "Usage: npm run bench -- [NAME] [FLAGS]\n\ndocs/benchmarks.md describes the benchmarks and their flags.",
+  programs: {
+    all: {
+      file: "bench/all.ts",
+      description: "the main benchmarks, beside the recorded figures (--record, --publish); the default",
+    },
+    ingest: { file: "bench/cluster/ingest.ts", description: "ingest rate, tablet latency, bytes per point and memory" },
+    rows: { file: "bench/cluster/single-rows.ts", description: "single-row writes from 1, 16 and 256 clients" },
+    counts: {
+      file: "bench/cluster/row-counts.ts",
+      description: "messages, promises, timers and system calls per single-row write",
+    },
+    profile: { file: "bench/cluster/profile.ts", description: "CPU profile of three nodes during ingest" },
+    query: { file: "bench/cluster/query.ts", description: "latency of ten typical queries" },
+    expressions: {
+      file: "bench/cluster/expressions.ts",
+      description: "cost of expressions, text filters and sorting, relative to plain reads",
+    },
+    schema: {
+      file: "bench/cluster/schema.ts",
+      description: "creating and listing a million series, and starting a node that has them",
+    },
+    growth: {
+      file: "bench/cluster/growth.ts",
+      description: "ingest, queries, memory and restart time at 10, 100 and 1000 million points",
+    },
+    continuous: { file: "bench/cluster/continuous.ts", description: "cost of 1,000 idle continuous queries" },
+    catchup: {
+      file: "bench/cluster/catch-up.ts",
+      description: "a restarted node catching up from the log and from snapshots",
+    },
+    elections: {
+      file: "bench/cluster/elections.ts",
+      description: "checks that minutes of full-speed ingest cause no election",
+    },
+    elastic: { file: "bench/cluster/elastic.ts", description: "adding, removing and replacing nodes under load" },
+    iotdb: {
+      file: "bench/cluster/iotdb.ts",
+      description: "write rate of IoTDB's Java session, relative to our client library",
+    },
+    secured: { file: "bench/cluster/secured.ts", description: "cost of passwords and TLS" },
+    sync: { file: "bench/cluster/sync.ts", description: "sync to another cluster" },
+    verify: { file: "bench/cluster/verify.ts", description: "verification and repair of replicas" },
+    csv: { file: "bench/cluster/csv.ts", description: "CSV import and export" },
+    into: {
+      file: "bench/cluster/select-into.ts",
+      description: "SELECT INTO, relative to a client that reads and writes the same rows",
+    },
+    load: { file: "bench/cluster/load-tsfile.ts", description: "loading a TsFile written by IoTDB's library" },
+    backup: {
+      file: "bench/cluster/backup.ts",
+      description: "backup and restore, their effect on inserts, and a day of backups (--only PART)",
+    },
+    export: { file: "bench/cluster/export.ts", description: "export to Parquet tables" },
+    raft: { file: "bench/parts/raft.ts", description: "one Raft group without storage, optionally beside etcd" },
+    idle: { file: "bench/parts/idle-groups.ts", description: "cost of many idle Raft groups" },
+    raftlog: { file: "bench/parts/raftlog.ts", description: "appends and recovery of the Raft log" },
+    rpc: { file: "bench/parts/rpc.ts", description: "cost of a message and of a call" },
+    engine: { file: "bench/parts/engine.ts", description: "the storage engine of one replica" },
+    tsfile: { file: "bench/parts/tsfile.ts", description: "size and speed of the encodings, by kind of data" },
+    tags: { file: "bench/parts/tags.ts", description: "memory and lookup time of the tag index" },
+    writer: { file: "bench/parts/row-writer.ts", description: "cost of a row in the client library's writer" },
+    peers: { file: "bench/peers/peers.ts", description: "Ringtide beside other databases installed on this machine" },
+    versus: {
+      file: "bench/peers/versus.ts",
+      description: "this build beside an earlier one (--before DIR): queries, --inserts or --rows",
+    },
+  },
+};

@@ -1,0 +1,12 @@
+/** `npm run bench -- [NAME] [FLAGS]` starts one of the benchmarks in programs.ts. */
+import { asksForHelp, helpOf, printLine, programOf, replaceProcess, splitName } from "../scripts/named-programs.ts";
+import { BENCH } from "./programs.ts";
+
+const { name, flags } = splitName(process.argv.slice(2));
+const program = programOf(BENCH, name ?? "all");
+
+if (name === undefined && (asksForHelp(flags) || flags.includes("--list"))) printLine(helpOf(BENCH));
+// The benchmarks have no help of their own, and some would ignore the flag and start.
+else if (asksForHelp(flags))
+  printLine(`${name}: ${program.description}\nFor its flags, see docs/benchmarks.md and ${program.file}.`);
+else replaceProcess(program, flags);
