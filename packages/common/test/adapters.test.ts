@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ErrorCode, hasCode, utf8Bytes } from "@ringtide/common";
 import { createCompute, createDisk, createLogger } from "@ringtide/common/node";
+import { letTimePass } from "@ringtide/testkit/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 let directory = "";
@@ -98,7 +99,8 @@ describe("the logger", () => {
     for (const sync of [true, false]) {
       const logger = createLogger({ level: "info", destination: "/dev/full", sync });
       for (let i = 0; i < 10; i++) logger.info("unheard");
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      // A failed write in the background would surface as an unhandled error meanwhile.
+      await letTimePass(20);
     }
   });
 });

@@ -16,14 +16,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32c, hasCode, type KvChange, utf8Bytes, utf8Text } from "@ringtide/common";
 import { openLevelKv } from "@ringtide/common/node";
-import { SeededRandom } from "@ringtide/testkit";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 
 let directory = "";
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-const SEED = Number(process.env["KV_SEED"] ?? Date.now() % 1_000_000);
-const FLIPS = Number(process.env["KV_FLIPS"] ?? 300);
+const FLIPS = 300;
 
 /** Long, similar keys make LevelDB compress its indexes. The values do not compress. */
 function put(random: SeededRandom, i: number): KvChange {
@@ -97,7 +96,7 @@ it(`returns everything that a store has, or reports the damage, whichever bit of
     }
   }
   expect(refused).toBeGreaterThan(FLIPS * 0.9);
-}, 120_000);
+});
 
 it("refuses every call after it has found damage while it was open", async () => {
   directory = mkdtempSync(join(tmpdir(), "ringtide-kv-rot-"));
@@ -116,10 +115,8 @@ it("refuses every call after it has found damage while it was open", async () =>
   readSync(file, byte, 0, 1, 50);
   writeSync(file, Buffer.of(byte.readUInt8(0) ^ 1), 0, 1, 50);
   closeSync(file);
-  await expect
-    .poll(() => write().catch((error: unknown) => String(error)), { timeout: 10_000 })
-    .toContain(`${table} is damaged`);
+  await expect.poll(() => write().catch((error: unknown) => String(error))).toContain(`${table} is damaged`);
   await expect(kv.get(utf8Bytes("a"))).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   await expect(kv.entries({})[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   await kv.close();
-}, 30_000);
+});

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, sy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createLogger } from "@ringtide/common/node";
+import { eventually, letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished, vi } from "vitest";
 
 /** The numbers in the lines. */
@@ -23,7 +24,7 @@ it.runIf(process.platform === "linux")(
     const logUntil = async (done: () => boolean) => {
       while (!done()) {
         logger.info("a line", { i: i++ });
-        await new Promise((resolve) => setTimeout(resolve, 1));
+        await letTimePass(1);
       }
     };
     const files = [1, 2].map((number) => `${path}.${number}`);
@@ -32,7 +33,8 @@ it.runIf(process.platform === "linux")(
       renameSync(path, file);
     }
     await logUntil(() => existsSync(path));
-    await logUntil(() => numbers(path).at(-1) === i - 1);
+    logger.info("a line", { i: i++ });
+    await eventually("the last line is written", () => numbers(path).at(-1) === i - 1);
     // Lines quote what users have typed.
     for (const file of [...files, path]) expect(statSync(file).mode & 0o007).toBe(0);
     expect([...files, path].flatMap(numbers)).toEqual(Array.from({ length: i }, (_, number) => number));

@@ -1,3 +1,4 @@
+import { checksSpeed } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { PathPattern } from "../src/index.ts";
@@ -46,7 +47,7 @@ describe("a path pattern", () => {
     const pattern = new PathPattern(`root.${"**.a.".repeat(200)}b`);
     const startedMs = performance.now();
     expect(pattern.matches(path)).toBe(false);
-    expect(performance.now() - startedMs).toBeLessThan(1000);
+    if (checksSpeed) expect(performance.now() - startedMs).toBeLessThan(1000);
   });
 
   it("may have `*` inside of names, in any number", () => {

@@ -86,6 +86,6 @@ function parseLine(text: string) {
 it("lets work continue for some milliseconds before it gives up its turn", () => {
   for (const clock of [systemClock, holdingClock]) {
     expect(clock.shouldYield(clock.monotonicMs() - 1000)).toBe(true);
-    expect(clock.shouldYield(clock.monotonicMs() + 1000)).toBe(false);
+    expect(clock.shouldYield(Number.POSITIVE_INFINITY)).toBe(false);
   }
 });

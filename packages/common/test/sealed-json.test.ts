@@ -13,6 +13,7 @@ function file() {
   const path = join(directory, "file.json");
   const disk = createDisk();
   const read = (bytes: Uint8Array, isOld = false) => {
+    rmSync(path, { force: true }); // overwriting a file makes ext4 write it to the disk
     writeFileSync(path, bytes);
     return readSealedJson(disk, path, { isOld }).catch((error: { readonly code: string }) => error.code);
   };

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { type Clock, sleep, yieldTurn } from "../ports/index.ts";
-import { type Disposable, fixture } from "./support.ts";
+import { type Disposable, eventuallyOn, fixture, HANG_LIMIT_MS } from "./support.ts";
+
+/** Real timers count whole milliseconds, so two that are due within this time may fire in either order. */
+const RESOLUTION_MS = 2;
 
 export interface ClockFixture extends Disposable {
   /** Its time must pass by itself while a test waits. */
@@ -39,16 +42,23 @@ function readings(given: () => ClockFixture): void {
 function timers(given: () => ClockFixture): void {
   it("fires each timer once, never too early, in the order of their times", async () => {
     const { clock } = given();
-    const fired: number[] = [];
-    const startMs = clock.monotonicMs();
-    for (const delayMs of [30, 0, 12.5, 3]) {
-      clock.setTimer(delayMs, () => {
-        expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(delayMs);
-        fired.push(delayMs);
-      });
+    const fired: { readonly index: number; readonly atMs: number }[] = [];
+    // The process may be held up while it sets a timer, so the due time is known only as a range.
+    const due = [30, 0, 12.5, 3].map((delayMs, index) => {
+      const earliestMs = clock.monotonicMs() + delayMs;
+      clock.setTimer(delayMs, () => fired.push({ index, atMs: clock.monotonicMs() }));
+      return { earliestMs, latestMs: clock.monotonicMs() + delayMs };
+    });
+    await eventuallyOn(clock, "all timers fire", () => fired.length >= due.length);
+    await sleep(clock, 30);
+    expect(fired.map(({ index }) => index).sort()).toEqual([0, 1, 2, 3]);
+    let passedMs = Number.NEGATIVE_INFINITY;
+    for (const { index, atMs } of fired) {
+      const { earliestMs, latestMs } = due[index] as (typeof due)[number];
+      expect(atMs, `timer ${index} fired early`).toBeGreaterThanOrEqual(earliestMs);
+      expect(latestMs + RESOLUTION_MS, `timer ${index} fired after a later one`).toBeGreaterThanOrEqual(passedMs);
+      passedMs = Math.max(passedMs, earliestMs);
     }
-    await sleep(clock, 60);
-    expect(fired).toEqual([0, 3, 12.5, 30]);
   });
 
   it("never runs a timer within the call that sets it", () => {
@@ -90,7 +100,7 @@ function timers(given: () => ClockFixture): void {
     clock.setTimer(0, () => {
       fired = true;
     });
-    const untilMs = clock.monotonicMs() + 1000;
+    const untilMs = clock.monotonicMs() + HANG_LIMIT_MS;
     while (!fired && clock.monotonicMs() < untilMs) await yieldTurn(clock);
     expect(fired).toBe(true);
   });

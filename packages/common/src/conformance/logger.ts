@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { RingtideError } from "../errors.ts";
 import type { Logger } from "../ports/index.ts";
 import { type Disposable, fixture } from "./support.ts";
@@ -33,7 +33,7 @@ export function loggerConformance(name: string, make: () => Promise<LoggerFixtur
         ["warn", "disk slow"],
         ["error", "peer lost"],
       ];
-      await vi.waitFor(async () => expect((await lines()).map(levelAndMessage)).toEqual(wanted), 5_000);
+      await expect.poll(async () => (await lines()).map(levelAndMessage)).toEqual(wanted);
       expect((await lines())[0]?.fields).toMatchObject({ node: 1, path: 'a "b"\n' });
     });
 
@@ -50,7 +50,7 @@ export function loggerConformance(name: string, make: () => Promise<LoggerFixtur
       const { logger, lines } = given();
       logger.child({ group: "data(1,0)" }).child({ term: 3 }).error("stopped", { index: 9 });
       logger.error("plain");
-      await vi.waitFor(async () => expect(await lines()).toHaveLength(2), 5_000);
+      await expect.poll(lines).toHaveLength(2);
       const [first, second] = await lines();
       expect(first?.fields).toMatchObject({ group: "data(1,0)", term: 3, index: 9 });
       expect(second?.fields).not.toHaveProperty("group");

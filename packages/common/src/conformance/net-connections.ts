@@ -1,8 +1,9 @@
 import { expect, it } from "vitest";
 import { hasCode } from "../errors.ts";
-import { type Connection, sleep } from "../ports/index.ts";
+import { type Connection, type ServiceHandlers, sleep } from "../ports/index.ts";
+import { deferred } from "../time.ts";
 import { bytesOf, dial, echo, listen, type NetFixture, serve, TIMEOUT, textOf } from "./net-support.ts";
-import { expectCode } from "./support.ts";
+import { DAY_MS, eventuallyOn, expectCode } from "./support.ts";
 
 export function connections(given: () => NetFixture): void {
   it("refuses to listen on a port in use", async () => {
@@ -18,24 +19,24 @@ export function connections(given: () => NetFixture): void {
   });
 
   it("fails a running call when the server goes away", async () => {
-    const { listener, connection } = await serve(given(), {
-      unary: { Slow: (request) => sleep(given().clock, 5_000).then(() => request) },
-    });
+    const { handlers, begun } = heldCall();
+    const { listener, connection } = await serve(given(), handlers);
     const call = connection.unary("Slow", bytesOf("x"), TIMEOUT);
     // Handle the rejection before the server closes.
     const failure = expectCode(call, "NET_CLOSED", "NET_UNREACHABLE");
-    await sleep(given().clock, 100);
+    await begun;
     await listener.close(0);
     await failure;
   });
 
   it("lets running calls finish within the grace of a close", async () => {
-    const { listener, connection } = await serve(given(), {
-      unary: { Slow: (request) => sleep(given().clock, 200).then(() => request) },
-    });
+    const { handlers, begun, answer } = heldCall();
+    const { listener, connection } = await serve(given(), handlers);
     const call = connection.unary("Slow", bytesOf("done"), TIMEOUT);
+    await begun;
+    const closed = listener.close(DAY_MS);
     await sleep(given().clock, 100);
-    const closed = listener.close(5_000);
+    answer();
     expect(textOf(await call)).toBe("done");
     await closed;
   });
@@ -46,7 +47,7 @@ export function connections(given: () => NetFixture): void {
     await listener.close(0);
     await expectCode(connection.unary("Echo", bytesOf("x"), TIMEOUT), "NET_CLOSED", "NET_UNREACHABLE");
     await listen(given(), echo, {}, listener.address.port);
-    expect(await answersWithin(given(), connection, 10_000)).toBe(true);
+    await eventuallyOn(given().clock, "the server answers again", () => answers(connection));
   });
 
   it("fails the calls of a closed connection", async () => {
@@ -62,30 +63,38 @@ export function connections(given: () => NetFixture): void {
     const second = dial(given(), listener.address.port);
     for (const connection of [first, second]) await connection.unary("Echo", bytesOf("x"), TIMEOUT);
     const third = dial(given(), listener.address.port);
-    const call = third.unary("Echo", bytesOf("x"), { timeoutMs: 3_000 });
+    const call = third.unary("Echo", bytesOf("x"), TIMEOUT);
     await expectCode(call, "TOO_MANY_CONNECTIONS", "NET_CLOSED", "NET_UNREACHABLE");
     expect(textOf(await first.unary("Echo", bytesOf("on"), TIMEOUT))).toBe("on");
     second.close();
-    expect(await answersWithin(given(), third, 10_000)).toBe(true);
+    await eventuallyOn(given().clock, "the third connection is accepted", () => answers(third));
   });
 
   it("knows which host names resolve", async () => {
     expect(await given().net.resolves(given().host)).toBe(true);
-    expect(await given().net.resolves("no-such-host.invalid")).toBe(false);
+    // DNS allows 63 characters in a label, so the system rejects this name without waiting for a name server.
+    expect(await given().net.resolves(`${"x".repeat(64)}.invalid`)).toBe(false);
   });
 }
 
-/** Calls again and again until a call on the connection succeeds. False when none does in time. */
-async function answersWithin({ clock }: NetFixture, connection: Connection, limitMs: number): Promise<boolean> {
-  const endMs = clock.monotonicMs() + limitMs;
-  while (clock.monotonicMs() < endMs) {
-    try {
-      await connection.unary("Echo", bytesOf("x"), { timeoutMs: 2_000 });
-      return true;
-    } catch (error) {
-      if (!hasCode(error, "NET_CLOSED", "NET_UNREACHABLE", "NET_TIMEOUT", "TOO_MANY_CONNECTIONS")) throw error;
-      await sleep(clock, 50);
-    }
+/** A method `Slow` that answers only after `answer` is called. `begun` resolves when a call has reached it. */
+function heldCall(): { handlers: ServiceHandlers; begun: Promise<void>; answer: () => void } {
+  const [begun, answered] = [deferred<void>(), deferred<void>()];
+  const Slow = async (request: Uint8Array) => {
+    begun.resolve();
+    await answered.promise;
+    return request;
+  };
+  return { handlers: { unary: { Slow } }, begun: begun.promise, answer: answered.resolve };
+}
+
+/** False while the connection is down or refused. */
+async function answers(connection: Connection): Promise<boolean> {
+  try {
+    await connection.unary("Echo", bytesOf("x"), TIMEOUT);
+    return true;
+  } catch (error) {
+    if (hasCode(error, "NET_CLOSED", "NET_UNREACHABLE", "TOO_MANY_CONNECTIONS")) return false;
+    throw error;
   }
-  return false;
 }

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { hasCode, RingtideError } from "../errors.ts";
 import { type MessageStream, sleep } from "../ports/index.ts";
 import { bytesOf, dial, listen, MAX_MESSAGE_BYTES, type NetFixture, serve, textOf } from "./net-support.ts";
-import { eventually, pattern } from "./support.ts";
+import { eventuallyOn, pattern } from "./support.ts";
 
 /** Records what one end of a duplex stream receives. */
 class End {
@@ -33,7 +33,7 @@ async function open(given: NetFixture): Promise<{ near: End; far: End; endListen
   });
   const near = new End(connection.duplex("Talk"));
   near.stream.write(bytesOf("hello"));
-  await eventually(given.clock, "the first message arrives", () => far?.messages.length === 1);
+  await eventuallyOn(given.clock, "the first message arrives", () => far?.messages.length === 1);
   if (far === undefined) throw new Error("unreachable: a message came");
   return { near, far, endListener: () => listener.close(0) };
 }
@@ -45,7 +45,7 @@ export function duplexOrder(given: () => NetFixture): void {
       near.stream.write(bytesOf(`n${i}`));
       far.stream.write(bytesOf(`f${i}`));
     }
-    await eventually(
+    await eventuallyOn(
       given().clock,
       "all arrive",
       () => near.messages.length === 1_000 && far.messages.length === 1_001,
@@ -61,7 +61,7 @@ export function duplexOrder(given: () => NetFixture): void {
     const connection = dial(given(), listener.address.port);
     const ends = [0, 1, 2].map(() => new End(connection.duplex("Echo")));
     for (const [i, end] of ends.entries()) end.stream.write(bytesOf(`to ${i}`));
-    await eventually(given().clock, "echoes", () => ends.every((end) => end.messages.length === 1));
+    await eventuallyOn(given().clock, "echoes", () => ends.every((end) => end.messages.length === 1));
     expect(ends.map((end) => end.messages)).toEqual([["to 0"], ["to 1"], ["to 2"]]);
   });
 
@@ -83,9 +83,9 @@ export function duplexOrder(given: () => NetFixture): void {
     expect(far.messages.length).toBeLessThan(sent);
     far.stream.pause(false);
     await near.stream.drained();
-    await eventually(given().clock, "all arrive", () => far.messages.length === sent + 1);
+    await eventuallyOn(given().clock, "all arrive", () => far.messages.length === sent + 1);
     expect(new Set(far.messages.slice(1)).size).toBe(1);
-    await eventually(given().clock, "the queue empties", () => near.stream.queuedBytes === 0);
+    await eventuallyOn(given().clock, "the queue empties", () => near.stream.queuedBytes === 0);
   });
 }
 
@@ -94,11 +94,11 @@ export function duplexEnds(given: () => NetFixture): void {
     const { near, far } = await open(given());
     near.stream.write(bytesOf("last"));
     near.stream.close();
-    await eventually(given().clock, "the handler's end closes", () => far.closes === 1);
+    await eventuallyOn(given().clock, "the handler's end closes", () => far.closes === 1);
     expect(far.messages).toEqual(["hello", "last"]);
     expect(far.error).toBeUndefined();
     far.stream.close();
-    await eventually(given().clock, "the caller's end closes", () => near.closes === 1);
+    await eventuallyOn(given().clock, "the caller's end closes", () => near.closes === 1);
     expect(near.error).toBeUndefined();
   });
 
@@ -106,7 +106,7 @@ export function duplexEnds(given: () => NetFixture): void {
     const { near, far } = await open(given());
     far.stream.write(bytesOf("last"));
     far.stream.close();
-    await eventually(given().clock, "the caller's end closes", () => near.closes === 1);
+    await eventuallyOn(given().clock, "the caller's end closes", () => near.closes === 1);
     expect(near.messages).toEqual(["last"]);
     expect(near.error).toBeUndefined();
   });
@@ -114,7 +114,7 @@ export function duplexEnds(given: () => NetFixture): void {
   it("tells the caller the error that the handler closed with", async () => {
     const { near, far } = await open(given());
     far.stream.close(new RingtideError("CLUSTER_MISMATCH", "another cluster"));
-    await eventually(given().clock, "the caller's end closes", () => near.closes === 1);
+    await eventuallyOn(given().clock, "the caller's end closes", () => near.closes === 1);
     expect(near.error).toMatchObject({ code: "CLUSTER_MISMATCH" });
   });
 
@@ -131,7 +131,7 @@ export function duplexEnds(given: () => NetFixture): void {
     });
     const near = new End(dial(given(), listener.address.port).duplex("Talk"));
     for (const text of ["good", "bad", "late"]) near.stream.write(bytesOf(text));
-    await eventually(given().clock, "the caller's end closes", () => near.closes === 1);
+    await eventuallyOn(given().clock, "the caller's end closes", () => near.closes === 1);
     expect(near.error).toMatchObject({ code: "TABLET_SHAPE" });
     expect(near.messages).not.toContain("late");
 
@@ -144,21 +144,21 @@ export function duplexEnds(given: () => NetFixture): void {
       throw new RingtideError("VALUE_OUT_OF_RANGE", "unexpected answer");
     });
     stream.write(bytesOf("good"));
-    await eventually(given().clock, "this end closes", () => error !== undefined);
+    await eventuallyOn(given().clock, "this end closes", () => error !== undefined);
     expect(error).toMatchObject({ code: "VALUE_OUT_OF_RANGE" });
   });
 
   it("tells the handler that the caller gave up", async () => {
     const { near, far } = await open(given());
     near.stream.close(new Error("gave up"));
-    await eventually(given().clock, "the handler's end closes", () => far.closes === 1);
+    await eventuallyOn(given().clock, "the handler's end closes", () => far.closes === 1);
     expect(far.error).toBeInstanceOf(Error);
   });
 
   it("ends with NET_CLOSED when the server goes away", async () => {
     const { near, endListener } = await open(given());
     await endListener();
-    await eventually(given().clock, "the caller's end closes", () => near.closes === 1);
+    await eventuallyOn(given().clock, "the caller's end closes", () => near.closes === 1);
     expect(hasCode(near.error, "NET_CLOSED", "NET_UNREACHABLE")).toBe(true);
   });
 
@@ -166,7 +166,7 @@ export function duplexEnds(given: () => NetFixture): void {
     const listener = await listen(given(), {});
     await listener.close(0);
     const end = new End(dial(given(), listener.address.port).duplex("Talk"));
-    await eventually(given().clock, "the stream closes", () => end.closes === 1);
+    await eventuallyOn(given().clock, "the stream closes", () => end.closes === 1);
     expect(hasCode(end.error, "NET_UNREACHABLE")).toBe(true);
   });
 
@@ -188,7 +188,7 @@ export function duplexEnds(given: () => NetFixture): void {
       },
     );
     const end = new End(connection.duplex("Talk"));
-    await eventually(given().clock, "the stream is refused", () => end.closes === 1);
+    await eventuallyOn(given().clock, "the stream is refused", () => end.closes === 1);
     expect(end.error).toMatchObject({ code: "UNAUTHENTICATED" });
     expect(handled).toBe(0);
   });

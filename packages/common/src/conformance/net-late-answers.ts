@@ -1,15 +1,20 @@
 import { expect, it } from "vitest";
 import { hasCode } from "../errors.ts";
 import { type Clock, type MessageStream, type ServedStream, sleep } from "../ports/index.ts";
+import { deferred } from "../time.ts";
 import { bytesOf, collect, MAX_MESSAGE_BYTES, type NetFixture, serve, TIMEOUT, textOf } from "./net-support.ts";
-import { eventually, expectCode, pattern } from "./support.ts";
+import { DAY_MS, eventuallyOn, expectCode, pattern } from "./support.ts";
 
 /** Longer than a stream may live after its caller's end, if its handler does not ask for more time. */
 const LATE_MS = 300;
-const GRACE_MS = 20_000;
+const GRACE_MS = DAY_MS;
 
-/** A handler that answers each message late. The stream waits for its answers. */
 function answerLate(clock: Clock): (stream: ServedStream) => void {
+  return answerAfter(() => sleep(clock, LATE_MS));
+}
+
+/** A handler that answers each message when `wait` resolves. The stream waits for its answers. */
+function answerAfter(wait: (text: string) => Promise<void>): (stream: ServedStream) => void {
   return (stream) => {
     let running = 0;
     const idle: (() => void)[] = [];
@@ -22,7 +27,7 @@ function answerLate(clock: Clock): (stream: ServedStream) => void {
     );
     stream.onMessage((message) => {
       running++;
-      void sleep(clock, LATE_MS).then(() => {
+      void wait(textOf(message)).then(() => {
         stream.write(message);
         if (--running === 0) for (const resolve of idle) resolve();
       });
@@ -49,7 +54,7 @@ export function lateAnswers(given: () => NetFixture): void {
     const heard = follow(stream);
     for (const text of ["a", "b", "c"]) stream.write(bytesOf(text));
     stream.close();
-    await eventually(clock, "the stream ends", () => heard.isClosed);
+    await eventuallyOn(clock, "the stream ends", () => heard.isClosed);
     heard.messages.sort(); // timers that are set together may end in any order
     expect(heard).toEqual({ messages: ["a", "b", "c"], isClosed: true, error: undefined });
   });
@@ -79,17 +84,25 @@ export function gracefulStops(given: () => NetFixture): void {
 
   it("waits for the pending answers of a duplex stream, and accepts no more messages", async () => {
     const { clock } = given();
-    const { listener, connection } = await serve(given(), { duplex: { Late: answerLate(clock) } });
+    const [received, answered] = [deferred<void>(), deferred<void>()];
+    const Late = answerAfter(async (text) => {
+      if (text !== "second") return;
+      received.resolve();
+      await answered.promise;
+    });
+    const { listener, connection } = await serve(given(), { duplex: { Late } });
     const stream = connection.duplex("Late");
     const heard = follow(stream);
     stream.write(bytesOf("first"));
-    await eventually(clock, "the first answer", () => heard.messages.length === 1);
+    await eventuallyOn(clock, "the first answer", () => heard.messages.length === 1);
     stream.write(bytesOf("second"));
-    await sleep(clock, LATE_MS / 3);
+    await received.promise;
     const closed = listener.close(GRACE_MS);
     await sleep(clock, LATE_MS / 3);
     stream.write(bytesOf("too late"));
-    await eventually(clock, "the stream ends", () => heard.isClosed);
+    await sleep(clock, LATE_MS / 3);
+    answered.resolve();
+    await eventuallyOn(clock, "the stream ends", () => heard.isClosed);
     expect(heard.messages).toEqual(["first", "second"]);
     expect(hasCode(heard.error, "SHUTTING_DOWN")).toBe(true);
     await closed;
@@ -104,18 +117,20 @@ export function gracefulStops(given: () => NetFixture): void {
     const heard = streams.map(follow);
     streams[0]?.write(bytesOf("first"));
     streams[1]?.write(bytesOf("hello"));
-    await eventually(clock, "the first answer", () => heard[0]?.messages.length === 1);
+    await eventuallyOn(clock, "the first answer", () => heard[0]?.messages.length === 1);
     const startMs = clock.monotonicMs();
     await listener.close(GRACE_MS);
     expect(clock.monotonicMs() - startMs).toBeLessThan(GRACE_MS / 2);
-    await eventually(clock, "both streams end", () => heard.every(({ isClosed }) => isClosed));
+    await eventuallyOn(clock, "both streams end", () => heard.every(({ isClosed }) => isClosed));
   });
 
   it("ends calls that never finish", async () => {
     const { clock } = given();
+    const begun = deferred<void>();
     const { listener, connection } = await serve(given(), {
       serverStream: {
         async *Endless(_request, _caller, signal) {
+          begun.resolve();
           for (;;) {
             yield bytesOf("x");
             await sleep(clock, 5, signal);
@@ -125,7 +140,7 @@ export function gracefulStops(given: () => NetFixture): void {
     });
     const call = collect(connection.serverStream("Endless", bytesOf(""), TIMEOUT));
     const failure = expectCode(call, "NET_CLOSED", "NET_UNREACHABLE");
-    await sleep(clock, 100);
+    await begun.promise;
     await listener.close(200);
     await failure;
   });

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { RingtideError } from "../errors.ts";
 import { sleep } from "../ports/index.ts";
 import { bytesOf, collect, MAX_MESSAGE_BYTES, type NetFixture, serve, TIMEOUT, textOf } from "./net-support.ts";
-import { eventually, expectCode, pattern } from "./support.ts";
+import { DAY_MS, eventuallyOn, expectCode, pattern } from "./support.ts";
 
 export function serverStreams(given: () => NetFixture): void {
   it("streams messages in order to the end", async () => {
@@ -57,7 +57,7 @@ export function serverStreams(given: () => NetFixture): void {
     for await (const message of connection.serverStream("Endless", bytesOf(""), TIMEOUT)) {
       if (textOf(message) === "3") break;
     }
-    await eventually(given().clock, "the handler learns of it", () => seen.cleanedUp && seen.aborted);
+    await eventuallyOn(given().clock, "the handler learns of it", () => seen.cleanedUp && seen.aborted);
   });
 
   it("stops the handler when the caller's signal aborts", async () => {
@@ -82,7 +82,7 @@ export function serverStreams(given: () => NetFixture): void {
       for await (const _ of stream) abort.abort(new Error("no longer wanted"));
     };
     await expect(read()).rejects.toThrow();
-    await eventually(given().clock, "the handler ends", () => cleanedUp);
+    await eventuallyOn(given().clock, "the handler ends", () => cleanedUp);
   });
 
   it("ends a stream that takes longer than its time-out", async () => {
@@ -90,7 +90,7 @@ export function serverStreams(given: () => NetFixture): void {
       serverStream: {
         async *Stuck() {
           yield bytesOf("first");
-          await sleep(given().clock, 2_000);
+          await sleep(given().clock, DAY_MS);
         },
       },
     });

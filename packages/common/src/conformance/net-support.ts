@@ -1,6 +1,6 @@
 import { utf8Bytes, utf8Text } from "../bytes.ts";
 import type { Clock, Connection, Listener, ListenOptions, Net, ServiceHandlers } from "../ports/index.ts";
-import type { Disposable } from "./support.ts";
+import { type Disposable, HANG_LIMIT_MS } from "./support.ts";
 
 /** The network under test. Time must pass by itself while a test waits. */
 export interface NetFixture extends Disposable {
@@ -12,7 +12,7 @@ export interface NetFixture extends Disposable {
 
 const SERVICE = "ringtide.conformance.v1.Echo";
 export const MAX_MESSAGE_BYTES = 256 * 1024;
-export const TIMEOUT = { timeoutMs: 10_000 };
+export const TIMEOUT = { timeoutMs: HANG_LIMIT_MS };
 
 /** Starts a listener with these handlers, and connects to it. */
 export async function serve(
@@ -43,7 +43,7 @@ export function dial(
 ): Connection {
   return net.connect(
     { host, port },
-    { service: SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs: 5_000 },
+    { service: SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs: HANG_LIMIT_MS },
   );
 }
 

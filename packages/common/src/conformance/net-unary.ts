@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { equalBytes } from "../bytes.ts";
 import { RingtideError } from "../errors.ts";
 import { type Caller, sleep } from "../ports/index.ts";
 import {
@@ -12,7 +13,7 @@ import {
   TIMEOUT,
   textOf,
 } from "./net-support.ts";
-import { expectCode, pattern } from "./support.ts";
+import { DAY_MS, expectCode, HANG_LIMIT_MS, pattern } from "./support.ts";
 
 export function unaryCalls(given: () => NetFixture): void {
   it("answers each of many calls at the same time with its own answer", async () => {
@@ -28,7 +29,7 @@ export function unaryCalls(given: () => NetFixture): void {
     const { connection } = await serve(given(), echo);
     expect(await connection.unary("Echo", new Uint8Array(0), TIMEOUT)).toHaveLength(0);
     const large = pattern(MAX_MESSAGE_BYTES - 1024);
-    expect(Array.from(await connection.unary("Echo", large, TIMEOUT))).toEqual(Array.from(large));
+    expect(equalBytes(await connection.unary("Echo", large, TIMEOUT), large)).toBe(true);
   });
 
   it("tells the handler who calls", async () => {
@@ -108,7 +109,7 @@ export function unaryCalls(given: () => NetFixture): void {
     const { connection } = await serve(given(), {
       unary: {
         Slow: async (request) => {
-          await sleep(given().clock, 1_000);
+          await sleep(given().clock, DAY_MS);
           return request;
         },
         Echo: async (request) => request,
@@ -116,13 +117,13 @@ export function unaryCalls(given: () => NetFixture): void {
     });
     const startMs = given().clock.monotonicMs();
     await expectCode(connection.unary("Slow", bytesOf("x"), { timeoutMs: 50 }), "NET_TIMEOUT");
-    expect(given().clock.monotonicMs() - startMs).toBeLessThan(900);
+    expect(given().clock.monotonicMs() - startMs).toBeLessThan(HANG_LIMIT_MS);
     expect(textOf(await connection.unary("Echo", bytesOf("on"), TIMEOUT))).toBe("on");
   });
 
   it("ends a call when its signal aborts", async () => {
     const { connection } = await serve(given(), {
-      unary: { Slow: (request) => sleep(given().clock, 3_000).then(() => request) },
+      unary: { Slow: (request) => sleep(given().clock, DAY_MS).then(() => request) },
     });
     const abort = new AbortController();
     const call = connection.unary("Slow", bytesOf("x"), { ...TIMEOUT, signal: abort.signal });

@@ -2,6 +2,12 @@ import { afterEach, beforeEach, expect } from "vitest";
 import { type ErrorCode, hasCode } from "../errors.ts";
 import { type Clock, sleep } from "../ports/index.ts";
 
+/** Only ends a hang. It equals the limit of the test kit, which this package cannot import. */
+export const HANG_LIMIT_MS = 120_000;
+
+/** Longer than any test runs. Simulated time can still reach it, so a test can show that nothing waited for it. */
+export const DAY_MS = 86_400_000;
+
 /** What every fixture provides besides the port under test. */
 export interface Disposable {
   dispose(): Promise<void>;
@@ -32,16 +38,11 @@ export async function expectCode(work: Promise<unknown>, ...codes: readonly Erro
   expect(hasCode(failure, ...codes) ? "as expected" : failure, `expected ${codes.join(" or ")}`).toBe("as expected");
 }
 
-/** Waits until the condition holds. The test fails if that takes longer than `limitMs`. */
-export async function eventually(
-  clock: Clock,
-  what: string,
-  condition: () => boolean,
-  limitMs = 10_000,
-): Promise<void> {
-  const endMs = clock.monotonicMs() + limitMs;
-  while (!condition()) {
-    if (clock.monotonicMs() > endMs) expect.fail(`not within ${limitMs} ms: ${what}`);
+/** Like `eventually` of the test kit, but polls on the fixture's clock, which may be simulated. */
+export async function eventuallyOn(clock: Clock, what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  const endMs = clock.monotonicMs() + HANG_LIMIT_MS;
+  while (!(await holds())) {
+    if (clock.monotonicMs() > endMs) expect.fail(`not within ${HANG_LIMIT_MS} ms: ${what}`);
     await sleep(clock, 5);
   }
 }

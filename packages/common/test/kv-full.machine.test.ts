@@ -1,13 +1,14 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { hasCode, type Kv, type KvChange, utf8Bytes, utf8Text } from "@ringtide/common";
 import { openLevelKv } from "@ringtide/common/node";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 
 const SIZE_MIB = 32;
+const random = new SeededRandom(SEED);
 const directory = mkdtempSync(join(tmpdir(), "ringtide-full-"));
 /** Tools of the system. */
 const MOUNT = "mount";
@@ -39,7 +40,7 @@ function makeRoom(): void {
 
 function put(kv: Kv, key: string, bytes: number, sync = true): Promise<void> {
   // Random bytes do not compress.
-  const value = randomBytes(bytes);
+  const value = random.bytes(bytes);
   const changes: KvChange[] = [
     { op: "put", key: utf8Bytes(`${key}/first`), value },
     { op: "put", key: utf8Bytes(`${key}/second`), value: utf8Bytes("") },
