@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { HastyClock } from "./support/clocks.ts";
-import { insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
 const MIB = 1024 * 1024;
@@ -11,7 +11,7 @@ const startHost = useHosts();
 
 /** Half a MiB for each device. */
 function fill(host: Host, devices: number, from = 0): void {
-  for (let i = 0; i < devices; i++) insert(host, rowsFrom(from, ROWS, `root.sg.d${i}`, Math.random));
+  for (let i = 0; i < devices; i++) insert(host, rowsFrom(from, ROWS, `root.sg.d${i}`, noise()));
 }
 
 function nextCheckpoint(host: Host): Promise<number> {

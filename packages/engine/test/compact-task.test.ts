@@ -1,10 +1,11 @@
 import { type Disk, wrapDisk, wrapFile } from "@ringtide/common";
-import { createDisk, systemClock } from "@ringtide/common/node";
+import { systemClock } from "@ringtide/common/node";
 import { DataType, encodeBlock, FileWriter } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { fileName } from "../src/files/directory.ts";
 import { compactFiles } from "../src/writing/compact-task.ts";
-import { useDirectories } from "./support/fixtures.ts";
+import { noise, useDirectories } from "./support/fixtures.ts";
 
 const MIB = 1024 * 1024;
 const GROUP = 1;
@@ -42,7 +43,7 @@ async function writeFile(disk: Disk, directory: string, index: number, blocks: n
   for (let i = 0; i < blocks; i++) {
     const first = (index * blocks + i) * ROWS;
     const offsets = Float64Array.from({ length: ROWS }, (_, row) => first + row);
-    const values = Float64Array.from({ length: ROWS }, Math.random);
+    const values = Float64Array.from({ length: ROWS }, noise());
     const columns = [{ type: DataType.DOUBLE, values, present: undefined }];
     await writer.addDevice(
       0,
@@ -57,7 +58,7 @@ async function writeFile(disk: Disk, directory: string, index: number, blocks: n
 
 it("syncs a compacted file in small steps, so that syncs of the log do not wait long", async () => {
   const directory = makeDirectory();
-  const disk = createDisk();
+  const disk = unsyncedDisk();
   for (const index of [1, 2]) await writeFile(disk, directory, index, 50);
   const synced: number[] = [];
   const merged = await compactFiles(

@@ -1,8 +1,8 @@
 import { wrapDisk } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
 import { expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { HastyClock } from "./support/clocks.ts";
-import { insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 
 const startHost = useHosts();
 
@@ -10,10 +10,10 @@ const startHost = useHosts();
 async function startFull(keepFreeBytes: number) {
   const clock = new HastyClock();
   const room = { freeBytes: 0, totalBytes: 100_000 };
-  const disk = wrapDisk(createDisk(), { space: () => Promise.resolve(room) });
+  const disk = wrapDisk(unsyncedDisk(), { space: () => Promise.resolve(room) });
   const host = await startHost({ clock, disk, keepFreeBytes });
   for (let i = 0; i < 2; i++) {
-    insert(host, rowsFrom(i * 200, 200, "root.sg.d", Math.random));
+    insert(host, rowsFrom(i * 200, 200, "root.sg.d", noise()));
     await host.closeFile();
   }
   const files = host.engine.files();
@@ -21,7 +21,7 @@ async function startFull(keepFreeBytes: number) {
   await host.closeFile();
   const attempts = async () => {
     const before = clock.waits.length;
-    await expect.poll(() => clock.waits.length, { timeout: 10_000 }).toBeGreaterThan(before + 3);
+    await expect.poll(() => clock.waits.length, { interval: 5 }).toBeGreaterThan(before + 3);
   };
   return { host, room, attempts, sizeBytes: files.reduce((bytes, file) => bytes + file.sizeBytes, 0) };
 }

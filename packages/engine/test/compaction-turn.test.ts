@@ -1,6 +1,8 @@
+import { createInlineCompute } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { HastyClock } from "./support/clocks.ts";
-import { insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
 /** A block of random numbers, eight bytes each: 128 KiB. */
@@ -24,17 +26,19 @@ async function waitedMs(
     meanwhile,
   }: { times?: number; files?: number; meanwhile?: (host: Host) => Promise<void> } = {},
 ): Promise<number> {
-  const clock = new HastyClock();
-  const host = await startHost({ clock, compactionTurn, compactionBytesPerSecond: BYTES_PER_SECOND });
+  const clock = new HastyClock({ isStill: true });
+  // The compaction has a clock of its own, so that the pauses of its rate limit do not count.
+  const compute = createInlineCompute({ disk: unsyncedDisk(), clock: new HastyClock() });
+  const host = await startHost({ clock, compute, compactionTurn, compactionBytesPerSecond: BYTES_PER_SECOND });
   for (let i = 0; i < files; i++) {
-    insert(host, rowsFrom(i * ROWS, ROWS, "root.sg.d", Math.random));
+    insert(host, rowsFrom(i * ROWS, ROWS, "root.sg.d", noise()));
     await host.closeFile();
   }
   const compact = host.engine.files().map(({ index }) => index);
   for (let i = 0; i < times; i++) host.append({ compact });
   await host.closeFile();
   await meanwhile?.(host);
-  await expect.poll(() => host.engine.pendingCompactions, { timeout: 60_000 }).toBe(0);
+  await expect.poll(() => host.engine.pendingCompactions, { interval: 5 }).toBe(0);
   expect(host.engine.files()).toHaveLength(1);
   return clock.waits.reduce((sum, waitMs) => sum + waitMs, 0);
 }

@@ -6,10 +6,12 @@ import { amount } from "@ringtide/testkit/testing";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { collect, rowsOf } from "./support/blocks.ts";
+import { HastyClock } from "./support/clocks.ts";
 import { CrashingPorts, OPENING_CHANGES } from "./support/crashing-ports.ts";
 import { flipByte, regionsOf } from "./support/damage.ts";
 import { DEVICE, expectedRows, insert, rows, rowsFrom, scan, useDirectories, useHosts } from "./support/fixtures.ts";
 import type { Host, HostOptions } from "./support/host.ts";
+import { PausedCompaction } from "./support/paused-compaction.ts";
 
 const start = useHosts();
 const directory = useDirectories();
@@ -162,7 +164,7 @@ describe("a compaction", () => {
 
   it("waits for the repair of a damaged file", async () => {
     const whole = await withFiles(2);
-    const host = await withFiles(2);
+    const host = await withFiles(2, { clock: new HastyClock() });
     const { name = "" } = host.engine.files()[0] ?? {};
     const path = join(host.filesDirectory, name);
     flipByte(path, regionsOf(path).blocks[0] + 5);
@@ -181,12 +183,15 @@ describe("a compaction", () => {
 
   it("removes an old file also if it was repaired during the compaction", async () => {
     const whole = await withFiles(2);
-    const host = await withFiles(2, { compactionBytesPerSecond: 10 });
+    const compaction = new PausedCompaction();
+    const host = await withFiles(2, compaction.options);
     const { name = "" } = host.engine.files()[0] ?? {};
     host.append({ compact: indexes(host) });
     await host.closeFile();
-    await host.engine.replaceFile(name, join(whole.filesDirectory, name));
-    expect(host.engine.pendingCompactions).toBe(1);
+    await compaction.meanwhile(async () => {
+      await host.engine.replaceFile(name, join(whole.filesDirectory, name));
+      expect(host.engine.pendingCompactions).toBe(1);
+    });
     await host.engine.compacted();
     expect(host.engine.files()).toMatchObject([{ points: 220 }]);
     expect(readdirSync(host.filesDirectory)).toEqual(host.engine.files().map((file) => file.name));
@@ -207,11 +212,12 @@ describe("a compaction", () => {
   });
 
   it("is part of a snapshot while it is pending", async () => {
-    const source = await withFiles(3, { compactionBytesPerSecond: 1000 });
+    const compaction = new PausedCompaction();
+    const source = await withFiles(3, compaction.options);
     source.append({ compact: indexes(source) });
     await source.closeFile();
     const place = directory();
-    const manifest = await source.engine.exportSnapshot(place);
+    const manifest = await compaction.meanwhile(() => source.engine.exportSnapshot(place));
     const copy = await start({ blockRows: 1000 });
     await copy.stop();
     await copy.install(place, manifest);
@@ -265,7 +271,7 @@ describe("a deletion that a later one covers", () => {
 
   it("is kept for a compaction between the two in the log, until that is carried out", async () => {
     const whole = await withFiles(2);
-    const host = await withFiles(2);
+    const host = await withFiles(2, { clock: new HastyClock() });
     const { name = "" } = host.engine.files()[0] ?? {};
     const path = join(host.filesDirectory, name);
     const copy = join(directory(), name);

@@ -1,4 +1,4 @@
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import type { Content } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
@@ -10,14 +10,12 @@ import { randomCommand } from "./support/workload.ts";
 
 const start = useHosts();
 const directory = useDirectories();
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(2, 20) }, (_, i) => i + 1) : [Number(replay)];
 
 /** The digest at the last entry of the log, once it is made. */
 async function contentOf({ engine, log }: Host): Promise<Content> {
   const found = () => engine.contentDigests.find(({ index }) => index === log.length);
   await engine.settled();
-  await expect.poll(() => found()?.content, { timeout: 10_000, interval: 5 }).toBeDefined();
+  await expect.poll(() => found()?.content, { interval: 5 }).toBeDefined();
   return found()?.content as Content;
 }
 
@@ -27,7 +25,7 @@ async function expectSame(hosts: readonly Host[]): Promise<void> {
   for (const other of others) expect(other).toEqual(first);
 }
 
-it.each(seeds)("is the same whenever a replica restarts and merges (ENGINE_SEED=%i)", async (seed) => {
+it.each(seeds(amount(1, 20)))("is the same whenever a replica restarts and merges (SEED=%i)", async (seed) => {
   const random = new SeededRandom(seed);
   const model = new Model();
   const hosts = [await start(), await start()] as const;

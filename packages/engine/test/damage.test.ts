@@ -1,8 +1,9 @@
 import { copyFileSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync } from "node:fs";
 import { basename, join } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
+import { SEED } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { FileIdentity } from "../src/api.ts";
 import { range, rowsOf } from "./support/blocks.ts";
 import { HastyClock } from "./support/clocks.ts";
@@ -16,7 +17,6 @@ import { SeededRandom } from "./support/random.ts";
 const start = useHosts();
 const directory = useDirectories();
 const { signal } = new AbortController();
-const seed = Number(process.env["ENGINE_SEED"] ?? 1);
 const DEVICES = ["root.sg.d", "root.sg.e"];
 const CORRUPT = expect.objectContaining({ code: "DISK_CORRUPT" });
 
@@ -85,9 +85,9 @@ async function readAll(host: Host, name: string): Promise<number> {
 describe.each(["header", "blocks", "index", "directory", "trailer"] as const)(
   "a byte changed in the %s of a file",
   (region) => {
-    it(`is never in an answer, is reported once, and is repaired by a good copy; seed ${seed}`, async () => {
+    it(`is never in an answer, is reported once, and is repaired by a good copy; seed ${SEED}`, async () => {
       const host = await filled();
-      const random = new SeededRandom(seed);
+      const random = new SeededRandom(SEED);
       const path = pathOf(host, 1);
       const { index: _, order: _order, points: __, ...identity } = { ...host.engine.files()[1] };
       const copy = keptCopy(host, 1);
@@ -188,7 +188,7 @@ describe("a file of the manifest", () => {
 });
 
 it("treats a sector that cannot be read like any other damage", async () => {
-  const real = createDisk();
+  const real = unsyncedDisk();
   let fails = false;
   const disk = overriding(real, {
     open: async (path, mode) => {

@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { wrapDisk } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
 import { expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
 
 const startHost = useHosts();
 
 it("writes a data file again that the disk has damaged before anybody opened it", async () => {
-  const real = createDisk();
+  const real = unsyncedDisk();
   let damages = 2;
   const disk = wrapDisk(real, {
     rename: async (from, to) => {

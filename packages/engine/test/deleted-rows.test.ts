@@ -1,3 +1,4 @@
+import { seeds } from "@ringtide/testkit/testing";
 import { columnFromValues, DataType, type Value } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { loadWanted, type Source } from "../src/sources/source.ts";
@@ -37,12 +38,12 @@ function source(): Source & { readonly values: readonly (readonly (Value | undef
 
 const wanted = TYPES.map((type, id) => ({ id, type }));
 
-it.each([1, 2, 3, 4])(
+it.each(seeds(4))(
   "deletions of any ranges and series remove the points in them and nothing else, seed %i",
   async (seed) => {
     const random = new SeededRandom(seed);
     const block = source();
-    const deletions = range(0, seed * 15).map((i) => {
+    const deletions = range(0, 15 * (1 + (seed % 4))).map((i) => {
       const from = BigInt(990 + random.below(620));
       const seriesIds = new Set(block.seriesIds.filter(() => random.chance(50)));
       return { index: 2 + i, deviceId: 1, seriesIds, from, to: from + BigInt(random.below(20)) };

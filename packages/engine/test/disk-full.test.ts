@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { type Disk, type DiskFile, type Kv, RingtideError } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
 import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { HastyClock } from "./support/clocks.ts";
 import { expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
 import { overriding } from "./support/overriding.ts";
@@ -16,7 +16,7 @@ class FillingPorts {
   readonly disk: Disk;
 
   constructor() {
-    const real = createDisk();
+    const real = unsyncedDisk();
     this.disk = overriding(real, {
       open: async (path, mode) => {
         if (mode === "create") this.#room("create");

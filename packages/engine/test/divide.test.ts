@@ -1,3 +1,4 @@
+import { SEED } from "@ringtide/testkit/testing";
 import { DataType, openBlock } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import type { ImportItem } from "../src/api.ts";
@@ -21,8 +22,7 @@ it("divides an item into parts whose places lie behind the item before it, and a
 });
 
 it("loses nothing when parts are sent again after a break, divided otherwise", async () => {
-  const seed = Number(process.env["ENGINE_SEED"] ?? Date.now() % 1e6);
-  const random = new SeededRandom(seed);
+  const random = new SeededRandom(SEED);
   for (let run = 0; run < 20; run++) {
     const host = await start();
     for (let attempts = 0, isWhole = false; !isWhole; attempts++) {
@@ -35,7 +35,7 @@ it("loses nothing when parts are sent again after a break, divided otherwise", a
       }
       isWhole = sent === parts.length;
     }
-    expect(await rows(host), `ENGINE_SEED=${seed}`).toEqual(expectedRows(0, 50));
+    expect(await rows(host), `SEED=${SEED}`).toEqual(expectedRows(0, 50));
   }
 });
 

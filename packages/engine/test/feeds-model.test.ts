@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { compareDevice } from "./support/compare.ts";
@@ -12,10 +12,6 @@ import { randomCommand } from "./support/workload.ts";
 
 const STEPS = 200;
 const FEED = 7;
-
-/** Fixed seeds. ENGINE_SEED sets another one. */
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(3, 30) }, (_, i) => i + 1) : [Number(replay)];
 
 /** A group of two replicas, and a copy of its rows outside. */
 class World {
@@ -87,7 +83,7 @@ class World {
   }
 }
 
-describe.each(seeds)("a copy that follows a feed, seed %i", (seed) => {
+describe.each(seeds(amount(1, 30)))("a copy that follows a feed, seed %i", (seed) => {
   it("equals the group, whatever is written, deleted, merged, restarted and sent twice meanwhile", async () => {
     const options = { blockRows: 32, maxBatchRows: 24 };
     const replicas = [await Host.start(options), await Host.start(options)];

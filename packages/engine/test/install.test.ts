@@ -1,6 +1,7 @@
 import { linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasCode } from "@ringtide/common";
+import { SEED } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import type { SnapshotManifest } from "../src/api.ts";
 import { checkManifest } from "../src/snapshot/manifest.ts";
@@ -220,15 +221,13 @@ describe("a manifest", () => {
 });
 
 describe("a crash", () => {
-  const seed = Number(process.env["ENGINE_SEED"] ?? 1);
-
   it.each([
     ["keeps", false],
     ["loses", true],
   ])(
-    `of an installation at any call, which %s unsynced names, leaves the old state or the new one; seed ${seed}`,
+    `of an installation at any call, which %s unsynced names, leaves the old state or the new one; seed ${SEED}`,
     async (_name, losesNames) => {
-      const random = new SeededRandom(seed);
+      const random = new SeededRandom(SEED);
       const source = await replica(3);
       const { at, manifest } = await snapshotOf(source);
       const after = await seen(source);
@@ -262,7 +261,6 @@ describe("a crash", () => {
       expect(states).toMatch(/^o{5,}n{3,}$/);
       expect(outcomes).toMatch(/^x{8,}\.$/);
     },
-    60_000,
   );
 
   async function crashWhileOpening(host: Host, random: SeededRandom, losesNames: boolean): Promise<void> {

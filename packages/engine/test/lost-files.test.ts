@@ -1,14 +1,16 @@
 import { readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { wrapDisk } from "@ringtide/common";
-import { createDisk, systemClock } from "@ringtide/common/node";
+import { systemClock } from "@ringtide/common/node";
 import { DataType, NEWEST_ENCODER_VERSION, openBlock } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { SalvageReport } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { checkManifest } from "../src/snapshot/manifest.ts";
 import { RangeReader } from "../src/snapshot/range-reader.ts";
 import { block, range } from "./support/blocks.ts";
+import { HastyClock } from "./support/clocks.ts";
 import { CrashingPorts } from "./support/crashing-ports.ts";
 import { flipByte, regionsOf } from "./support/damage.ts";
 import { DEVICE, expectedRows, insert, rows, rowsFrom, useDirectories, useHosts } from "./support/fixtures.ts";
@@ -196,7 +198,7 @@ it("goes into the ranges of copies outside", async () => {
   await host.closeFile();
   await host.engine.exportRange(1, end, at);
   const reader = await RangeReader.open({
-    ...{ disk: createDisk(), clock: systemClock, group: GROUP, directory: at },
+    ...{ disk: unsyncedDisk(), clock: systemClock, group: GROUP, directory: at },
     ...{ slotStrategy: SLOT_STRATEGY, encoderVersion: NEWEST_ENCODER_VERSION },
   });
   const items = await Array.fromAsync(reader.items());
@@ -206,7 +208,7 @@ it("goes into the ranges of copies outside", async () => {
 });
 
 it("ends a merge that waited for the file, and later ones take the new file", async () => {
-  const host = await filled();
+  const host = await filled({ clock: new HastyClock() });
   const files = host.engine.files().map(({ index }) => index);
   flipByte(pathOf(host), 60);
   await host.engine.verify(signal);
@@ -224,10 +226,11 @@ it("ends a merge that waited for the file, and later ones take the new file", as
 });
 
 it("ends a merge that reads a good copy while the file is replaced", async () => {
-  const disk = createDisk();
+  const disk = unsyncedDisk();
   const isReplaced = Promise.withResolvers<void>();
   let waitingFor = "";
   const merging = await filled({
+    clock: new HastyClock(),
     disk: wrapDisk(disk, {
       open: async (path, mode) => {
         if (path === waitingFor) await isReplaced.promise;

@@ -1,4 +1,4 @@
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { compareDevice } from "./support/compare.ts";
@@ -9,10 +9,6 @@ import { randomCommand } from "./support/workload.ts";
 
 const STEPS = 220;
 
-/** Fixed seeds. ENGINE_SEED sets another one. */
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(2, 6) }, (_, i) => i + 1) : [Number(replay)];
-
 /** Chooses files as a leader would: neighbours, and only while no compaction is pending. */
 function compactSome(random: SeededRandom, host: Host, replica: Host): void {
   if (host.engine.pendingCompactions > 0) return;
@@ -22,7 +18,7 @@ function compactSome(random: SeededRandom, host: Host, replica: Host): void {
   if (compact.length > 0) for (const one of [host, replica]) one.append({ compact });
 }
 
-describe.each(seeds)("an engine under random commands, seed %i", (seed) => {
+describe.each(seeds(amount(2, 6)))("an engine under random commands, seed %i", (seed) => {
   it("answers like a map of points, over closes and restarts, and equals a replica that never restarted", async () => {
     const random = new SeededRandom(seed);
     const model = new Model();
@@ -30,6 +26,10 @@ describe.each(seeds)("an engine under random commands, seed %i", (seed) => {
     const options = { blockRows: 32, maxBatchRows: 24, encoderVersionAt } as const;
     const host = await Host.start(options);
     const replica = await Host.start(options);
+    const written = new Set<string>();
+    const noteFiles = () => {
+      for (const { name } of host.engine.files()) written.add(name);
+    };
     try {
       for (let step = 0; step < STEPS; step++) {
         const command = randomCommand(random, model);
@@ -38,6 +38,7 @@ describe.each(seeds)("an engine under random commands, seed %i", (seed) => {
         if (outcome.ok) model.apply(command);
         if (random.chance(8)) for (const one of [host, replica]) one.append("close");
         if (random.chance(5)) await host.engine.settled();
+        noteFiles();
         if (random.chance(6)) compactSome(random, host, replica);
         if (random.chance(3)) await host.restart();
         if (random.chance(20)) {
@@ -48,7 +49,8 @@ describe.each(seeds)("an engine under random commands, seed %i", (seed) => {
       for (const one of [host, replica]) await one.closeFile();
       for (const one of [host, replica]) await one.engine.compacted();
       expect(host.engine.memtableBytes).toBe(0);
-      expect(host.engine.files().length).toBeGreaterThan(3);
+      noteFiles();
+      expect(written.size).toBeGreaterThan(3);
       expect(host.engine.files()).toEqual(replica.engine.files());
       const [records, others] = await Promise.all([host, replica].map((one) => one.records()));
       expect(records).toEqual(others);

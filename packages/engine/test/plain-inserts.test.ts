@@ -1,4 +1,5 @@
 import { hasCode, type RequestId } from "@ringtide/common";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import {
   DataType,
   NEWEST_ENCODER_VERSION,
@@ -106,29 +107,32 @@ function randomChange(random: SeededRandom, step: number): Command {
   ]);
 }
 
-it.each([1, 2, 3])("plain rows give what blocks give, while series come, change and go: seed %i", async (seed) => {
-  const random = new SeededRandom(seed);
-  const [plain, blocks] = [await start(), await start()];
-  const counts = { taken: 0, declined: 0 };
-  for (let step = 1; step <= 600; step++) {
-    const names = random.pick([["s"], ["s"], NAMES]);
-    const cells = Object.fromEntries(names.map((name) => [name, random.pick(CELLS)(step)]));
-    const insert = { request: request(step), rows: [rowOf(random.pick(DEVICES), random.below(50), cells)] };
-    const outcome = insertPlain(plain, insert);
-    const isTaken = outcome?.ok === true && outcome.affected === 1;
-    counts[isTaken ? "taken" : "declined"]++;
-    expect(isTaken ? { ok: true, affected: 1 } : insertBlocks(plain, insert)).toEqual(insertBlocks(blocks, insert));
-    if (random.chance(15)) {
-      const change = randomChange(random, step);
-      expect(plain.apply(change)).toEqual(blocks.apply(change));
+it.each(seeds(amount(1, 3)))(
+  "plain rows give what blocks give, while series come, change and go: seed %i",
+  async (seed) => {
+    const random = new SeededRandom(seed);
+    const [plain, blocks] = [await start(), await start()];
+    const counts = { taken: 0, declined: 0 };
+    for (let step = 1; step <= 600; step++) {
+      const names = random.pick([["s"], ["s"], NAMES]);
+      const cells = Object.fromEntries(names.map((name) => [name, random.pick(CELLS)(step)]));
+      const insert = { request: request(step), rows: [rowOf(random.pick(DEVICES), random.below(50), cells)] };
+      const outcome = insertPlain(plain, insert);
+      const isTaken = outcome?.ok === true && outcome.affected === 1;
+      counts[isTaken ? "taken" : "declined"]++;
+      expect(isTaken ? { ok: true, affected: 1 } : insertBlocks(plain, insert)).toEqual(insertBlocks(blocks, insert));
+      if (random.chance(15)) {
+        const change = randomChange(random, step);
+        expect(plain.apply(change)).toEqual(blocks.apply(change));
+      }
+      if (random.chance(2)) plain.append("close");
+      if (random.chance(1)) await plain.restart();
+      for (const device of DEVICES)
+        expect(await pointsOf(plain, device), `step ${step}`).toEqual(await pointsOf(blocks, device));
     }
-    if (random.chance(2)) plain.append("close");
-    if (random.chance(1)) await plain.restart();
-    for (const device of DEVICES)
-      expect(await pointsOf(plain, device), `step ${step}`).toEqual(await pointsOf(blocks, device));
-  }
-  expect(Math.min(counts.taken, counts.declined)).toBeGreaterThan(100);
-});
+    expect(Math.min(counts.taken, counts.declined)).toBeGreaterThan(100);
+  },
+);
 
 const VALUES: readonly LooseValue[] = [
   ...[0n, 1n, 7n, 20261231n, 16_777_217n, 2n ** 31n, 2n ** 53n + 1n].map(

@@ -1,5 +1,5 @@
 import { PathPattern, slotOf } from "@ringtide/common";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import type { Alteration, Command, SchemaView, Series, SeriesDefinition } from "../src/api.ts";
@@ -11,8 +11,6 @@ import { described, deviceOf, SchemaModel } from "./support/schema-model.ts";
 
 const start = useHosts();
 const directory = useDirectories();
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? range(1, amount(3, 50)) : [Number(replay)];
 
 const DEVICES = ["root.a.d1", "root.a.d2", "root.a.d2.in", "root.b.d1", "root.b.d3"];
 /** For measurements and aliases alike, so that they collide. */
@@ -86,7 +84,7 @@ function compare(schema: SchemaView, model: SchemaModel, has: (device: string) =
     }
 }
 
-it.each(seeds)("keeps properties through restarts, snapshots and splits (ENGINE_SEED=%i)", async (seed) => {
+it.each(seeds(amount(1, 50)))("keeps properties through restarts, snapshots and splits (SEED=%i)", async (seed) => {
   const random = new SeededRandom(seed);
   const model = new SchemaModel();
   const [host, steady] = [await start(), await start()];

@@ -67,7 +67,7 @@ it("tells replicas whose tags differ by both digests", async () => {
     host.apply(upsert("hall", String(i)));
     host.append("compare");
     await host.engine.settled();
-    await expect.poll(() => host.engine.contentDigests.at(-1)?.content, { timeout: 10_000 }).toBeDefined();
+    await expect.poll(() => host.engine.contentDigests.at(-1)?.content).toBeDefined();
   }
   expect(new Set(hosts.map(({ engine }) => engine.stateDigests.at(-1)?.digest)).size).toBe(2);
   expect(new Set(hosts.map(({ engine }) => engine.contentDigests.at(-1)?.content?.schema)).size).toBe(2);

@@ -1,10 +1,10 @@
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Kv, RequestId } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { decodeCommand, encodeCommand } from "../src/commands/commands.ts";
 import { range } from "./support/blocks.ts";
 import { compareDevice } from "./support/compare.ts";
@@ -18,9 +18,6 @@ import { randomCommand } from "./support/workload.ts";
 
 const start = useHosts();
 const directory = useDirectories();
-/** Fixed seeds. ENGINE_SEED sets another one. */
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(1, 3) }, (_, i) => i + 1) : [Number(replay)];
 
 /** Takes a snapshot of a host, in a new directory. */
 async function snapshotOf(host: Host) {
@@ -54,7 +51,7 @@ describe("a snapshot", () => {
   });
 
   it("belongs to one checkpoint, also if memtables are closed while it is taken", async () => {
-    const real = createDisk();
+    const real = unsyncedDisk();
     let source: Host | undefined;
     const close = async () => {
       if (source === undefined) return;
@@ -230,7 +227,7 @@ function replayed(host: Host, index: number): Model {
   return model;
 }
 
-describe.each(seeds)("snapshots under random commands, seed %i", (seed) => {
+describe.each(seeds(amount(1, 3)))("snapshots under random commands, seed %i", (seed) => {
   it("are exact while entries are applied and memtables closed, and replicas made of them stay equal", async () => {
     const random = new SeededRandom(seed);
     const options = { blockRows: 32, maxBatchRows: 24 };
@@ -248,7 +245,7 @@ describe.each(seeds)("snapshots under random commands, seed %i", (seed) => {
       // When the first checkpoint is written depends on the disk. These steps have one in any case.
       const isDue = step % 40 === 39;
       if (isDue && source.engine.checkpointIndex === 0) await source.closeFile();
-      if (isDue || (source.engine.checkpointIndex > 0 && exports.length < 4 && random.chance(7))) {
+      if (isDue || (random.chance(7) && source.engine.checkpointIndex > 0 && exports.length < 4)) {
         const exported = snapshotOf(source);
         exported.catch(() => undefined);
         exports.push(exported);

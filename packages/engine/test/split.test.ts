@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { slotOf } from "@ringtide/common";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import type { SlotRun } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
@@ -16,8 +16,6 @@ import { SeededRandom } from "./support/random.ts";
 import { randomCommand } from "./support/workload.ts";
 
 const start = useHosts();
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(2, 10) }, (_, i) => i + 1) : [Number(replay)];
 
 const BOUNDS = [0, 3000, 6000, 10_000];
 const PARTS = [16, 1001, 1002].map((group, i) => {
@@ -40,7 +38,7 @@ async function clean(part: Engine): Promise<void> {
   await part.compacted();
 }
 
-describe.each(seeds)("a split under random data, seed %i", (seed) => {
+describe.each(seeds(amount(1, 10)))("a split under random data, seed %i", (seed) => {
   it("gives each part its own devices with all their rows, before and after the files are cleaned", async () => {
     const random = new SeededRandom(seed);
     const model = new Model();

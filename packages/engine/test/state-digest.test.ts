@@ -1,4 +1,4 @@
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { encodeCommand } from "../src/commands/commands.ts";
 import type { FeedUpdate } from "../src/feeds/feed.ts";
@@ -10,8 +10,6 @@ import { randomCommand } from "./support/workload.ts";
 
 const start = useHosts();
 const directory = useDirectories();
-const replay = process.env["ENGINE_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(2, 20) }, (_, i) => i + 1) : [Number(replay)];
 
 function newest({ engine }: Host): string | undefined {
   const { index, digest } = engine.stateDigests.at(-1) ?? {};
@@ -28,7 +26,7 @@ async function install(target: Host, source: Host): Promise<void> {
   await target.open();
 }
 
-it.each(seeds)("depends on nothing but the log (ENGINE_SEED=%i)", async (seed) => {
+it.each(seeds(amount(2, 20)))("depends on nothing but the log (SEED=%i)", async (seed) => {
   const random = new SeededRandom(seed);
   const model = new Model();
   const [steady, other] = [await start(), await start()];

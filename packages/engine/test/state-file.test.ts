@@ -1,15 +1,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
 import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { readState, StateWriter } from "../src/snapshot/manifest.ts";
 import type { StoreEntry } from "../src/store/store.ts";
 import { useDirectories } from "./support/fixtures.ts";
 import { SeededRandom } from "./support/random.ts";
 
-const disk = createDisk();
+const disk = unsyncedDisk();
 const directory = useDirectories();
 const ORIGIN = { group: 16, index: 2 ** 40 };
 const pause = async () => undefined;

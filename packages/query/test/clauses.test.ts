@@ -2,13 +2,12 @@ import type { DialectName } from "@ringtide/session";
 import { type Answer, clausesText, randomClauses, type Shape, withClauses } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { MEASUREMENTS, type RandomData, randomData, STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
-const replay = process.env["QUERY_TEST_SEED"];
-const seeds = replay === undefined ? Array.from({ length: amount(40, 2000) }, (_, at) => at + 1) : [Number(replay)];
+const SEEDS = seeds(amount(40, 2000));
 
 interface Base {
   readonly sql: string;
@@ -41,9 +40,9 @@ async function answer(cluster: TestCluster, sql: string, dialect: DialectName): 
   return { names, rows, types: result.columns.map(seriesTypeOf) };
 }
 
-it("clauses give what they give when they are applied to the rows one by one", { timeout: 120_000 }, async () => {
+it("clauses give what they give when they are applied to the rows one by one", async () => {
   let compared = 0;
-  for (const seed of seeds) {
+  for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const data = randomData(dice);
     if (data.unit > 1n) continue;
@@ -66,6 +65,6 @@ it("clauses give what they give when they are applied to the rows one by one", {
       compared++;
     }
   }
-  console.log(`clauses: seeds ${seeds[0]} to ${seeds.at(-1)}, ${compared} queries compared`);
-  expect(compared).toBeGreaterThan(seeds.length * 2);
+  console.log(`clauses: seeds ${SEEDS[0]} to ${SEEDS.at(-1)}, ${compared} queries compared`);
+  expect(compared).toBeGreaterThan(SEEDS.length * 2);
 });

@@ -1,5 +1,5 @@
 import { Dice } from "@ringtide/testkit/sql-model/dice";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
@@ -57,8 +57,7 @@ describe("aggregates of several columns, or with parameters", () => {
   });
 
   it("answers random questions as a walk over the rows does", async () => {
-    const runs = amount(100, 1000);
-    for (let seed = 1; seed <= runs; seed++) {
+    for (const seed of seeds(amount(100, 1000))) {
       const dice = new Dice(seed);
       const cells = (): Cell[] => Array.from({ length: 40 }, () => (dice.chance(0.2) ? null : dice.below(6)));
       const [x, y] = [cells(), cells()];
@@ -84,7 +83,6 @@ describe("aggregates of several columns, or with parameters", () => {
         `seed ${seed}: ${sql}`,
       ).toEqual(expected);
     }
-    console.log(`seeds 1 to ${runs}`);
   });
 });
 

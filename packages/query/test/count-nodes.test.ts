@@ -1,7 +1,7 @@
-import { setTimeout } from "node:timers/promises";
 import { PathPattern, splitPath } from "@ringtide/common";
 import type { DialectName } from "@ringtide/session";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { letTimePass, SEED } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -78,7 +78,7 @@ it("leaves no error behind when it is closed before it was read", async () => {
   try {
     const { batches } = await house.query("COUNT NODES root LEVEL=1");
     await batches[Symbol.asyncIterator]().return?.();
-    await setTimeout(20);
+    await letTimePass(20);
     expect(errors).toEqual([]);
   } finally {
     process.off("unhandledRejection", note);
@@ -93,8 +93,7 @@ function countOneByOne(paths: readonly string[], pattern: string, level: number)
 }
 
 it("counts in random trees as one would by hand", async () => {
-  const seed = Number(process.env["QUERY_TEST_SEED"] ?? Date.now() % 1_000_000);
-  const dice = new Dice(seed);
+  const dice = new Dice(SEED);
   const names = (from: readonly string[], most: number) =>
     Array.from({ length: 1 + dice.below(most) }, () => dice.pick(from)).join(".");
   for (let run = 0; run < 300; run++) {
@@ -106,7 +105,7 @@ it("counts in random trees as one would by hand", async () => {
     const level = dice.below(5);
     const expected = countOneByOne([...series, ...storageGroups], pattern, level);
     const cluster = clusterWith([...series], storageGroups);
-    const where = `seed ${seed}: ${pattern} LEVEL=${level} of ${[...series].join(" ")}, ${storageGroups.join(" ")}`;
+    const where = `seed ${SEED}: ${pattern} LEVEL=${level} of ${[...series].join(" ")}, ${storageGroups.join(" ")}`;
     expect(await count(`${pattern} LEVEL=${level}`, "iotdb-0.13", cluster), where).toBe(expected);
   }
 });

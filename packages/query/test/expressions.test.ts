@@ -8,7 +8,7 @@ import {
   randomExpression,
   TEXTS,
 } from "@ringtide/testkit/sql-model/random-expressions";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -21,9 +21,7 @@ import { expect, it } from "vitest";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";
 
-/** QUERY_TEST_SEED replays one run. */
-const replay = process.env["QUERY_TEST_SEED"];
-const SEEDS = replay === undefined ? Array.from({ length: amount(300, 10_000) }, (_, at) => at + 1) : [Number(replay)];
+const SEEDS = seeds(amount(300, 10_000));
 
 /** Two series of each type: `i1` has a value in each row, `i2` not. */
 const SERIES: Ingredients["series"] = {
@@ -127,7 +125,7 @@ it("computes what a plain evaluation of each row computes", () => {
         return valueIn(expression, { time, series }).value;
       });
       const text = JSON.stringify(expression, (_, value) => (typeof value === "bigint" ? `${value}n` : value));
-      expect(valuesIn(run(batch)), `QUERY_TEST_SEED=${seed}: ${text}`).toStrictEqual(expected);
+      expect(valuesIn(run(batch)), `SEED=${seed}: ${text}`).toStrictEqual(expected);
     }
   }
   console.log(`expressions: seeds ${SEEDS[0]} to ${SEEDS.at(-1)}`);

@@ -1,7 +1,7 @@
 import type { RowWindows } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
@@ -132,10 +132,8 @@ function expectedRows(rows: readonly Row[], windows: RowWindows, device: string 
 
 it("random data gives the windows of a walk from row to row", async () => {
   const runs = amount(150, 1500);
-  const replay = process.env["QUERY_TEST_SEED"];
-  const seeds = replay === undefined ? Array.from({ length: runs }, (_, i) => i + 1) : [Number(replay)];
   let compared = 0;
-  for (const seed of seeds) {
+  for (const seed of seeds(runs)) {
     const dice = new Dice(seed);
     const devices = ["root.a.d1", "root.a.d2", "root.b.d1"];
     const all = devices.flatMap((device) =>
@@ -158,6 +156,6 @@ it("random data gives the windows of a walk from row to row", async () => {
     expect(rows, `seed ${seed}: ${sql}`).toEqual(expected);
     compared += rows.length;
   }
-  console.log(`seeds 1 to ${runs}: ${compared} windows compared`);
-  expect(compared).toBeGreaterThan(seeds.length);
+  console.log(`${runs} seeds: ${compared} windows compared`);
+  expect(compared).toBeGreaterThan(runs);
 });

@@ -1,4 +1,5 @@
 import { RingtideError } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -8,8 +9,10 @@ const SERIES = ["d1", "d2", "d3", "d4", "d5", "d6"].map((name) => ({
   points: [{ time: 1n, value: 1 }],
 }));
 
-it("a query that fails is answered although the disk of one group hangs", { timeout: 20_000 }, async () => {
+it("a query that fails is answered although the disk of one group hangs", async () => {
   const cluster = TestCluster.naive(SERIES, ["root.g"], 20);
+  // The time for which a query waits for its replies to close passes at once.
+  cluster.clock = { ...systemClock, setTimer: (_delayMs, callback) => systemClock.setTimer(0, callback) };
   let asked = 0;
   cluster.run = async function* () {
     // The first group never answers, whatever happens to the query.

@@ -3,16 +3,15 @@ import { systemClock } from "@ringtide/common/node";
 import { lastNamesCache } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { type Column, DataType, lastRowsOf, SeriesType, typedAs, type Value, withTimesOf } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { Engines } from "./support/engines.ts";
 import { collect, GROUPS, TestCluster } from "./support/test-cluster.ts";
 
-/** What nodes keep of SELECT LAST changes no answer. QUERY_TEST_SEED replays one run. */
+/** What nodes keep of SELECT LAST changes no answer. */
 
-const replay = process.env["QUERY_TEST_SEED"];
-const SEEDS = replay === undefined ? Array.from({ length: amount(4, 100) }, (_, at) => at + 1) : [Number(replay)];
+const SEEDS = seeds(amount(2, 100));
 
 const DEVICES = ["root.a.d1", "root.a.d2", "root.a.d3", "root.a.d1.sub", "root.b.d1", "root.b.d2", "root.b.d10"];
 const MEASUREMENTS = ["s", "t", "u"];

@@ -1,5 +1,6 @@
 import type { DialectName } from "@ringtide/session";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { SEED } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -63,8 +64,7 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
   });
 
   it("equals a plain sort, whatever the times are", async () => {
-    const seed = Number(process.env["QUERY_TEST_SEED"] ?? Date.now() % 1_000_000);
-    const dice = new Dice(seed);
+    const dice = new Dice(SEED);
     for (let run = 0; run < 40; run++) {
       const series = Array.from({ length: 1 + dice.below(12) }, (_, i) => {
         const times = new Set(Array.from({ length: dice.below(40) }, () => BigInt(dice.below(60))));
@@ -82,7 +82,7 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
       const order = `ORDER BY TIME ${descending ? "DESC" : "ASC"}`;
       const sql = `SELECT v FROM root.r.* ${order} LIMIT ${limit} OFFSET ${offset} ALIGN BY DEVICE`;
       const { rows } = await cluster.rows(sql, "UTC", "iotdb-1");
-      expect(rows, `seed ${seed}, run ${run}: ${sql}`).toEqual(sorted.slice(offset, offset + limit));
+      expect(rows, `seed ${SEED}, run ${run}: ${sql}`).toEqual(sorted.slice(offset, offset + limit));
     }
   });
 

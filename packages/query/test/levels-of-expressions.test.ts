@@ -1,6 +1,6 @@
 import { AGGREGATES } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { isCollected } from "../src/functions/collectors.ts";
@@ -48,8 +48,7 @@ describe("GROUP BY LEVEL", () => {
 
   it("makes the same of `s + 0` as of `s`", async () => {
     const names = AGGREGATES.filter((name) => !isCollected(name));
-    const runs = amount(40, 1000);
-    for (let seed = 1; seed <= runs; seed++) {
+    for (const seed of seeds(amount(40, 1000))) {
       const dice = new Dice(seed);
       const devices = ["root.a.x.d1", "root.a.y.d1", "root.b.x.d1", "root.b.x.d2"].slice(0, 1 + dice.below(4));
       const all = devices.map((device) => {
@@ -65,6 +64,5 @@ describe("GROUP BY LEVEL", () => {
       };
       expect(await valuesOf("s + 0"), `seed ${seed}: ${end}`).toEqual(await valuesOf("s"));
     }
-    console.log(`seeds 1 to ${runs}`);
   });
 });

@@ -2,7 +2,7 @@ import { systemClock } from "@ringtide/common/node";
 import type { RowWindows } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -90,13 +90,8 @@ function expectedRow(window: readonly Row[]): readonly (Value | null)[] {
 
 it("cuts rows as a walk from row to row does, in both directions of time", async () => {
   const runs = amount(300, 3000);
-  const replay = process.env["QUERY_TEST_SEED"];
   let cut = 0;
-  for (
-    let seed = replay === undefined ? 1 : Number(replay);
-    seed <= (replay === undefined ? runs : Number(replay));
-    seed++
-  ) {
+  for (const seed of seeds(runs)) {
     const dice = new Dice(seed);
     const type = dice.pick(DECIDERS);
     const ascending = randomRows(dice, type);
@@ -133,6 +128,6 @@ it("cuts rows as a walk from row to row does, in both directions of time", async
     expect(budget.usedBytes, where).toBe(0);
     cut += actual.length;
   }
-  console.log(`seeds 1 to ${runs}: ${cut} windows compared`);
+  console.log(`${runs} seeds: ${cut} windows compared`);
   expect(cut).toBeGreaterThan(runs);
 });

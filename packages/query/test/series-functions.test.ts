@@ -3,7 +3,7 @@ import { Dice } from "@ringtide/testkit/sql-model/dice";
 import type { TypeName } from "@ringtide/testkit/sql-model/model";
 import { type Parameters, type Point, SERIES_RULES } from "@ringtide/testkit/sql-model/series-functions";
 import { randomParameters } from "@ringtide/testkit/sql-model/series-parameters";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import {
   type Column,
   type ColumnBatch,
@@ -21,9 +21,7 @@ import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../src/function
 import { type Points, pointsIn, timesIn, valuesOf } from "../src/functions/points.ts";
 import { timeColumn } from "../src/functions/times.ts";
 
-/** QUERY_TEST_SEED replays one run. */
-const replay = process.env["QUERY_TEST_SEED"];
-const SEEDS = replay === undefined ? Array.from({ length: amount(2000, 50_000) }, (_, at) => at + 1) : [Number(replay)];
+const SEEDS = seeds(amount(2000, 50_000));
 
 /** These functions see only how values are stored. */
 const TYPES: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
@@ -116,7 +114,7 @@ it("computes over batches what a plain evaluation makes of the whole series", ()
     const { points, batches } = randomBatches(dice, type, name.startsWith("equal_size") ? 0 : 0.05);
     const parameters = randomParameters(dice, name);
     const expected = SERIES_RULES[name]?.(points, parameters, type);
-    const text = `QUERY_TEST_SEED=${seed}: ${name}(${type}) ${JSON.stringify(parameters)}`;
+    const text = `SEED=${seed}: ${name}(${type}) ${JSON.stringify(parameters)}`;
     expect(computed(name, type, batches, parameters), text).toEqual(expected);
   }
   console.log(`functions of series: seeds ${SEEDS[0]} to ${SEEDS.at(-1)}`);

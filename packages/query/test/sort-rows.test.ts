@@ -1,5 +1,6 @@
 import { systemClock } from "@ringtide/common/node";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { seeds } from "@ringtide/testkit/testing";
 import { type ColumnBatch, columnFromValues, DataType, type Value, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
@@ -54,13 +55,7 @@ const VALUES: Readonly<Record<number, (dice: Dice) => Value>> = {
   [TEXT]: (dice) => "abcdefghijklmnop".slice(0, dice.below(16)) + dice.below(3),
 };
 
-const replay = process.env["QUERY_TEST_SEED"];
-
-it.each(
-  replay === undefined
-    ? Array.from({ length: 20 }, () => Date.now() + Math.floor(Math.random() * 1e6))
-    : [Number(replay)],
-)("the first rows are those of a plain sort (QUERY_TEST_SEED=%i)", async (seed) => {
+it.each(seeds(20))("the first rows are those of a plain sort (SEED=%i)", async (seed) => {
   const dice = new Dice(seed);
   const types = [DOUBLE, INT32, INT64, TEXT].slice(0, 1 + dice.below(4));
   const order = dice.shuffled(types.map((_, at) => at)).slice(0, 1 + dice.below(3));

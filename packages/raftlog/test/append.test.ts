@@ -1,5 +1,5 @@
 import { readdir } from "node:fs/promises";
-import { equalBytes, RingtideError } from "@ringtide/common";
+import { deferred, equalBytes, RingtideError } from "@ringtide/common";
 import type { Entry } from "@ringtide/raft";
 import { describe, expect, it } from "vitest";
 import { contentOf, entries, entry, freshDirectory, ManualClock, observedDisk, openLog } from "./support.ts";
@@ -20,25 +20,27 @@ describe("appending", () => {
   });
 
   it("resolves only after the sync of its bytes, and reports the age of the oldest pending append", async () => {
-    let letGo: () => void = () => undefined;
+    const [syncing, synced] = [deferred<void>(), deferred<void>()];
     let hold = false;
-    const disk = observedDisk({
-      beforeSync: () => (hold ? new Promise<void>((resolve) => (letGo = resolve)) : undefined),
-    });
+    const beforeSync = async () => {
+      if (!hold) return;
+      syncing.resolve();
+      await synced.promise;
+    };
+    const disk = observedDisk({ beforeSync });
     const clock = new ManualClock();
     const log = await openLog(await freshDirectory(), { disk, clock });
     expect(log.oldestPendingSyncMs()).toBe(0);
     hold = true;
     let acknowledged = false;
     const append = log.append(16, { entries: entries(1, 3) }).then(() => (acknowledged = true));
-    await new Promise((resolve) => setTimeout(resolve, 30));
+    await syncing.promise;
     await clock.pass(30);
     expect(acknowledged).toBe(false);
     expect(log.group(16)).toMatchObject({ lastIndex: 3, durableIndex: 0 });
     expect(log.term(16, 3)).toBe(1);
     expect(log.oldestPendingSyncMs()).toBe(30);
-    hold = false;
-    letGo();
+    synced.resolve();
     await append;
     expect(log.group(16)).toMatchObject({ lastIndex: 3, durableIndex: 3 });
     expect(log.oldestPendingSyncMs()).toBe(0);

@@ -66,17 +66,16 @@ describe("a crash in the middle of a write", () => {
     it(`leaves a prefix with every acknowledged entry, wherever the tail is ${how}`, async () => {
       const { acknowledged, written } = await lastAppend(1e6);
       const whole = fileIn(written, FIRST);
-      const disk = observedDisk({ skipsSync: true });
       const directory = await freshDirectory();
       for (let at = fileIn(acknowledged, FIRST).length; at <= whole.length; at += BYTES_APART) {
         await directoryOf(withFile(written, FIRST, tear(whole, at)), directory);
-        const log = await openLog(directory, { disk });
+        const log = await openLog(directory);
         await expectPrefix(log);
         const next = (log.group(16)?.lastIndex ?? 0) + 1;
         await log.append(16, { entries: entries(next, next) });
         await log.close();
         if (at % 8 > 0) continue;
-        const again = await openLog(directory, { disk });
+        const again = await openLog(directory);
         expect(again.group(16)?.lastIndex).toBe(next);
         await again.close();
       }
@@ -87,11 +86,10 @@ describe("a crash in the middle of a write", () => {
       const { acknowledged, written } = await lastAppend(100);
       expect(acknowledged.has(SECOND)).toBe(false);
       const whole = fileIn(written, SECOND);
-      const disk = observedDisk({ skipsSync: true });
       const directory = await freshDirectory();
       for (let at = 0; at <= whole.length; at += BYTES_APART + 2) {
         await directoryOf(withFile(written, SECOND, tear(whole, at)), directory);
-        const log = await openLog(directory, { disk, segmentBytes: 100 });
+        const log = await openLog(directory, { segmentBytes: 100 });
         await expectPrefix(log);
         await log.append(0, { entries: entries(1, 1) });
         await log.close();

@@ -1,5 +1,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { deferred } from "@ringtide/common";
+import { letTimePass } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { segmentName } from "../src/segment.ts";
 import { contentOf, directoryOf, entries, filesOf, freshDirectory, observedDisk, openLog } from "./support.ts";
@@ -36,19 +38,23 @@ describe("cutting", () => {
   it("is not remembered before the entries below it are durable", async () => {
     const directory = await freshDirectory();
     let hold = false;
-    let letGo: () => void = () => undefined;
-    const beforeSync = () => (hold ? new Promise<void>((resolve) => (letGo = resolve)) : undefined);
+    const [syncing, synced] = [deferred<void>(), deferred<void>()];
+    const beforeSync = async () => {
+      if (!hold) return;
+      syncing.resolve();
+      await synced.promise;
+    };
     const log = await openLog(directory, { disk: observedDisk({ beforeSync }) });
     await log.append(16, { entries: entries(1, 1) });
     const before = (await filesOf(directory)).get("cuts");
     hold = true;
     const append = log.append(16, { entries: entries(2, 9) });
     const cut = log.cut(16, 8);
-    await new Promise((resolve) => setTimeout(resolve, 30));
+    await syncing.promise;
+    await letTimePass(30); // a truncation that does not wait for the sync would be written meanwhile
     expect((await filesOf(directory)).get("cuts")).toEqual(before);
     expect(log.group(16)?.firstIndex).toBe(1);
-    hold = false;
-    letGo();
+    synced.resolve();
     await Promise.all([append, cut]);
     expect((await filesOf(directory)).get("cuts")).not.toEqual(before);
     expect(log.group(16)?.firstIndex).toBe(8);

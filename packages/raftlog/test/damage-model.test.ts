@@ -1,6 +1,6 @@
 import { type GroupNumber, hasCode } from "@ringtide/common";
 import type { Entry, HardState } from "@ringtide/raft";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import type { RaftLog } from "../src/index.ts";
 import { checksumHolds, HEADER_BYTES, RecordKind, readKind, recordLength } from "../src/record.ts";
@@ -276,10 +276,8 @@ function lastMark(content: Uint8Array): number {
 
 describe("a log on a damaged disk", () => {
   it("keeps an earlier state of each group and reports every loss, wherever it is damaged and whenever the power fails", async () => {
-    const first = Number(process.env["RAFTLOG_SEED"] ?? Date.now() % 1_000_000_000);
-    const runs = process.env["RAFTLOG_SEED"] === undefined ? RUNS : 1;
     const total = { damaged: 0, spared: 0, refused: 0 };
-    for (let seed = first; seed < first + runs; seed++) {
+    for (const seed of seeds(RUNS)) {
       const world = new World(seed);
       try {
         await world.open();
@@ -290,12 +288,11 @@ describe("a log on a damaged disk", () => {
         }
         await world.log.close();
       } catch (error) {
-        throw new Error(`RAFTLOG_SEED=${seed} fails again`, { cause: error });
+        throw new Error(`SEED=${seed} fails`, { cause: error });
       }
       for (const key of ["damaged", "spared", "refused"] as const) total[key] += world.seen[key];
     }
-    console.log(`seeds ${first} to ${first + runs - 1}: ${JSON.stringify(total)}`);
-    if (runs === 1) return;
+    console.log(`${RUNS} seeds: ${JSON.stringify(total)}`);
     expect(total.damaged).toBeGreaterThan(2.5 * RUNS);
     expect(total.spared).toBeGreaterThan(2.5 * RUNS);
   });

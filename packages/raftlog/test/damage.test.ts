@@ -16,7 +16,6 @@ import {
   flipped,
   freshDirectory,
   ManualClock,
-  observedDisk,
   openLog,
   Warnings,
   withFile,
@@ -102,11 +101,10 @@ describe("damage before the end of the log", () => {
     const durable = fileIn(await filesOf(directory), FIRST).length;
     await written.append(16, { entries: entries(4, 4) });
     const files = await filesOf(directory);
-    const disk = observedDisk({ skipsSync: true });
     const scratch = await freshDirectory();
     for (let at = 0; at < durable; at += amount(11, 3)) {
       await directoryOf(withFile(files, FIRST, flipped(fileIn(files, FIRST), at)), scratch);
-      const log = await openLog(scratch, { disk });
+      const log = await openLog(scratch);
       const { lastIndex, damaged, hardState } = log.group(16) ?? {};
       expect(await contentOf(log, 16)).toEqual(entries(1, lastIndex ?? 0));
       expect([damaged, hardState]).toEqual([lastIndex !== 4, { term: 1, vote: 1 }]);

@@ -1,5 +1,5 @@
 import { type GroupNumber, hasCode, type RingtideError } from "@ringtide/common";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import type { RaftLog } from "../src/index.ts";
 import { MemoryDisk, Seeded } from "./memory-disk.ts";
@@ -121,12 +121,9 @@ describe("a full disk", () => {
   });
 
   it("leaves a prefix with every acknowledged entry, whenever it fills up and the power fails", async () => {
-    const first = Number(process.env["RAFTLOG_SEED"] ?? Date.now() % 1_000_000_000);
-    const runs = process.env["RAFTLOG_SEED"] === undefined ? RUNS : 1;
-    console.log(`seeds ${first} to ${first + runs - 1}`);
-    for (let seed = first; seed < first + runs; seed++)
+    for (const seed of seeds(RUNS))
       await fillAndCrash(seed).catch((error: unknown) => {
-        throw new Error(`RAFTLOG_SEED=${seed} fails again`, { cause: error });
+        throw new Error(`SEED=${seed} fails`, { cause: error });
       });
   });
 });

@@ -4,10 +4,10 @@ import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { RaftLog } from "../src/index.ts";
-import { contentOf, directoryOf, entry, filesOf, freshDirectory, observedDisk, openLog } from "./support.ts";
+import { contentOf, directoryOf, entry, filesOf, freshDirectory, openLog } from "./support.ts";
 
 const GROUPS = [0, 16, 33];
-const OPTIONS = { segmentBytes: 3000, disk: observedDisk({ skipsSync: true }) };
+const OPTIONS = { segmentBytes: 3000 };
 
 /** A group's log as plain arrays. */
 interface Model {

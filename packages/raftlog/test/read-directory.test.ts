@@ -30,7 +30,9 @@ it("reads all entries of a log that is in use, and changes nothing", async () =>
   const before = await filesOf(directory);
   expect(before.size).toBeGreaterThan(4);
   expect(await found(directory)).toEqual(upTo(40));
-  expect(await filesOf(directory)).toEqual(before);
+  const after = await filesOf(directory);
+  expect([...after.keys()]).toEqual([...before.keys()]);
+  for (const [name, content] of before) expect(Buffer.compare(fileIn(after, name), content), name).toBe(0);
 });
 
 it("names what cannot be read, and goes on behind it", async () => {

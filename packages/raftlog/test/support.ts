@@ -12,9 +12,10 @@ import {
   type Timer,
   wrapFile,
 } from "@ringtide/common";
-import { createDisk, createMetrics } from "@ringtide/common/node";
+import { createMetrics } from "@ringtide/common/node";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import { onTestFinished } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { RaftLog, type RaftLogOptions } from "../src/index.ts";
 
 /** A directory that is removed after the test. */
@@ -67,7 +68,7 @@ export async function directoryOf(files: Files, directory?: string): Promise<str
  */
 export async function openLog(directory: string, options: Partial<RaftLogOptions> = {}): Promise<RaftLog> {
   const log = await RaftLog.open({
-    disk: createDisk(),
+    disk: unsyncedDisk(),
     clock: new ManualClock(),
     logger: nullLogger,
     metrics: createMetrics(),
@@ -148,21 +149,19 @@ async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** What a test does before or after an operation of the real disk. */
+/** What a test does before or after an operation of the disk. */
 export interface Hooks {
   write?: (path: string) => Promise<void> | void;
   beforeSync?: (path: string) => Promise<void> | void;
-  /** Leaves out syncs. For tests that open a log very often and do not crash the machine. */
-  skipsSync?: boolean;
   afterSync?: (path: string) => void;
   afterUnlink?: (path: string) => void;
   afterSyncDir?: (path: string) => void;
   afterReplace?: (path: string) => void;
 }
 
-/** The real disk, observed. */
+/** The real file system, observed. */
 export function observedDisk(hooks: Hooks): Disk {
-  const disk = createDisk();
+  const disk = unsyncedDisk();
   return {
     open: async (path, mode) => observedFile(await disk.open(path, mode), path, hooks),
     readFile: (path) => disk.readFile(path),
@@ -181,7 +180,7 @@ export function observedDisk(hooks: Hooks): Disk {
     list: (path) => disk.list(path),
     stat: (path) => disk.stat(path),
     syncDir: async (path) => {
-      if (hooks.skipsSync !== true) await disk.syncDir(path);
+      await disk.syncDir(path);
       hooks.afterSyncDir?.(path);
     },
     space: (path) => disk.space(path),
@@ -196,7 +195,7 @@ function observedFile(file: DiskFile, path: string, hooks: Hooks): DiskFile {
     },
     datasync: async () => {
       await hooks.beforeSync?.(path);
-      if (hooks.skipsSync !== true) await file.datasync();
+      await file.datasync();
       hooks.afterSync?.(path);
     },
   });

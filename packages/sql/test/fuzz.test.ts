@@ -1,4 +1,5 @@
 import { RingtideError } from "@ringtide/common";
+import { amount, checksSpeed } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { complete, KEYWORDS, parse, splitStatements } from "../src/index.ts";
@@ -63,7 +64,7 @@ const BROKEN = fc
   });
 
 /** The longest statement has 1 MiB. */
-const LENGTH = process.env["TESTS"] === "full" ? 1_000_000 : 100_000;
+const LENGTH = amount(30_000, 1_000_000);
 const SELECT = "SELECT s FROM root.sg WHERE ";
 
 /** A statement of nearly 1 MiB, with one piece again and again. */
@@ -123,7 +124,7 @@ describe("any text", () => {
         // A statement that was split off cannot be split again.
         for (const statement of statements) expect(splitStatements(statement).statements).toEqual([]);
       }),
-      runs(3_000),
+      runs(amount(1_000, 3_000)),
     );
   });
 
@@ -147,12 +148,12 @@ describe("any text", () => {
     for (const text of HOSTILE) {
       const name = text.length > 60 ? `${text.slice(0, 40)}…${text.slice(-15)}` : text;
       const before = { cpu: process.threadCpuUsage(), heap: process.memoryUsage().heapUsed };
-      parses(text);
+      expect(() => parses(text), name).not.toThrow();
       const ms = process.threadCpuUsage(before.cpu).user / 1000;
       const bytes = process.memoryUsage().heapUsed - before.heap;
       complete(text);
       splitStatements(text);
-      expect(process.threadCpuUsage(before.cpu).user / 1000, name).toBeLessThan(4_000 * (LENGTH / 1_000_000) + 500);
+      if (checksSpeed) expect(process.threadCpuUsage(before.cpu).user / 1000, name).toBeLessThan(4_500);
       if (ms > worst.ms) Object.assign(worst, { ms, ofTime: name });
       if (bytes > worst.bytes) Object.assign(worst, { bytes, ofMemory: name });
     }

@@ -8,14 +8,9 @@ export function syntaxOf(dialect: DialectName): Syntax {
   return DIALECTS[dialect].syntax;
 }
 
-/**
- * Settings for random tests: SQL_SEED=n replays the run whose failure printed that seed, SQL_RUNS=n sets the number of
- * runs.
- */
-export function runs(count: number): { numRuns: number; seed?: number } {
-  const { SQL_SEED: seed, SQL_RUNS: wanted } = process.env;
-  const numRuns = wanted === undefined ? count : Number(wanted);
-  return seed === undefined ? { numRuns } : { numRuns, seed: Number(seed) };
+/** Settings for random tests. SQL_RUNS=n sets the number of runs. */
+export function runs(count: number): { numRuns: number } {
+  return { numRuns: Number(process.env["SQL_RUNS"] ?? count) };
 }
 
 /**

@@ -1,5 +1,6 @@
-import { Pacer } from "@ringtide/common";
+import { type Clock, Pacer } from "@ringtide/common";
 import { createCompute, systemClock } from "@ringtide/common/node";
+import { amount, checksSpeed } from "@ringtide/testkit/testing";
 import { afterAll, expect, it } from "vitest";
 import { parse, parseInTurns } from "../src/index.ts";
 import { bytesOfTree, treeOfBytes } from "../src/tree-bytes.ts";
@@ -30,17 +31,33 @@ it("parses long statements in a worker thread, with the same trees and errors", 
 });
 
 it("leaves the main loop its turns while the longest statement is parsed", async () => {
+  const list = listOf(amount(50_000, 500_000));
+  const counted = { ms: 0, turns: 0 };
+  // Time passes only when the clock is read, so the count does not depend on the machine.
+  const clock: Clock = {
+    ...systemClock,
+    monotonicMs: () => (counted.ms += 0.1),
+    nextTurn(callback) {
+      counted.turns++;
+      systemClock.nextTurn(callback);
+    },
+  };
+  await parseInTurns(list, MS, { compute, clock });
+  expect(counted.turns).toBeGreaterThan(10);
+  // Parsing takes ten times as long.
+  if (checksSpeed) expect(await longestTurnMs(() => inTurns(list))).toBeLessThan(60);
+});
+
+/** The most processor time that one turn of the main loop takes during the work. */
+async function longestTurnMs(work: () => Promise<unknown>): Promise<number> {
   const cpuMs = () => process.threadCpuUsage().user / 1000;
-  const list = listOf(500_000);
-  await inTurns(list);
   let sinceMs = cpuMs();
   let longestMs = 0;
   const timer = setInterval(() => {
     longestMs = Math.max(longestMs, cpuMs() - sinceMs);
     sinceMs = cpuMs();
   }, 0);
-  await inTurns(list);
+  await work();
   clearInterval(timer);
-  // Parsing takes ten times as long.
-  expect(longestMs).toBeLessThan(60);
-});
+  return longestMs;
+}

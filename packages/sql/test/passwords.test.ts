@@ -1,5 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { DialectName } from "@ringtide/session";
+import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parse, withoutPasswords } from "../src/index.ts";
@@ -128,7 +129,7 @@ describe("an error about a statement with a password", () => {
           expectHidden(`${beginning}'${escaped.replaceAll("'", "''")}'${ending}`, dialect);
         },
       ),
-      runs(3_000),
+      runs(amount(1_500, 3_000)),
     );
   });
 
@@ -153,7 +154,7 @@ describe("an error about a statement with a password", () => {
           expectHidden(beginning + open + password + close, dialect);
         },
       ),
-      runs(3_000),
+      runs(amount(1_500, 3_000)),
     );
   });
 });

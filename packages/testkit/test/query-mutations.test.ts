@@ -14,6 +14,6 @@ it.each(QUERY_MUTATIONS.slice(0, amount(1, QUERY_MUTATIONS.length)).map(({ name,
   async (name) => {
     const env = { ...process.env, MUTATION: name };
     const run = promisify(execFile)(process.execPath, ["--import", HOOK, QUESTIONS, "1", "100"], { cwd: ROOT, env });
-    await expect(run).rejects.toMatchObject({ code: 1, stderr: expect.stringMatching(/QUERY_TEST_SEED=\d/) });
+    await expect(run).rejects.toMatchObject({ code: 1, stderr: expect.stringMatching(/SEED=\d/) });
   },
 );

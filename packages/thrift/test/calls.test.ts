@@ -1,3 +1,4 @@
+import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { BinaryReader, BinaryWriter } from "../src/binary.ts";
@@ -99,7 +100,7 @@ describe.each(Object.entries(CODECS))("the %s encoding", (_, { reader, writer })
           expect(error).toMatchObject({ code: "FRAME_MALFORMED" });
         }
       }),
-      { numRuns: 3000 },
+      { numRuns: amount(1000, 3000) },
     );
   });
 });

@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Disk, type DiskFile, hasCode } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import {
   type BlockRef,
   type ColumnBatch,
@@ -19,7 +19,7 @@ import {
 } from "../src/index.ts";
 
 const META = { group: 16, index: 1234, encoderVersion: 1 } as const;
-const disk = createDisk();
+const disk = unsyncedDisk();
 let directory: string;
 
 beforeEach(async () => {
@@ -151,7 +151,7 @@ describe("a data file", () => {
     const { sizeBytes } = await writeFileOf("a");
     const whole = await readFile(join(directory, "a"));
     for (let length = 0; length < sizeBytes; length += 1 + (length % 211)) {
-      await writeFile(join(directory, "cut"), whole.subarray(0, length));
+      await writeCopy("cut", whole.subarray(0, length));
       await expect(FileReader.open(disk, join(directory, "cut"))).rejects.toSatisfy((error) =>
         hasCode(error, "DISK_CORRUPT"),
       );
@@ -164,7 +164,7 @@ describe("a data file", () => {
     for (let at = 0; at < sizeBytes; at += 1 + (at % 157)) {
       const damaged = Uint8Array.from(whole);
       damaged[at] = (damaged[at] as number) ^ (1 << (at & 7));
-      await writeFile(join(directory, "damaged"), damaged);
+      await writeCopy("damaged", damaged);
       await expect(readAll(join(directory, "damaged"), digest)).rejects.toSatisfy(
         (error) => hasCode(error, "DISK_CORRUPT") && /damaged: .* at byte \d+/.test(error.message),
       );
@@ -182,6 +182,12 @@ describe("a data file", () => {
     await reader.close();
   });
 });
+
+/** Removes the previous copy first, because overwriting a file makes ext4 write it to the disk. */
+async function writeCopy(name: string, content: Uint8Array): Promise<void> {
+  await rm(join(directory, name), { force: true });
+  await writeFile(join(directory, name), content);
+}
 
 function pointsOf(ref: { readonly columnCount: number; count(column: number): number }): number {
   let points = 0;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { generate } from "../scripts/generate.ts";
 
-it("src/generated/loops.ts is what assembly/loops.ts compiles to", { timeout: 60_000 }, async () => {
+it("src/generated/loops.ts is what assembly/loops.ts compiles to", async () => {
   const committed = readFileSync(join(import.meta.dirname, "../src/generated/loops.ts"), "utf8");
   expect(committed).toBe(await generate());
 });

@@ -1,20 +1,36 @@
+import { registerHooks } from "node:module";
 import fc from "fast-check";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import * as usual from "../src/index.ts";
+import { loops as usualLoops } from "../src/loops.ts";
 import { anyBatch, batchBits } from "./arbitraries.ts";
 import { gaussianWalk } from "./data.ts";
 
 /** The same package on a machine that cannot run its WebAssembly. */
 let plain: typeof usual;
 
+const SOURCES = new URL("../src/", import.meta.url).href;
+/** Node loads a module again if its URL has another query. The modules that other test files share stay as they are. */
+const QUERY = "?without-webassembly";
+
 beforeAll(async () => {
+  const hooks = registerHooks({
+    resolve(specifier, context, next) {
+      const resolved = next(specifier, context);
+      return resolved.url.startsWith(SOURCES) ? { ...resolved, url: resolved.url + QUERY } : resolved;
+    },
+  });
   vi.stubGlobal("WebAssembly", undefined);
-  vi.resetModules();
-  plain = await import("../src/index.ts");
-  const { loops } = await import("../src/loops.ts");
-  const { PlainLoops } = await import("../src/plain-loops.ts");
-  expect(loops).toBeInstanceOf(PlainLoops);
-  vi.unstubAllGlobals();
+  try {
+    plain = await import("../src/index.ts");
+    const { loops } = await import("../src/loops.ts");
+    const { PlainLoops } = await import("../src/plain-loops.ts");
+    expect(loops).toBeInstanceOf(PlainLoops);
+    expect(usualLoops).toHaveProperty("memory");
+  } finally {
+    vi.unstubAllGlobals();
+    hooks.deregister();
+  }
 });
 
 function expectSame(batch: usual.ColumnBatch): void {

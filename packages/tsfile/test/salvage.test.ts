@@ -1,8 +1,9 @@
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createDisk, systemClock } from "@ringtide/common/node";
+import { systemClock } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -17,7 +18,7 @@ import {
 
 const META = { group: 16, index: 1234, encoderVersion: 1 } as const;
 const TYPES = [DataType.DOUBLE, DataType.INT64];
-const disk = createDisk();
+const disk = unsyncedDisk();
 const ports = { disk, clock: systemClock };
 /** Device 9 has series 1, 2 and 3, device 12 has 4 and 5, and device 2 has 6 and 7. */
 const OWNERS = {
@@ -68,6 +69,7 @@ async function written() {
   const damagedCopy = (name: string, damage: (copy: Buffer) => void) => {
     const copy = Buffer.from(bytes);
     damage(copy);
+    rmSync(join(directory, name), { force: true }); // overwriting a file makes ext4 write it to the disk
     writeFileSync(join(directory, name), copy);
     return join(directory, name);
   };

@@ -2,7 +2,7 @@ import { existsSync, linkSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type Disk, type DiskFile, type Kv, RingtideError, wrapFile } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
+import { unsyncedDisk } from "../../../../test/support/unsynced-disk.ts";
 
 /** A change of a directory. A power failure undoes it unless the directory was synced. */
 interface Unsynced {
@@ -37,7 +37,7 @@ export class CrashingPorts {
     this.#left = changes;
     this.#calls = calls;
     this.#losesNames = losesNames;
-    this.disk = this.#wrapDisk(createDisk());
+    this.disk = this.#wrapDisk(unsyncedDisk());
     this.wrapKv = (kv) => ({
       get: async (key) => kv.get(key),
       write: async (batch, options) => this.#change("kv.write", () => kv.write(batch, options)),

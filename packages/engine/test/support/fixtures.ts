@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { afterEach, expect } from "vitest";
 import type { DeviceBlock } from "../../src/api.ts";
@@ -41,6 +42,12 @@ export function useDirectories(): () => string {
 export function rowsFrom(from: number, count: number, device = DEVICE, valueAt = (time: number) => time): DeviceBlock {
   const times = range(from, count);
   return block(device, times.map(BigInt), ["s", DataType.DOUBLE, times.map(valueAt)]);
+}
+
+/** A source of values that do not compress: all bits of their fractions are random. */
+export function noise(): () => number {
+  const random = new SeededRandom(SEED);
+  return () => random.unit() + random.unit() / 2 ** 32;
 }
 
 export function insert(host: Host, ...blocks: readonly DeviceBlock[]): void {

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   type Clock,
+  type Compute,
   createInlineCompute,
   type Disk,
   hasCode,
@@ -12,8 +13,10 @@ import {
   type RingtideError,
   utf8Bytes,
 } from "@ringtide/common";
-import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
+import { createCompute, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
+import { isFull } from "@ringtide/testkit/testing";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
+import { unsyncedDisk } from "../../../../test/support/unsynced-disk.ts";
 import type { ApplyOutcome, Command, DigestVersion, FileIdentity, SnapshotManifest } from "../../src/api.ts";
 import { encodeCommand } from "../../src/commands/commands.ts";
 import { Engine } from "../../src/engine.ts";
@@ -23,12 +26,18 @@ import type { EngineOptions } from "../../src/options.ts";
 import { checkSnapshot, type FileCheck, presentFiles } from "../../src/snapshot/install.ts";
 import type { SplitPart } from "../../src/snapshot/split.ts";
 import { encodeCompaction } from "../../src/store/records.ts";
+import { overriding } from "./overriding.ts";
 
 export const GROUP = 16;
 export const SLOT_STRATEGY = { name: "device-hash", slotCount: 10_000, salt: 2333 } as const;
 
 /** Shared by all hosts, because starting a thread takes longer than most tests. It keeps nothing between tasks. */
 const threads = createCompute({ threads: 2 });
+
+/** Leaves out the store's fsync, as `unsyncedDisk` does for files. */
+function unsynced(kv: Kv): Kv {
+  return isFull ? kv : overriding(kv, { write: (changes) => kv.write(changes, { sync: false }) });
+}
 
 /** Replacements for the real disk and store. */
 interface HostPorts {
@@ -44,6 +53,8 @@ export interface HostOptions extends HostPorts {
   readonly compactionTurn?: number;
   readonly keepFreeBytes?: number;
   readonly clock?: Clock;
+  /** Runs the compactions. */
+  readonly compute?: Compute;
   readonly onFailure?: (error: RingtideError) => void;
   /** The encoder version that the entry at `index` asks for. If left out, the newest. */
   readonly encoderVersionAt?: (index: number) => EncoderVersion;
@@ -107,11 +118,11 @@ export class Host {
     return {
       group: GROUP,
       directory: this.filesDirectory,
-      kv: wrapKv(this.#kv),
+      kv: wrapKv(unsynced(this.#kv)),
       kvPrefix: utf8Bytes(`group/${GROUP}/`),
-      disk: disk ?? createDisk(),
+      disk: disk ?? unsyncedDisk(),
       // Compactions must use the test's disk, too.
-      compute: disk === undefined ? threads : createInlineCompute({ disk, clock }),
+      compute: this.#options.compute ?? (disk === undefined ? threads : createInlineCompute({ disk, clock })),
       clock,
       logger: nullLogger,
       metrics: createMetrics(),

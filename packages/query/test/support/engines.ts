@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nullLogger, utf8Bytes } from "@ringtide/common";
-import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
+import { createCompute, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
 import { type Command, Engine, encodeCommand, IndexCache } from "@ringtide/engine";
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type ColumnBatch, columnFromValues, encodeBlock, eraOf, type Point, timesFromBigints } from "@ringtide/tsfile";
+import { unsyncedDisk } from "../../../../test/support/unsynced-disk.ts";
 import { type NaiveSeries, pathOf } from "./naive-reader.ts";
 import { GROUPS, groupOf, STRATEGY } from "./test-cluster.ts";
 
@@ -31,7 +32,7 @@ export class Engines {
         directory: join(directory, String(group)),
         kv,
         kvPrefix: utf8Bytes(`group/${group}/`),
-        disk: createDisk(),
+        disk: unsyncedDisk(),
         compute,
         clock: systemClock,
         logger: nullLogger,

@@ -104,7 +104,7 @@ async function askAbout(
   const fixed = [randomLast, randomSearch, randomSearch, randomTagGroups].map((make) => make(dice, how.data));
   for (const [cluster, one] of clusters.flatMap((cluster) => fixed.map((one) => [cluster, one] as const)))
     await askFixed(one, async (sql) => await answerOf(cluster, sql, how.data.zone)).catch((error: unknown) => {
-      throw new Error(`QUERY_TEST_SEED=${seed}: ${String(error)}`, { cause: error });
+      throw new Error(`SEED=${seed}: ${String(error)}`, { cause: error });
     });
   for (let number = 0; number < perSeed; number++) {
     const asked = { question: randomQuestion(dice, how.data), data: how.data };
@@ -119,7 +119,7 @@ async function askAbout(
           differenceOf: (one) => differenceIn(one, clusterOf(one)),
         });
         const place = computesHere ? ", computed at the asked node" : "";
-        throw new Error(`QUERY_TEST_SEED=${seed}${place}: ${text}`);
+        throw new Error(`SEED=${seed}${place}: ${text}`);
       }
     }
   }

@@ -23,6 +23,15 @@ export function groupOf(device: string): GroupNumber {
   return GROUPS[slotOf(device, STRATEGY) % GROUPS.length] ?? 0;
 }
 
+/**
+ * Time passes only when it is read, and no timer fires. So the machine's speed decides neither where a query yields or
+ * ends a message, nor whether it gives up waiting.
+ */
+function countingClock(): Clock {
+  let nowMs = 0;
+  return { ...systemClock, monotonicMs: () => (nowMs += 0.02), setTimer: () => ({ cancel: () => undefined }) };
+}
+
 export interface ResultRow {
   readonly time: bigint | undefined;
   readonly values: readonly (Value | null)[];
@@ -40,7 +49,7 @@ export class TestCluster implements QueryCluster {
   /** Replicas only send rows. */
   computesHere = false;
   expiredNow: readonly Expired[] = [];
-  clock: Clock = systemClock;
+  clock: Clock = countingClock();
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
   takesPoints = false;
