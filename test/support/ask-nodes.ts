@@ -86,7 +86,7 @@ export async function askRound(addresses: readonly string[], round: Round): Prom
         const ask = async (sql: string) => await answerOf(session, sql, consistency);
         if (at % sessions.length === node)
           await askFixed(one, ask).catch((error: unknown) => {
-            throw new Error(`SQL_TEST_SEED=${seed}: ${String(error)}`, { cause: error });
+            throw new Error(`SEED=${seed}: ${String(error)}`, { cause: error });
           });
       }
       for (const [at, asked] of questions.entries()) {
@@ -98,7 +98,7 @@ export async function askRound(addresses: readonly string[], round: Round): Prom
         if (difference === UNDECIDED) undecided++;
         else if (difference !== undefined) {
           const text = await told(asked, difference, { smallerThan: withSmallerQuestion, differenceOf: compare });
-          throw new Error(`SQL_TEST_SEED=${seed}, at node ${node + 1}, ${consistency}: ${text}`);
+          throw new Error(`SEED=${seed}, at node ${node + 1}, ${consistency}: ${text}`);
         }
       }
     };
@@ -122,9 +122,9 @@ async function askIntos(sessions: readonly Session[], { seed, intos }: Round): P
       const compare = async (one: Asked) => await differenceOf(one, ask);
       const own = await compare(plain);
       if (own === undefined || own === UNDECIDED)
-        throw new Error(`SQL_TEST_SEED=${seed}, with INTO only: ${sqlOf(asked.question)}\n${difference}`);
+        throw new Error(`SEED=${seed}, with INTO only: ${sqlOf(asked.question)}\n${difference}`);
       const text = await told(plain, own, { smallerThan: withSmallerQuestion, differenceOf: compare });
-      throw new Error(`SQL_TEST_SEED=${seed}: ${text}`);
+      throw new Error(`SEED=${seed}: ${text}`);
     }),
   );
   const [session] = sessions as readonly [Session];

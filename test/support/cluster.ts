@@ -14,6 +14,12 @@ interface TestClusterOptions {
   readonly within?: string;
 }
 
+/**
+ * Flags for tests that read what they have just written, with clients that cannot choose a consistency level. At the default
+ * level, a node falls back to its own replica when the leader takes over a second, and so may miss the write.
+ */
+export const STRONG_READS = { consistency_level: "strong" } as const;
+
 /** Starts real node processes on free ports, in a temporary directory. */
 export async function startTestCluster(options: TestClusterOptions = {}) {
   const nodes = options.nodes ?? 3;
@@ -49,6 +55,30 @@ export async function statusOf(addresses: readonly string[]): Promise<StatusRepo
   throw last;
 }
 
+/** Polls the status until it is `complete`: the report omits the figures of nodes that take over a second to answer. */
+export async function statusWhen(
+  addresses: readonly string[],
+  what: string,
+  complete: (status: StatusReport) => boolean,
+  limitMs?: number,
+): Promise<StatusReport> {
+  let status = await statusOf(addresses);
+  if (complete(status)) return status;
+  await eventually(
+    what,
+    async () => {
+      status = await statusOf(addresses);
+      return complete(status);
+    },
+    { limitMs },
+  );
+  return status;
+}
+
+function allReplicasReport({ groups }: StatusReport): boolean {
+  return groups.every(({ replicas }) => replicas.every(({ appliedIndex }) => appliedIndex !== undefined));
+}
+
 /** Waits until every group of a new cluster is led by the node that it is named after. From then on, leaders stay. */
 export async function ledAtHome(addresses: readonly string[], limitMs?: number): Promise<void> {
   await eventually(
@@ -63,7 +93,7 @@ export async function ledAtHome(addresses: readonly string[], limitMs?: number):
 
 /** Waits until every replica has applied everything that its group had committed when this was called. */
 export async function caughtUp(addresses: readonly string[], limitMs?: number): Promise<void> {
-  const before = await statusOf(addresses);
+  const before = await statusWhen(addresses, "all replicas report", allReplicasReport, limitMs);
   const commits = new Map(before.groups.map((g) => [g.group, Math.max(...g.replicas.map((r) => r.commitIndex ?? 0))]));
   await eventually(
     "all replicas caught up",
@@ -79,7 +109,8 @@ export async function caughtUp(addresses: readonly string[], limitMs?: number): 
 export async function filesEverywhere(addresses: readonly string[], limitMs?: number): Promise<void> {
   const newest = ({ replicas }: StatusReport["groups"][number]) =>
     Math.max(...replicas.map(({ checkpointIndex = 0 }) => checkpointIndex));
-  const checkpoints = new Map((await statusOf(addresses)).groups.map((one) => [one.group, newest(one)]));
+  const before = await statusWhen(addresses, "all replicas report", allReplicasReport, limitMs);
+  const checkpoints = new Map(before.groups.map((one) => [one.group, newest(one)]));
   await eventually(
     "all replicas have closed their files",
     async () =>

@@ -1,4 +1,5 @@
 import { METHODS } from "@ringtide/iotdb";
+import { HANG_LIMIT_MS, SeededRandom } from "@ringtide/testkit/testing";
 import { encodeCall, type Method } from "@ringtide/thrift";
 import { rssMb } from "../../bench/support/usage.ts";
 import { IotdbClient } from "./iotdb-client.ts";
@@ -8,8 +9,7 @@ interface FuzzOptions {
   /** Of the node, whose memory is watched. */
   readonly pid: number;
   readonly cases: number;
-  /** Repeats a run that failed. */
-  readonly seed?: number;
+  readonly seed: number;
 }
 
 interface FuzzResult {
@@ -22,31 +22,21 @@ interface FuzzResult {
   readonly grownMiB: number;
 }
 
-/** Longer than any answer may take. */
-const GIVE_UP_MS = 10_000;
 const HEAD_BYTES = 4;
 
 /** Sends damaged, cut, random, nested and boastful messages. Fails when the node does not answer a good call any more. */
-export async function fuzz({ address, pid, cases, seed = Date.now() >>> 0 }: FuzzOptions): Promise<FuzzResult> {
-  const random = randomOf(seed);
-  const below = (limit: number): number => Math.floor(random() * limit);
+export async function fuzz({ address, pid, cases, seed }: FuzzOptions): Promise<FuzzResult> {
+  const random = new SeededRandom(seed);
+  const below = (limit: number): number => random.below(limit);
   const before = rssMb(pid);
   let [answered, closed, worstMs, most] = [0, 0, 0, before];
   let client = await IotdbClient.connect(address, "V_0_13");
   for (let i = 0; i < cases; i++) {
     const message = messageOf(below);
     const sinceMs = performance.now();
-    const outcome = await Promise.race([
-      client.send(message).then(
-        () => "answered" as const,
-        () => "closed" as const,
-      ),
-      new Promise<"silent">((done) => setTimeout(done, GIVE_UP_MS, "silent").unref()),
-    ]);
-    // A message that announces more than it has is not there yet: the node rightly waits for the rest.
-    const isWhole = message.length - HEAD_BYTES >= new DataView(message.buffer, message.byteOffset).getUint32(0);
-    if (outcome === "silent" && isWhole) throw new Error(`seed ${seed}, case ${i}: no answer within ${GIVE_UP_MS} ms`);
-    if (isWhole) worstMs = Math.max(worstMs, performance.now() - sinceMs);
+    const outcome = await outcomeOf(client, message);
+    if (outcome === "silent") throw new Error(`SEED=${seed}, case ${i}: the node neither answers nor closes`);
+    worstMs = Math.max(worstMs, performance.now() - sinceMs);
     if (outcome === "answered") answered++;
     else {
       closed++;
@@ -59,19 +49,20 @@ export async function fuzz({ address, pid, cases, seed = Date.now() >>> 0 }: Fuz
   const last = await IotdbClient.connect(address);
   const { status } = await last.execute("SHOW STORAGE GROUP");
   last.close();
-  if (status.code !== 200) throw new Error(`seed ${seed}: ${status.message}`);
+  if (status.code !== 200) throw new Error(`SEED=${seed}: ${status.message}`);
   const grownMiB = Math.round(Math.max(most, rssMb(pid)) - before);
   return { seed, cases, answered, closed, worstMs: Math.round(worstMs), grownMiB };
 }
 
-function randomOf(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296;
-  };
+/** Every message has the length that it announces, so the node has no reason to wait for more. */
+function outcomeOf(client: IotdbClient, message: Uint8Array): Promise<"answered" | "closed" | "silent"> {
+  return new Promise((resolve) => {
+    client.socket.removeAllListeners("timeout").setTimeout(HANG_LIMIT_MS, () => resolve("silent"));
+    client.send(message).then(
+      () => resolve("answered"),
+      () => resolve("closed"),
+    );
+  });
 }
 
 const times = new Uint8Array(16);

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import type { Address } from "@ringtide/common";
 import { CLIENT_SERVICE, ExecuteRequest, encodeMessage } from "@ringtide/proto";
+import { letTimePass } from "@ringtide/testkit/testing";
 
 /** The client accepts so few unread bytes that a node is held up in the first message of a wide result. */
 const WINDOW_BYTES = 1024;
@@ -22,7 +23,7 @@ export async function leaveInHeader(address: Address, session: number, sql: stri
   });
   call.end(framed(encodeMessage(ExecuteRequest, { session, statementId: 1, sql })));
   await once(call, "readable");
-  await new Promise((done) => setTimeout(done, PAUSE_MS));
+  await letTimePass(PAUSE_MS);
   call.close(constants.NGHTTP2_CANCEL);
   await once(call, "close");
   connection.close();

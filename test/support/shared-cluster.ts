@@ -2,8 +2,8 @@
  * Clusters with default settings, shared by the test files of one worker, which run one after another. The run's watchdog
  * ends them, so a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
  *
- * Start a cluster of your own to stop, add or remove nodes, to create users, passwords, sync targets or exports, or to
- * assert on log files, counters or data files: these keep the traces of earlier test files.
+ * Start a cluster of your own to stop, add or remove nodes, to change the password of root, to create sync targets or
+ * exports, or to assert on log files, counters or data files: these keep the traces of earlier test files.
  */
 import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
@@ -19,13 +19,18 @@ const LEFTOVERS: readonly { readonly list: string; readonly remove: (name: strin
   // The list marks the TTL of a single device with "!".
   { list: "SHOW ALL TTL", remove: (path) => `UNSET TTL FROM ${path.replace(/!$/, "")}` },
   { list: "SHOW SCHEMA TEMPLATES", remove: (name) => `DROP SCHEMA TEMPLATE ${quoted(name)}` },
+  { list: "LIST USER", remove: (name) => `DROP USER ${quoted(name)}` },
+  { list: "LIST ROLE", remove: (name) => `DROP ROLE ${quoted(name)}` },
 ];
 
 /** By the number of nodes. */
 const clusters = new Map<number, LocalClusterState>();
 
-/** Returns a cluster without storage groups, continuous queries, TTLs and templates. Each node has a replica of every group. */
-export async function sharedCluster({ nodes = 3 }: { readonly nodes?: 1 | 3 } = {}): Promise<LocalClusterState> {
+/**
+ * Returns a cluster without storage groups, continuous queries, TTLs, templates, roles, and users other than root. Each node
+ * has a replica of every group.
+ */
+export async function sharedCluster({ nodes = 3 }: { readonly nodes?: number } = {}): Promise<LocalClusterState> {
   const used = clusters.get(nodes);
   // If it cannot be emptied, only this file fails: the next one starts a new cluster.
   clusters.delete(nodes);
@@ -85,5 +90,6 @@ async function emptyAt(address: string): Promise<void> {
 
 async function namesOf(session: Session, list: string, consistency: "strong" | "weak"): Promise<string[]> {
   const rows = await (await session.execute(list, { consistency })).toArray();
-  return rows.map(({ values }) => String(values[0]));
+  const names = rows.map(({ values }) => String(values[0]));
+  return list === "LIST USER" ? names.filter((name) => name !== "root") : names;
 }

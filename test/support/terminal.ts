@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { stripVTControlCharacters } from "node:util";
 import { eventually } from "@ringtide/testkit/testing";
 
-const WAIT_MS = 20_000;
 /** Number of characters of the screen in the message of a failure. */
 const SHOWN_MAX = 2000;
 
@@ -75,15 +74,11 @@ export class Terminal {
     let shown = "";
     let at = -1;
     try {
-      await eventually(
-        `'${text}' on the screen`,
-        () => {
-          shown = stripVTControlCharacters(this.#screen);
-          at = shown.indexOf(text, this.#seen);
-          return Promise.resolve(at >= 0);
-        },
-        { limitMs: WAIT_MS },
-      );
+      await eventually(`'${text}' on the screen`, () => {
+        shown = stripVTControlCharacters(this.#screen);
+        at = shown.indexOf(text, this.#seen);
+        return at >= 0;
+      });
     } catch (error) {
       throw new Error(
         `${String(error)}; what it shows instead: ${JSON.stringify(shown.slice(this.#seen).slice(-SHOWN_MAX))}`,

@@ -1,4 +1,5 @@
 import { killNode, type LocalClusterState, startCluster } from "@ringtide/cli";
+import type { StatusReport } from "@ringtide/client";
 import { hasCode } from "@ringtide/common";
 import { encodeMessage, Nothing } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
@@ -16,7 +17,7 @@ import {
 } from "../../support/bad-input/raw-socket.ts";
 import { SQL_CASES } from "../../support/bad-input/sql-cases.ts";
 import { START_CASES } from "../../support/bad-input/start-cases.ts";
-import { inParallel, removeTemporaryDirectories, type StartResult } from "../../support/bad-input/starts.ts";
+import { removeTemporaryDirectories } from "../../support/bad-input/starts.ts";
 import { TABLET_CASES } from "../../support/bad-input/tablet-cases.ts";
 import {
   DOORS,
@@ -27,13 +28,14 @@ import {
   positionsOf,
   Target,
 } from "../../support/bad-input/target.ts";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, STRONG_READS, startTestCluster, statusWhen } from "../../support/cluster.ts";
 
 /*
  * Sends bad input to a real cluster of three nodes. Each case must get an error with a stable code, all nodes must keep
  * running, and no log may grow by an unexpected entry. Afterwards all nodes are killed and started again.
  */
 const FLAGS = {
+  ...STRONG_READS,
   max_concurrent_client_num: String(MAX_CONNECTIONS),
   raft_log_buffer_size: String(MAX_WRITE_BYTES),
   // Elections would disturb the counts of log entries: a new leader adds an entry.
@@ -72,20 +74,28 @@ beforeAll(async () => {
   await client.execute("insert into root.ok.d(timestamp,i,f,l,b,t,s) values(1,7,0.5,9,true,'x',0.25)");
   await client.execute("insert into root.ok.d(timestamp,i,f,l,b,t,s) values(2,8,1.5,-9,false,'é',0.5)");
   await target.settle();
-  positions = positionsOf(await target.status());
+  positions = positionsOf(await fullStatus());
   heldOpen = Promise.all(
     DOORS.map((door) => sendRaw(target.address(1, door).port, HALF_FRAME_KEPT_OPEN, false).catch((error) => error)),
   );
-}, 60_000);
+});
 
 afterAll(async () => {
   target?.close();
   await endTestCluster(state);
 });
 
+function fullStatus(): Promise<StatusReport> {
+  return statusWhen(
+    rpcAddresses(target.state),
+    "all nodes answer, and every group has a leader",
+    ({ nodes, groups }) => nodes.every(({ alive }) => alive) && groups.every(({ leader }) => leader !== 0),
+  );
+}
+
 /** Checks that all three nodes answer, and that the logs have grown by `entries`, and that of the meta group by up to `metaEntries`. */
 async function livesOn(entries: number, metaEntries = 0): Promise<void> {
-  const status = await target.status();
+  const status = await fullStatus();
   expect(status.nodes.map((node) => node.alive)).toEqual([true, true, true]);
   expect(status.groups.flatMap((group) => group.replicas.map((replica) => replica.stopped ?? "gone"))).toEqual(
     Array.from({ length: 12 }, () => ""),
@@ -102,13 +112,9 @@ async function livesOn(entries: number, metaEntries = 0): Promise<void> {
 }
 
 async function logs(node: number, port: number, before: number): Promise<void> {
-  await eventually(
-    `node ${node} logs what came to port ${port}`,
-    async () => {
-      return target.malformedLines(node, port) > before;
-    },
-    { limitMs: 3000 },
-  );
+  await eventually(`node ${node} logs what came to port ${port}`, async () => {
+    return target.malformedLines(node, port) > before;
+  });
 }
 
 describe("bad input to a running cluster", () => {
@@ -161,14 +167,10 @@ describe("bad input to a running cluster", () => {
     await livesOn(0);
     leave();
     // An empty request is refused too, but by the method and not for lack of connections.
-    await eventually(
-      "there is room again",
-      async () => {
-        const error: unknown = await ask().catch((thrown: unknown) => thrown);
-        return hasCode(error, "SESSION_UNKNOWN", "FRAME_MALFORMED");
-      },
-      { limitMs: 5000 },
-    );
+    await eventually("there is room again", async () => {
+      const error: unknown = await ask().catch((thrown: unknown) => thrown);
+      return hasCode(error, "SESSION_UNKNOWN", "FRAME_MALFORMED");
+    });
     await livesOn(0);
   });
 
@@ -180,17 +182,8 @@ describe("bad input to a running cluster", () => {
 });
 
 describe("bad starts beside a running cluster", () => {
-  const results = new Map<string, StartResult>();
-
-  beforeAll(async () => {
-    const tasks = START_CASES.map(({ name, start }) => async () => {
-      results.set(name, await start(target));
-    });
-    await inParallel(3, tasks);
-  });
-
-  it.each(START_CASES)("$name", ({ name, code, says }) => {
-    const { exit, stderr } = results.get(name) ?? { exit: 0, stderr: "not run" };
+  it.concurrent.each(START_CASES)("$name", async ({ start, code, says }) => {
+    const { exit, stderr } = await start(target);
     expect(stderr).toMatch(new RegExp(`^${code}: `, "m"));
     expect(stderr).toMatch(says);
     expect(exit).toBe(1);
@@ -224,7 +217,7 @@ describe("after all of it", () => {
       expect(await client.execute("show storage group")).toEqual([["root.ok"]]);
       expect(await client.execute("count timeseries")).toEqual([[7]]);
     }
-    positions = positionsOf(await target.status());
+    positions = positionsOf(await fullStatus());
     await target.client(1).execute("insert into root.ok.e(timestamp,s) values(2,2)");
     await livesOn(1);
   });

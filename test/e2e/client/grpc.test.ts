@@ -1,6 +1,7 @@
+import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from "node:http2";
 import { Client, credentials, type ServiceError, status } from "@grpc/grpc-js";
-import type { LocalClusterState } from "@ringtide/cli";
+import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect as openSession, rawTabletFromArrays, tabletFromArrays } from "@ringtide/client";
 import {
   CLIENT_SERVICE,
@@ -14,13 +15,14 @@ import {
   OpenSessionRequest,
   OpenSessionResponse,
 } from "@ringtide/proto";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, letTimePass } from "@ringtide/testkit/testing";
 import { encodePlainRows } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
 const SESSION = 77;
-const GRACE_MS = 30_000;
+/** Longer than any test may take: a node that waited for idle streams would never stop. */
+const GRACE_MS = 24 * 60 * 60 * 1000;
 const ROWS = 400_000;
 
 let state: LocalClusterState;
@@ -149,8 +151,7 @@ it("brings a running query to its end when the node stops, and does not wait for
   idle.write(insertOf("root.grpc.idle"));
   await new Promise((resolve) => idle.once("data", resolve));
 
-  const { pid = 0 } = state.nodes[0] ?? {};
-  const startMs = performance.now();
+  const node = state.nodes[0] ?? expect.unreachable();
   let rows = 0;
   let isStopping = false;
   const call = stock.makeServerStreamRequest(
@@ -162,23 +163,13 @@ it("brings a running query to its end when the node stops, and does not wait for
   for await (const message of call) {
     if (!isStopping) {
       isStopping = true;
-      process.kill(pid, "SIGTERM");
-      await new Promise((resolve) => setTimeout(resolve, 1000));
+      process.kill(node.pid, "SIGTERM");
+      await eventually("the node is stopping", () => readFileSync(node.logFile, "utf8").includes("stopping"));
+      // A slow reader: a node that did not wait for the query would end in this time.
+      await letTimePass(1000);
     }
     rows = decodeMessage(ExecuteResponse, message as Buffer, "answer").done?.rows ?? rows;
   }
   expect(rows).toBe(ROWS);
-  await eventually(
-    "the node has stopped",
-    async () => {
-      try {
-        process.kill(pid, 0);
-        return false;
-      } catch {
-        return true;
-      }
-    },
-    { limitMs: GRACE_MS },
-  );
-  expect(performance.now() - startMs).toBeLessThan(GRACE_MS);
+  await eventually("the node has stopped", () => !isNodeRunning(node));
 });

@@ -1,7 +1,7 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { tabletFromArrays } from "@ringtide/client";
-import { type Connection, type MessageStream, nullLogger, randomId } from "@ringtide/common";
-import { createMetrics, systemClock, systemRandom } from "@ringtide/common/node";
+import { type Connection, type MessageStream, nullLogger } from "@ringtide/common";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import {
   CLIENT_PROTOCOL,
   CLIENT_SERVICE,
@@ -14,8 +14,11 @@ import {
   OpenSessionResponse,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, ledAtHome, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { newSessionId } from "../../support/bad-input/raw-client.ts";
+import { ledAtHome, rpcAddresses, statusWhen } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Enough devices for every group to own some. */
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.redirect.d${i}`);
@@ -24,15 +27,14 @@ let state: LocalClusterState;
 const connections: Connection[] = [];
 const streams: MessageStream[] = [];
 beforeAll(async () => {
-  state = await startTestCluster();
+  state = await sharedCluster();
 });
-afterAll(async () => {
+afterAll(() => {
   for (const stream of streams) stream.close();
   for (const connection of connections) connection.close();
-  await endTestCluster(state);
 });
 
-const session = randomId(systemRandom);
+const session = newSessionId();
 let lastSequence = 0;
 
 /** Opens a session at one node, with a stream that sends one insert at a time. */
@@ -42,7 +44,7 @@ async function openAt(address: string) {
     service: CLIENT_SERVICE,
     metadata: {},
     maxMessageBytes: 1024 * 1024,
-    connectTimeoutMs: 2000,
+    connectTimeoutMs: HANG_LIMIT_MS,
   });
   connections.push(connection);
   const request = encodeMessage(OpenSessionRequest, {
@@ -51,7 +53,7 @@ async function openAt(address: string) {
     protocolMin: CLIENT_PROTOCOL.min,
     protocolMax: CLIENT_PROTOCOL.max,
   });
-  const answer = await connection.unary("OpenSession", request, { timeoutMs: 5000 });
+  const answer = await connection.unary("OpenSession", request, { timeoutMs: HANG_LIMIT_MS });
   const { nodeId } = decodeMessage(OpenSessionResponse, answer, "answer to open session");
   const stream = connection.duplex("Insert");
   streams.push(stream);
@@ -82,14 +84,31 @@ function onlyAnswerOf(message: Uint8Array): InsertResponse {
   return answer;
 }
 
+/** The terms of all groups. They change with each election. */
+async function terms(): Promise<string> {
+  const { groups } = await statusWhen(rpcAddresses(state), "all nodes answer", ({ nodes }) =>
+    nodes.every(({ alive }) => alive),
+  );
+  return groups.map(({ term }) => term).join();
+}
+
 it("names, with every insert that another node leads, that leader's address for clients", async () => {
-  await ledAtHome(rpcAddresses(state));
   const nodes = await Promise.all(rpcAddresses(state).map(openAt));
   expect(new Set(nodes.map((node) => node.nodeId)).size).toBe(3);
+  const byDevice = new Map<string, { node: (typeof nodes)[number]; response: InsertResponse }[]>();
+  // A node that stalls for a second loses its groups, and the answers of that time rightly name different leaders.
+  await eventually("no leader changes during the inserts", async () => {
+    const before = await terms();
+    await ledAtHome(rpcAddresses(state));
+    for (const device of DEVICES) {
+      const answers = [];
+      for (const node of nodes) answers.push({ node, response: await node.insert(device) });
+      byDevice.set(device, answers);
+    }
+    return (await terms()) === before;
+  });
   const leaders = new Set<number>();
-  for (const device of DEVICES) {
-    const answers: { node: (typeof nodes)[number]; response: InsertResponse }[] = [];
-    for (const node of nodes) answers.push({ node, response: await node.insert(device) });
+  for (const answers of byDevice.values()) {
     for (const { response } of answers) expect(response).toMatchObject({ error: null, affected: 1 });
     // The leader names no other node. The two other nodes name the leader.
     const silent = answers.filter(({ response }) => response.redirect === null);

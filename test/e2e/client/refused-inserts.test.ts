@@ -3,19 +3,17 @@ import { connect, rawTabletFromArrays, type Session } from "@ringtide/client";
 import { CLIENT_SERVICE, encodeMessage, InsertRequest, InsertRequests } from "@ringtide/proto";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { dial, exchange, RawClient, withConnection } from "../../support/bad-input/raw-client.ts";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 let cluster: LocalClusterState;
 let session: Session;
 
 beforeAll(async () => {
-  cluster = await startTestCluster({ nodes: 1 });
+  cluster = await sharedCluster({ nodes: 1 });
   session = await connect({ addresses: rpcAddresses(cluster) });
 });
-afterAll(async () => {
-  await session.close();
-  await endTestCluster(cluster);
-});
+afterAll(() => session.close());
 
 const rows = (length: number) => ({
   device: "root.texts.d",
@@ -39,11 +37,11 @@ it("a text of any size is stored, or refused with its size, the limit and its pl
 
 it("an insert of nothing, or of what the node does not know, is refused", async () => {
   const address = addressOf(cluster.nodes[0]?.rpc ?? "");
-  const client = await RawClient.open(address, 77);
+  const client = await RawClient.open(address);
   await expect(client.insert([])).rejects.toMatchObject({ code: "TABLET_SHAPE" });
   client.close();
   const unknownField = Uint8Array.of(0x7a, 1, 0); // field number 15 with one byte
-  const request = encodeMessage(InsertRequest, { session: 77, sequence: 2 });
+  const request = encodeMessage(InsertRequest, { session: client.session, sequence: 2 });
   for (const message of [encodeMessage(InsertRequests, {}), unknownField, request])
     await expect(
       withConnection(dial(address, CLIENT_SERVICE), (connection) => exchange(connection, "Insert", message)),

@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync } from "node:fs";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Result, type Session, tabletFromArrays } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { amount, eventually, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
@@ -60,8 +60,9 @@ describe.runIf(process.platform === "linux")("a client that leaves while the hea
       await session.execute("FLUSH");
     }
     const columns = new Array(WIDE_COLUMNS).fill("s").join(", ");
-    const raw = await RawClient.open(addressOf(address), 4711);
-    for (let i = 0; i < 5; i++) await leaveInHeader(addressOf(address), 4711, `SELECT ${columns} FROM root.wide.d`);
+    const raw = await RawClient.open(addressOf(address));
+    for (let i = 0; i < 5; i++)
+      await leaveInHeader(addressOf(address), raw.session, `SELECT ${columns} FROM root.wide.d`);
     raw.close();
     await session.execute("FULL MERGE");
     await eventually("one file is open: the two that it was made of are closed", async () => {
@@ -122,8 +123,10 @@ describe("results that are begun and not read on", () => {
   });
 
   it("are complete though their client took longer than the query may", async () => {
-    const result = await session.execute(LONG, { timeoutMs: 10_000 });
-    await new Promise((done) => setTimeout(done, 12_000));
+    // Only the node's work counts, which is a small part of this.
+    const timeoutMs = amount(5000, 10_000);
+    const result = await session.execute(LONG, { timeoutMs });
+    await letTimePass(timeoutMs + 2000);
     let rows = 0;
     for await (const batch of result.batches()) rows += batch.rows;
     expect(rows).toBe(LONG_ROWS);

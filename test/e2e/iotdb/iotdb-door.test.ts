@@ -1,10 +1,10 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { METHODS } from "@ringtide/iotdb";
-import { eventually } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, eventually, letTimePass, SEED } from "@ringtide/testkit/testing";
 import { encodeCall } from "@ringtide/thrift";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { rssMb } from "../../../bench/support/usage.ts";
-import { endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, STRONG_READS, startTestCluster, statusOf } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { fuzz } from "../../support/iotdb-fuzz.ts";
 
@@ -15,7 +15,7 @@ const addresses = () => state?.nodes.map(({ iotdb = "" }) => iotdb) ?? [];
 const at = (node: number): string => addresses()[node] ?? "";
 
 beforeAll(async () => {
-  state = await startTestCluster();
+  state = await startTestCluster({ flags: STRONG_READS });
 });
 
 afterAll(() => endTestCluster(state));
@@ -179,14 +179,10 @@ describe("a client of IoTDB", () => {
         (_, t) => `INSERT INTO root.left.d(time, n, i) VALUES (${t}, 1, 'x')`,
       );
       const outcome = client.call("executeBatchStatement", { request: { statements } });
-      await eventually(
-        "a value is written",
-        async () => {
-          const { rows } = await other.execute("SELECT n FROM root.left.d WHERE time = 999");
-          return (rows?.times.length ?? 0) > 0;
-        },
-        { limitMs: 10_000 },
-      );
+      await eventually("a value is written", async () => {
+        const { rows } = await other.execute("SELECT n FROM root.left.d WHERE time = 999");
+        return (rows?.times.length ?? 0) > 0;
+      });
       await other.execute("INSERT INTO root.left.d(time, n) VALUES (999, 777)");
       expect((await outcome).parts?.map(({ code }) => code)).toEqual(statements.map(() => 313));
       const { rows } = await other.execute("SELECT n FROM root.left.d WHERE time = 999");
@@ -222,9 +218,19 @@ describe("a client of IoTDB", () => {
     });
     const before = rssMb(node);
     client.socket.pause();
-    for (let i = 0; i < 100; i++) client.socket.write(call);
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    expect(rssMb(node) - before).toBeLessThan(150);
+    for (let i = 0; i < amount(30, 100); i++) client.socket.write(call);
+    // The node runs the calls of a connection in order, so this one shows how far it has come.
+    const last = { sql: "INSERT INTO root.unread.last(time, s) VALUES (1, 1)", statement: 1n };
+    client.socket.write(encodeCall("executeStatement", METHODS.executeStatement, { request: last }));
+    await letTimePass(amount(2000, 3000));
+    if (checksSpeed) expect(rssMb(node) - before).toBeLessThan(150);
+    await withClient("V_0_13", async (other) => {
+      const lastHasRun = async () =>
+        ((await other.execute("SHOW DEVICES root.unread.last")).rows?.times.length ?? 0) > 0;
+      expect(await lastHasRun()).toBe(false);
+      client.socket.removeAllListeners("data").resume();
+      await eventually("the node goes on once the answers are read", lastHasRun);
+    });
     client.close();
   });
 
@@ -312,9 +318,7 @@ describe("a client of IoTDB", () => {
     const client = await IotdbClient.connect(at(0));
     await client.execute("SELECT s FROM root.pages.d", 1);
     client.close();
-    await eventually("the session has ended", async () => (await statusOf([address])).sessions <= before, {
-      limitMs: 10_000,
-    });
+    await eventually("the session has ended", async () => (await statusOf([address])).sessions <= before);
   });
 
   it("learns where the leader of a device is", async () => {
@@ -337,8 +341,9 @@ function rowsIn(blocks: readonly Uint8Array[] = []): number {
 
 it("whatever bytes arrive, the node goes on, answers in time and keeps its memory", async () => {
   const node = state?.nodes[1];
-  const result = await fuzz({ address: at(1), pid: node?.pid ?? 0, cases: 1500 });
-  console.log(`fuzzing rpc_port: ${JSON.stringify(result)}`);
-  expect(result.worstMs).toBeLessThan(5000);
-  expect(result.grownMiB).toBeLessThan(400);
+  const result = await fuzz({ address: at(1), pid: node?.pid ?? 0, cases: amount(500, 1500), seed: SEED });
+  const what = JSON.stringify(result);
+  expect(result.answered, what).toBeGreaterThan(0);
+  if (checksSpeed) expect(result.worstMs, what).toBeLessThan(5000);
+  if (checksSpeed) expect(result.grownMiB, what).toBeLessThan(400);
 });

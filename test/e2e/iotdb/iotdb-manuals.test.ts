@@ -6,9 +6,10 @@ import { type Ask, throughDoor, throughSession } from "../../manuals/answers.ts"
 import { difference } from "../../manuals/differences.ts";
 import { makeData } from "../../manuals/plant.ts";
 import { type Example, FILES, REFUSED, readExamples } from "../../manuals/read.ts";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { PROJECT } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /*
  * The queries of the manuals of IoTDB 0.12, 0.13, 1.3 and 2.0 (tree model). What our shell is asked, and each release's
@@ -24,7 +25,7 @@ const clients: IotdbClient[] = [];
 const askers = new Map<string, Ask>();
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
+  state = await sharedCluster({ nodes: 1 });
   session = await connect({ addresses: rpcAddresses(state), zone: ZONE });
   askers.set("ringtide", throughSession(session));
   for (const [release, version] of Object.entries(RELEASES)) {
@@ -38,7 +39,6 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const client of clients) client.close();
   await session.close();
-  await endTestCluster(state);
 });
 
 async function differencesIn(example: Example): Promise<readonly string[]> {

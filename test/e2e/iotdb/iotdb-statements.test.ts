@@ -138,7 +138,7 @@ describe("a client of IoTDB", () => {
       ] as const)
         expect([(await client.execute(`TRACING ${word}`)).status.code, await select(name)]).toEqual([200, 200]);
       const log = () => readFileSync(state?.nodes[0]?.logFile ?? "", "utf8");
-      await eventually("the query is in the log", async () => log().includes("traced query"), { limitMs: 10_000 });
+      await eventually("the query is in the log", async () => log().includes("traced query"));
       const traced = log()
         .split("\n")
         .filter((line) => line.includes("traced query"));
@@ -231,13 +231,9 @@ describe("a client of IoTDB", () => {
       };
       const tablet = { device, measurements: ["usage", "nodes"], types: [2, 2], rows: 1, times: eight(1) };
       const values = Buffer.concat([eight(70), eight(3)]);
-      await eventually(
-        "all members know such names",
-        async () => {
-          return (await client.call("insertTablet", { request: { ...tablet, values } })).code === 200;
-        },
-        { limitMs: 10_000 },
-      );
+      await eventually("all members know such names", async () => {
+        return (await client.call("insertTablet", { request: { ...tablet, values } })).code === 200;
+      });
       // Nothing in back quotes is a keyword.
       const { columns, rows } = await client.execute(`SELECT \`nodes\`, \`usage\` FROM ${device}`);
       expect([columns, Buffer.from(rows?.values[0] ?? [])]).toEqual([[`${device}.nodes`, `${device}.usage`], eight(3)]);

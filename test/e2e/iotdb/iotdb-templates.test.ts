@@ -1,18 +1,16 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { RawClient } from "../../support/bad-input/raw-client.ts";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Templates by the calls and statements of IoTDB's clients. */
 
 let state: LocalClusterState | undefined;
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
+  state = await sharedCluster({ nodes: 1 });
 });
-
-afterAll(() => endTestCluster(state));
 
 async function clientOf(version: string) {
   const client = await IotdbClient.connect(state?.nodes[0]?.iotdb ?? "", version);
@@ -188,7 +186,7 @@ it("an insert of an unknown measurement makes a series of its device, and leaves
 });
 
 it("a request about templates takes effect once, also when its repeat comes late", async () => {
-  const client = await RawClient.open(addressOf(state?.nodes[0]?.rpc ?? ""), 4712);
+  const client = await RawClient.open(addressOf(state?.nodes[0]?.rpc ?? ""));
   onTestFinished(() => client.close());
   const sent: { readonly sql: string; readonly sequence: number }[] = [];
   const first = async (...statements: string[]) => {

@@ -3,13 +3,14 @@ import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Ask, throughDoor } from "../../manuals/answers.ts";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
 /* The statements that look after a cluster, as programs made for IoTDB send them. */
 
 /** Runs for as long as its client does not read on. */
 const SLOW_SQL = "SELECT count(s) FROM root.a.d GROUP BY ([0, 10000000), 1ms)";
+const CLOCK_TOLERANCE_MS = 60_000;
 
 let state: LocalClusterState;
 const clients: IotdbClient[] = [];
@@ -33,7 +34,7 @@ async function table(ask: Ask, sql: string): Promise<readonly (readonly string[]
 const lines = async (ask: Ask, sql: string) => (await table(ask, sql)).map((row) => row.join(" "));
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2 });
+  state = await startTestCluster({ nodes: 2, flags: STRONG_READS });
   session = await connect({ addresses: [state.nodes[1]?.rpc ?? ""] });
   [earlier, later] = [await client("V_0_13"), await client("V_1_0")];
   await table(later, "INSERT INTO root.a.d(time, s) VALUES (1, 1)");
@@ -49,20 +50,23 @@ afterAll(async () => {
 
 it("shows nodes, groups and settings in IoTDB's columns", async () => {
   const addresses = state.nodes.map(({ iotdb = "" }) => iotdb.replace(":", " "));
-  expect((await lines(later, "SHOW AVAILABLE URLS")).toSorted()).toEqual(
-    [...addresses, "RpcAddress RpcPort"].toSorted(),
-  );
-  expect(await lines(later, "SHOW CLUSTER")).toEqual([
-    "NodeID NodeType Status InternalAddress InternalPort Version BuildInfo",
-    ...[1, 2].map((id) => expect.stringMatching(`^${id} DataNode Running 127.0.0.1 \\d+ 2.0.5 Ringtide `)),
-  ]);
-  const [, ...details] = await table(later, "SHOW CLUSTER DETAILS");
-  expect(details.map((row) => row.slice(6, 8).join(" ")).toSorted()).toEqual(addresses.toSorted());
-  expect((await table(later, "SHOW CONFIGNODES")).map((row) => row[4]).toSorted()).toEqual([
-    "Follower",
-    "Leader",
-    "Role",
-  ]);
+  // These lists are polled: they leave out, or show as unknown, a node that is slow to answer.
+  await expect
+    .poll(async () => (await lines(later, "SHOW AVAILABLE URLS")).toSorted())
+    .toEqual([...addresses, "RpcAddress RpcPort"].toSorted());
+  await expect
+    .poll(() => lines(later, "SHOW CLUSTER"))
+    .toEqual([
+      "NodeID NodeType Status InternalAddress InternalPort Version BuildInfo",
+      ...[1, 2].map((id) => expect.stringMatching(`^${id} DataNode Running 127.0.0.1 \\d+ 2.0.5 Ringtide `)),
+    ]);
+  const details = async () => (await table(later, "SHOW CLUSTER DETAILS")).slice(1);
+  await expect
+    .poll(async () => (await details()).map((row) => row.slice(6, 8).join(" ")).toSorted())
+    .toEqual(addresses.toSorted());
+  await expect
+    .poll(async () => (await table(later, "SHOW CONFIGNODES")).map((row) => row[4]).toSorted())
+    .toEqual(["Follower", "Leader", "Role"]);
   expect(await lines(later, "SHOW CLUSTERID")).toEqual(["ClusterId", expect.stringMatching(/^[0-9a-f-]{32,36}$/)]);
   expect(await lines(later, "SHOW VARIABLES")).toEqual(
     expect.arrayContaining([
@@ -97,7 +101,8 @@ it("shows the session, and what the nodes are doing", async () => {
   expect(await lines(later, "SHOW CURRENT_SQL_DIALECT")).toEqual(["CurrentSqlDialect", "TREE"]);
   const before = Date.now();
   const [, now] = await lines(later, "SHOW CURRENT_TIMESTAMP");
-  expect(Math.abs(Number(now) - before)).toBeLessThan(60_000);
+  expect(Number(now)).toBeGreaterThan(before - CLOCK_TOLERANCE_MS);
+  expect(Number(now)).toBeLessThan(Date.now() + CLOCK_TOLERANCE_MS);
   expect(await lines(earlier, "SHOW FLUSH INFO")).toEqual([
     "item value",
     ...["total number of", "number of working", "number of waiting"].map((item) => `${item} flush tasks 0`),
@@ -112,14 +117,14 @@ it("shows the session, and what the nodes are doing", async () => {
 
 it("lists, chooses and ends the queries of another node", async () => {
   const [first, second] = [await session.execute(SLOW_SQL), await session.execute(`${SLOW_SQL} LIMIT 9999999`)];
-  expect(await table(later, "SHOW QUERIES")).toHaveLength(3);
+  await expect.poll(() => table(later, "SHOW QUERIES")).toHaveLength(3);
   const [names, longer] = await table(
     later,
     "SHOW QUERIES WHERE elapsedTime >= 0 AND time <= now() + 1m ORDER BY Statement DESC LIMIT 1",
   );
   expect(names).toEqual(["QueryId", "DataNodeId", "ElapsedTime", "Statement"]);
   expect(longer?.[4]).toBe(`${SLOW_SQL} LIMIT 9999999`);
-  expect(await table(later, "SHOW QUERIES WHERE Statement LIKE '%LIMIT%'")).toHaveLength(2);
+  await expect.poll(() => table(later, "SHOW QUERIES WHERE Statement LIKE '%LIMIT%'")).toHaveLength(2);
   expect(await later("SHOW QUERIES WHERE Size > 1")).toEqual({
     error: expect.stringMatching(/^701 .*Size is no column/),
   });
@@ -155,7 +160,9 @@ it("a read-only cluster refuses with the status of each release, and tablets too
   await expect(session.insert(tablet)).rejects.toMatchObject({ code: "READ_ONLY" });
   expect(await earlier(insert)).toEqual({ error: expect.stringMatching(/^502 Database is read-only/) });
   expect(await later(insert)).toEqual({ error: expect.stringMatching(/^600 .*read-only/) });
-  expect((await table(later, "SHOW CLUSTER")).map((row) => row[2])).toEqual(["Status", "ReadOnly", "ReadOnly"]);
+  await expect
+    .poll(async () => (await table(later, "SHOW CLUSTER")).map((row) => row[2]))
+    .toEqual(["Status", "ReadOnly", "ReadOnly"]);
   await table(later, "SET SYSTEM TO RUNNING ON CLUSTER");
   await session.insert(tablet);
 });

@@ -2,6 +2,7 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync 
 import type { NodePorts } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { caughtUp, STRONG_READS } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { portsFor } from "../../support/ports.ts";
 import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
@@ -38,7 +39,7 @@ beforeAll(async () => {
       "max_number_of_logs_per_fetch_on_disk=500",
     ];
     writeFileSync(`${confOf(i)}/iotdb-cluster.properties`, `${lines.join("\n")}\n`);
-    const flags = { home: `${home}/${i}`, rpc_port: "0", http_port: "0" };
+    const flags = { home: `${home}/${i}`, rpc_port: "0", http_port: "0", ...STRONG_READS };
     mkdirSync(flags.home);
     nodes.push(new Script("start-node.sh", [confOf(i), ...Object.entries(flags).flatMap(([k, v]) => [`--${k}`, v])]));
   }
@@ -53,9 +54,8 @@ const addressOf = (node: number) => `127.0.0.1:${ports[node]?.rpc}`;
 
 describe("nodes with the configuration of IoTDB's cluster", () => {
   it("form a cluster, and say what they do not follow", async () => {
-    for (const node of nodes)
-      await expect.poll(() => node.err, { timeout: 60_000 }).toMatch(/^ready: clients on 127\.0\.0\.1:\d+\n$/);
-    expect(nodes[0]?.out).toContain("iotdb-cluster.properties:12: is_use_async_server has no effect");
+    for (const node of nodes) await expect.poll(() => node.err).toMatch(/^ready: clients on 127\.0\.0\.1:\d+\n$/);
+    await expect.poll(() => nodes[0]?.out).toContain("iotdb-cluster.properties:12: is_use_async_server has no effect");
     const session = await connect({ addresses: [addressOf(0)] });
     await session.execute("INSERT INTO root.ln.d1(time, s1) VALUES (1, 1.5)");
     await session.close();
@@ -91,6 +91,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     await session.execute("INSERT INTO root.ln.d2(time, s1) VALUES (1, 'first\nmeta 1 \u001b[31mred')");
     await session.execute("CREATE USER ann 'secret of ann'");
     await session.close();
+    await caughtUp([addressOf(0)]);
     const print = (...args: string[]) => runScript("nodetool.sh", ["log", "-path", `${home}/0/data/log`, ...args]);
     const { code, out, err } = await print();
     expect({ code, err }).toEqual({ code: 0, err: "" });
@@ -130,7 +131,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     await expect(connect({ addresses: [addressOf(1)], retryTimeoutMs: 100 })).rejects.toThrow(
       /max_sessions_per_user is 1/,
     );
-    expect(nodes[1]?.out.trim().split("\n").at(-1)).toContain("read the configuration again");
+    await expect.poll(() => nodes[1]?.out.trim().split("\n").at(-1)).toContain("read the configuration again");
     expect(await load()).toEqual([["memtable_close_bytes", "after a restart"]]);
     await session.close();
     const [host = "", port = ""] = addressOf(1).split(":");

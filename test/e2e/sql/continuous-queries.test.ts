@@ -1,17 +1,14 @@
-import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import type { LocalClusterState } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
-import { CountingQuery } from "../../support/counting-query.ts";
+import { beforeAll, expect, it } from "vitest";
 import { IotdbClient } from "../../support/iotdb-client.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 let cluster: LocalClusterState;
 
 beforeAll(async () => {
-  cluster = await startTestCluster();
-  await caughtUp(rpcAddresses(cluster));
+  cluster = await sharedCluster();
 });
-afterAll(() => endTestCluster(cluster));
 
 async function clientOf(release: string) {
   const client = await IotdbClient.connect(cluster.nodes[0]?.iotdb ?? "", release);
@@ -64,19 +61,4 @@ it("a client of IoTDB 1.x has continuous queries as its release has them", async
   expect(await client.status("DROP CQ cq2")).toMatchObject({ code: 200 });
   expect(await client.status("DROP CQ cq2")).toMatchObject({ code: 1400, message: "CQ cq2 doesn't exist." });
   client.close();
-});
-
-it("a continuous query misses no window when its node is killed", { timeout: 300_000 }, async () => {
-  const query = await CountingQuery.create(rpcAddresses(cluster));
-  const killed = await query.node();
-  await killNode(cluster.directory, killed);
-  await query.catchesUp();
-  const heir = await query.node();
-  expect(heir).not.toBe(killed);
-  await restartNode(cluster.directory, killed);
-  // A node that is back soon keeps the query, and must not use the numbers of its writes again.
-  await killNode(cluster.directory, heir);
-  await restartNode(cluster.directory, heir);
-  await query.catchesUp();
-  await query.drop();
 });

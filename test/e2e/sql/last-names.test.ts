@@ -1,7 +1,8 @@
 import { connect, type Session } from "@ringtide/client";
 import { hasBytes } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Sessions and nodes keep the names of SELECT LAST. Nobody may notice it. */
 
@@ -25,15 +26,14 @@ const CHANGES = [
 ];
 
 async function rowsOf(session: Session, sql: string) {
-  return await (await session.execute(sql)).toArray();
+  return await (await session.execute(sql, { consistency: "strong" })).toArray();
 }
 
 it("sessions get the last points of now, and only those that their users may read", async () => {
-  const state = await startTestCluster({ nodes: 3 });
+  const state = await sharedCluster();
   const sessions: Session[] = [];
   onTestFinished(async () => {
     await Promise.all(sessions.map((session) => session.close()));
-    await endTestCluster(state);
   });
   const open = async (user: string, password: string) => {
     sessions.push(await connect({ addresses: rpcAddresses(state), user, password }));
@@ -60,4 +60,4 @@ it("sessions get the last points of now, and only those that their users may rea
   for await (const { columns } of (await ann.execute(LAST)).batches())
     for (const column of columns) if (hasBytes(column)) column.values.bytes.fill(0);
   expect(await rowsOf(ann, LAST)).toEqual(only);
-}, 120_000);
+});

@@ -1,18 +1,19 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { checksSpeed, eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /* Sends more queries at once than a node runs, with the default settings. */
 const SQL = "SELECT s FROM root.sg.d";
 /** A statement so long that it takes nearly all memory for waiting queries. */
 const LONG_SQL = SQL.padEnd(1_000_000);
-/** A query that works for a second or more before its only row. */
-const SLOW_SQL = "SELECT count(s) FROM root.sg.d GROUP BY ([0, 10000000), 1ms) OFFSET 9999999";
+const SLOW_COLUMNS = Array.from({ length: 50 }, (_, i) => `count(s) + ${i}`).join(", ");
+/** A query that works for far longer than the test lets it run, before its only row. */
+const SLOW_SQL = `SELECT ${SLOW_COLUMNS} FROM root.sg.d GROUP BY ([0, 10000000), 1ms) OFFSET 9999999`;
 /** More queries than a node runs at once. */
 const MANY = 16;
-/** Limit for what takes a fraction of a second on a free machine. */
-const WAIT_MS = 10_000;
 
 let state: LocalClusterState | undefined;
 const sessions: Session[] = [];
@@ -25,15 +26,12 @@ async function impatient(retryTimeoutMs = 1): Promise<Session> {
 }
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
-  const writer = await impatient(30_000);
+  state = await sharedCluster({ nodes: 1 });
+  const writer = await impatient(HANG_LIMIT_MS);
   await writer.execute("INSERT INTO root.sg.d(time, s) VALUES (1, 1)");
 });
 
-afterAll(async () => {
-  await Promise.all(sessions.map((session) => session.close()));
-  await endTestCluster(state);
-});
+afterAll(() => Promise.all(sessions.map((session) => session.close())));
 
 async function rowsOf(session: Session, sql: string): Promise<number> {
   return (await (await session.execute(sql)).toArray()).length;
@@ -47,22 +45,22 @@ it("900 queries of one session wait for their turns, and another session's only 
     answered += rows;
   });
   expect(await rowsOf(other, SQL)).toBe(1);
-  expect(answered).toBeLessThan(450);
+  // Depends on when the node reads from each connection.
+  if (checksSpeed) expect(answered).toBeLessThan(450);
   await Promise.all(all);
   expect(answered).toBe(900);
 });
 
 it("what would hold too much memory while it waits is refused with a time to come back, which the library heeds", async () => {
-  const [busy, hasty, patient] = [await impatient(), await impatient(), await impatient(30_000)];
+  const [busy, hasty, patient] = [await impatient(), await impatient(), await impatient(HANG_LIMIT_MS)];
   const working = Promise.allSettled(Array.from({ length: MANY }, () => rowsOf(busy, SLOW_SQL)));
-  const hasAll = async () => expect(await rowsOf(hasty, "SHOW QUERY PROCESSLIST")).toBe(MANY);
-  await vi.waitFor(hasAll, WAIT_MS);
+  await expect.poll(() => rowsOf(hasty, "SHOW QUERY PROCESSLIST")).toBe(MANY);
   const ask = (session: Session) => Array.from({ length: 12 }, () => rowsOf(session, LONG_SQL));
   const refused: unknown[] = [];
   const hastyAnswers = ask(hasty).map((answer) => answer.catch((error: unknown) => refused.push(error)));
   const patientAnswers = Promise.all(ask(patient));
   // One long statement may wait, of either session.
-  await vi.waitFor(() => expect(refused.length).toBeGreaterThanOrEqual(11), WAIT_MS);
+  await eventually("eleven statements are refused", () => refused.length >= 11);
   await busy.close();
   await Promise.all([working, ...hastyAnswers]);
   for (const error of refused)

@@ -3,7 +3,8 @@ import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { ask } from "@ringtide/testkit/sql-model/model";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { untilAllAreNew } from "../../support/all-nodes-new.ts";
-import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { caughtUp, rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /*
  * Answers that depend on the place of the points, on the calendar, or on points outside of the range. They must be the
@@ -13,16 +14,13 @@ let state: LocalClusterState | undefined;
 let sessions: readonly Session[] = [];
 
 beforeAll(async () => {
-  state = await startTestCluster();
+  state = await sharedCluster();
   const addresses = rpcAddresses(state);
   sessions = await Promise.all(addresses.map((address) => connect({ addresses: [address], zone: "Europe/Berlin" })));
   await untilAllAreNew(sessions);
 });
 
-afterAll(async () => {
-  await Promise.all(sessions.map((session) => session.close()));
-  await endTestCluster(state);
-});
+afterAll(() => Promise.all(sessions.map((session) => session.close())));
 
 async function run(sql: string): Promise<void> {
   await sessions[0]?.execute(sql);
@@ -105,7 +103,7 @@ describe("a condition on several devices", () => {
 
 it("a name that finds nothing is noted beside the empty result", async () => {
   for (const session of sessions) {
-    const result = await session.execute("SELECT * FROM root.fil");
+    const result = await session.execute("SELECT * FROM root.fil", { consistency: "strong" });
     expect(await result.toArray()).toEqual([]);
     expect(result.notes).toEqual(["no series below root.fil, did you mean root.fill?"]);
   }

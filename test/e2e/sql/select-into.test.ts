@@ -132,7 +132,7 @@ describe("SELECT INTO", () => {
   });
 
   it("is repeated for a client only where that changes nothing", async () => {
-    const client = await RawClient.open(addressOf(rpcAddresses(state)[0] ?? ""), 4711);
+    const client = await RawClient.open(addressOf(rpcAddresses(state)[0] ?? ""));
     onTestFinished(() => client.close());
     const again = (sql: string) => client.execute(sql, { retry: true });
     expect(await again("SELECT i INTO root.again.d(i) FROM root.a.d2")).toEqual([

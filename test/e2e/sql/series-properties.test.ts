@@ -3,8 +3,9 @@ import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { hasCode } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Aliases, tags, attributes and aligned devices, at both doors of a cluster of three nodes. */
 
@@ -12,7 +13,7 @@ let state: LocalClusterState | undefined;
 let root: Session;
 
 beforeAll(async () => {
-  state = await startTestCluster();
+  state = await sharedCluster();
   root = await as("root", "root");
   await root.execute("CREATE TIMESERIES root.start.d.s TEXT");
   for (const address of rpcAddresses(state)) {
@@ -26,12 +27,9 @@ beforeAll(async () => {
     );
     await session.close();
   }
-}, 120_000);
-
-afterAll(async () => {
-  await root.close();
-  await endTestCluster(state);
 });
+
+afterAll(() => root.close());
 
 function as(user: string, password: string): Promise<Session> {
   return connect({ addresses: [state?.nodes[0]?.rpc ?? ""], user, password });

@@ -1,10 +1,11 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import type { StatusReport } from "@ringtide/client";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { ask } from "@ringtide/testkit/sql-model/model";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RawClient } from "../../support/bad-input/raw-client.ts";
-import { endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../../support/cluster.ts";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster, statusWhen } from "../../support/cluster.ts";
 
 /*
  * Statements at their limits: wide, long, cancelled, slow or large. Each must give its answer or its error code, and
@@ -28,6 +29,7 @@ beforeAll(async () => {
   addresses = rpcAddresses(state);
   session = await connect({ addresses });
   await Promise.all([writeWide(), writeLong(), writeLarge()]);
+  await caughtUp(addresses);
 });
 afterAll(async () => {
   await session.close();
@@ -69,11 +71,8 @@ async function writeLarge(): Promise<void> {
  * second may miss the first call.
  */
 async function livesOn(): Promise<void> {
-  let status = await statusOf(addresses);
-  await eventually("all nodes are alive", async () => {
-    status = await statusOf(addresses);
-    return status.nodes.length === 3 && status.nodes.every((node) => node.alive);
-  });
+  const allAlive = ({ nodes }: StatusReport) => nodes.length === 3 && nodes.every((node) => node.alive);
+  const status = await statusWhen(addresses, "all nodes are alive", allAlive);
   expect(status.groups.flatMap((group) => group.replicas.map((replica) => replica.stopped ?? "gone"))).toEqual(
     Array.from({ length: 12 }, () => ""),
   );
@@ -82,6 +81,11 @@ async function livesOn(): Promise<void> {
     expect(await ask(one, "SELECT s0 FROM root.wide.d WHERE time = 2")).toMatchObject({ rows: [[2n, 2]] });
     await one.close();
   }
+}
+
+/** Waits until the cluster runs exactly these queries. */
+async function untilRunning(...statements: readonly string[]): Promise<void> {
+  await expect.poll(async () => (await ask(session, "SHOW QUERIES")).rows.map((row) => row.at(-1))).toEqual(statements);
 }
 
 describe("wide results", () => {
@@ -132,10 +136,10 @@ it("a client that knows only the first encoder gets what it can read", async () 
   ];
   const times = Array.from({ length: 1000 }, (_, i) => i);
   await session.insert(tabletFromArrays({ device: "root.waves.d", times, columns }));
-  const raw = await RawClient.open(addressOf(addresses[0] ?? ""), 4712);
+  const raw = await RawClient.open(addressOf(addresses[0] ?? ""));
   const sizes = [];
   for (const encoderVersion of [0, 2]) {
-    const rows = await raw.execute("SELECT s FROM root.waves.d", { encoderVersion });
+    const rows = await raw.execute("SELECT s FROM root.waves.d", { encoderVersion, consistency: "strong" });
     expect(rows).toHaveLength(1000);
     sizes.push(raw.lastBlockBytes);
   }
@@ -187,7 +191,9 @@ describe("long results", () => {
           if (time !== expected || values[0] !== expected * 3 + 0.25)
             throw new Error(`row ${rows} of ${sql} is ${String(time)}, ${String(values[0])}`);
           rows++;
-          if (rows % 10_000 === 0) await new Promise((done) => setTimeout(done, 5)); // the writer runs in this process too
+          if (rows % 50_000 > 0) continue;
+          const written = next;
+          await eventually("the other client inserts", () => next > written);
         }
         expect(rows).toBe(LONG_ROWS);
         expect(next).toBeGreaterThan(before);
@@ -196,7 +202,8 @@ describe("long results", () => {
       // without a gap.
       const least = next - 100;
       let rows = 0;
-      for await (const { time } of await session.execute("SELECT s FROM root.long.d")) if (time === rows) rows++;
+      for await (const { time } of await session.execute("SELECT s FROM root.long.d", { consistency: "strong" }))
+        if (time === rows) rows++;
       expect(rows).toBeGreaterThanOrEqual(least);
     } finally {
       running = false;
@@ -213,8 +220,8 @@ describe("ends before the end", () => {
     const waiting = new AbortController();
     const answer = session.execute(slow, { signal: waiting.signal }).then((result) => result.toArray());
     const reason = new Error("enough");
-    setTimeout(() => waiting.abort(reason), 100);
-    await expect(answer).rejects.toBe(reason);
+    const abort = untilRunning(slow).then(() => waiting.abort(reason));
+    await Promise.all([expect(answer).rejects.toBe(reason), abort]);
 
     const reading = new AbortController();
     const result = await session.execute("SELECT s FROM root.long.d", { signal: reading.signal });
@@ -229,7 +236,7 @@ describe("ends before the end", () => {
   it("a caller's signal ends the reading of a result that has arrived, too", async () => {
     const reading = new AbortController();
     const result = await session.execute("SELECT s FROM root.long.d LIMIT 10", { signal: reading.signal });
-    await new Promise((done) => setTimeout(done, 100));
+    await untilRunning();
     const reason = new Error("enough");
     reading.abort(reason);
     await expect(result.toArray()).rejects.toBe(reason);
@@ -256,6 +263,7 @@ describe("ends before the end", () => {
   });
 
   it("KILL QUERY ends a query that SHOW QUERY PROCESSLIST shows", async () => {
+    await untilRunning();
     const one = await connect({ addresses: [addresses[0] ?? ""] });
     // More rows than are sent to a client that does not read.
     const [first, second] = ["d0", "d1"].map(
@@ -282,10 +290,8 @@ describe("ends before the end", () => {
     // own time-out can end this.
     const early = session.execute(sql, { timeoutMs: 1 });
     await expect(early.then((result) => result.toArray())).rejects.toMatchObject({ code: "QUERY_TIMEOUT" });
-    // This time limit ends while rows may be on their way, and the node's error comes after them. The client library
-    // waits for it only a second longer than the limit, which may be too short on a busy machine (NET_TIMEOUT). The raw
-    // client waits ten.
-    const raw = await RawClient.open(addressOf(addresses[0] ?? ""), 4711);
+    // This time limit ends while rows may be on their way, and the node's error comes after them.
+    const raw = await RawClient.open(addressOf(addresses[0] ?? ""));
     try {
       await expect(raw.execute(sql, { timeoutMs: 100 })).rejects.toMatchObject({ code: "QUERY_TIMEOUT" });
     } finally {

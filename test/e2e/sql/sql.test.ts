@@ -14,6 +14,9 @@ import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../
  * calculated here from the written rows. The same questions are asked again after all nodes were killed, and after all
  * rows were written to files.
  */
+
+const CLOCK_TOLERANCE_MS = 60_000;
+
 const model = new Model();
 let state: LocalClusterState;
 let sessions: [Session, Session, Session];
@@ -101,7 +104,7 @@ describe("every statement, at every node", () => {
           return result.served;
         };
         // `mid` takes another replica when the leader is busy for a second.
-        if (consistency === "mid") await expect.poll(servedAt, { timeout: 30_000 }).toBe(served);
+        if (consistency === "mid") await expect.poll(servedAt).toBe(served);
         else expect(await servedAt()).toBe(served);
       }
     }
@@ -114,7 +117,8 @@ describe("every statement, at every node", () => {
     await two.execute("INSERT INTO root.present.d(s, time) VALUES (4, now() - 40d), (5, now() + 1h)");
     const { rows } = await ask(three, "SELECT s FROM root.present.d");
     expect(rows.map((row) => row[1])).toEqual([4, 3, 5]);
-    expect(Math.abs(Number(rows[1]?.[0]) - startedMs)).toBeLessThan(60_000);
+    expect(Number(rows[1]?.[0])).toBeGreaterThan(startedMs - CLOCK_TOLERANCE_MS);
+    expect(Number(rows[1]?.[0])).toBeLessThan(Date.now() + CLOCK_TOLERANCE_MS);
     expect((await ask(two, "SELECT LAST s FROM root.present.d WHERE time > now() - 1h")).rows[0]?.[2]).toBe("5.0");
     await three.execute("DELETE FROM root.present.d.s WHERE time <= now() - 30d");
     expect((await ask(one, "SELECT s FROM root.present.d WHERE time < now()")).rows.map((row) => row[1])).toEqual([3]);
@@ -123,13 +127,13 @@ describe("every statement, at every node", () => {
 
   it("reads no point of a storage group that is older than its time to live, and forgets it in the end", async () => {
     const [one, two] = sessions;
-    await one.execute("INSERT INTO root.short.d(time, s) VALUES (now() - 2h, 1), (now() - 5m, 2), (now(), 3)");
+    await one.execute("INSERT INTO root.short.d(time, s) VALUES (now() - 2h, 1), (now() - 30m, 2), (now(), 3)");
     await one.execute("SET TTL TO root.short 3600000");
     const values = async (sql: string) => (await ask(two, sql)).rows.map((row) => row.at(-1));
     expect((await ask(two, "SHOW TTL ON root.short")).rows).toEqual([["root.short", 3_600_000n]]);
     expect(await values("SELECT s FROM root.short.d")).toEqual([2, 3]);
     expect(await values("SELECT count(s) FROM root.short.d")).toEqual([2n]);
-    await two.execute("SET TTL TO root.short 60000");
+    await two.execute("SET TTL TO root.short 900000");
     expect(await values("SELECT sum(s) FROM root.short.d")).toEqual([3]);
     await one.execute("UNSET TTL TO root.short");
     // By now, node two has learnt of the change.

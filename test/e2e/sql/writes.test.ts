@@ -4,6 +4,7 @@ import { RingtideError } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /*
  * Statements and tablets must write exactly what was meant, or be refused. Runs on a cluster of three nodes, and on one
@@ -12,23 +13,24 @@ import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cl
 const PRECISIONS = ["ms", "us", "ns"] as const;
 type Precision = (typeof PRECISIONS)[number];
 
-const states: LocalClusterState[] = [];
+const ownClusters: LocalClusterState[] = [];
 const sessions = new Map<Precision, readonly Session[]>();
 
 beforeAll(async () => {
   for (const precision of PRECISIONS) {
-    const nodes = precision === "ms" ? 3 : 1;
-    const state = await startTestCluster({ nodes, flags: { timestamp_precision: precision } });
-    states.push(state);
+    const isDefault = precision === "ms";
+    const flags = { timestamp_precision: precision };
+    const state = isDefault ? await sharedCluster() : await startTestCluster({ nodes: 1, flags });
+    if (!isDefault) ownClusters.push(state);
     const opened = await Promise.all(rpcAddresses(state).map((address) => connect({ addresses: [address] })));
     sessions.set(precision, opened);
     await haveNewestVersion(opened);
   }
-}, 120_000);
+});
 
 afterAll(async () => {
   for (const session of [...sessions.values()].flat()) await session.close();
-  for (const state of states) await endTestCluster(state);
+  for (const state of ownClusters) await endTestCluster(state);
 });
 
 /**

@@ -14,14 +14,14 @@ import {
   OpenSessionRequest,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { openBlock, type Value, valueAt } from "@ringtide/tsfile";
 
-const TIMEOUT_MS = 10_000;
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
 /** Connects to any port of a node. */
 export function dial(address: Address, service: string, metadata: Readonly<Record<string, string>> = {}): Connection {
-  return net.connect(address, { service, metadata, maxMessageBytes: 16 << 20, connectTimeoutMs: TIMEOUT_MS });
+  return net.connect(address, { service, metadata, maxMessageBytes: 16 << 20, connectTimeoutMs: HANG_LIMIT_MS });
 }
 
 /** Runs `work` with a connection, and closes the connection afterwards. */
@@ -37,7 +37,7 @@ export async function withConnection<T>(connection: Connection, work: (connectio
 export function exchange(connection: Connection, method: string, message: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const stream = connection.duplex(method);
-    const timer = setTimeout(() => reject(new Error(`no answer to ${method}`)), TIMEOUT_MS);
+    const timer = setTimeout(() => reject(new Error(`no answer to ${method}`)), HANG_LIMIT_MS);
     stream.onMessage((answer) => {
       clearTimeout(timer);
       resolve(answer);
@@ -54,13 +54,13 @@ export function exchange(connection: Connection, method: string, message: Uint8A
 /** Reads all messages of a server stream. */
 export async function collect(connection: Connection, method: string, request: Uint8Array): Promise<Uint8Array[]> {
   const messages: Uint8Array[] = [];
-  for await (const message of connection.serverStream(method, request, { timeoutMs: TIMEOUT_MS }))
+  for await (const message of connection.serverStream(method, request, { timeoutMs: HANG_LIMIT_MS }))
     messages.push(message);
   return messages;
 }
 
 export function call(connection: Connection, method: string, request: Uint8Array): Promise<Uint8Array> {
-  return connection.unary(method, request, { timeoutMs: TIMEOUT_MS });
+  return connection.unary(method, request, { timeoutMs: HANG_LIMIT_MS });
 }
 
 /** An error in the answer to an Insert or Execute call, with its code. */
@@ -70,6 +70,13 @@ export class Refused extends Error {
     super(message);
     this.code = code;
   }
+}
+
+let lastSession = 0;
+
+/** A node takes a write for a repeat if it knows its session and number, so no two tests may share a session. */
+export function newSessionId(): number {
+  return ++lastSession;
 }
 
 /** The values of a row. The time comes first if there is one. */
@@ -89,7 +96,7 @@ export class RawClient {
     this.#connection = dial(address, CLIENT_SERVICE);
   }
 
-  static async open(address: Address, session: number): Promise<RawClient> {
+  static async open(address: Address, session = newSessionId()): Promise<RawClient> {
     const client = new RawClient(address, session);
     const request = encodeMessage(OpenSessionRequest, { session, protocolMin: 1, protocolMax: 1 });
     await call(client.#connection, "OpenSession", request);

@@ -1,5 +1,6 @@
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 
 /** The first bytes of any HTTP/2 connection, and an empty SETTINGS frame. */
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
@@ -8,7 +9,7 @@ const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
 const HALF_FRAME = Buffer.from([0, 0, 200, 0, 0, 0, 0, 0, 1, 1, 2, 3]);
 
 /** Sends the bytes, and closes this side if `end` is set. Resolves when the node has closed the connection. */
-export function sendRaw(port: number, bytes: Uint8Array, end: boolean, limitMs = 40_000): Promise<void> {
+export function sendRaw(port: number, bytes: Uint8Array, end: boolean): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, "127.0.0.1", () => {
       socket.write(bytes);
@@ -16,8 +17,8 @@ export function sendRaw(port: number, bytes: Uint8Array, end: boolean, limitMs =
     });
     const timer = setTimeout(() => {
       socket.destroy();
-      reject(new Error(`port ${port} kept the connection open for ${limitMs} ms`));
-    }, limitMs);
+      reject(new Error(`port ${port} kept the connection open for ${HANG_LIMIT_MS} ms`));
+    }, HANG_LIMIT_MS);
     socket.on("error", (error: NodeJS.ErrnoException) => {
       if (error.code !== "ECONNRESET" && error.code !== "EPIPE") reject(error);
     });
@@ -80,7 +81,7 @@ export function sendMessage(port: number, path: string, bytes: Uint8Array, isCut
     const session = connectHttp2(`http://127.0.0.1:${port}`, { createConnection: () => socket });
     const headers = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
     const request = session.request(headers);
-    const timer = setTimeout(() => reject(new Error(`port ${port} did not answer`)), 10_000);
+    const timer = setTimeout(() => reject(new Error(`port ${port} did not answer`)), HANG_LIMIT_MS);
     // The node may end the call before it has received the whole body.
     session.on("error", () => undefined);
     request.on("error", () => undefined);
@@ -90,7 +91,11 @@ export function sendMessage(port: number, path: string, bytes: Uint8Array, isCut
       session.destroy();
       resolve();
     });
-    if (!isCut) request.end(bytes);
-    else request.write(bytes, () => setTimeout(() => socket.destroy(), 50));
+    // The answer to the ping shows that the node has read the bytes. A reset before that would discard them.
+    const cut = () => {
+      if (!session.destroyed) session.ping(() => socket.destroy());
+    };
+    if (isCut) request.write(bytes, cut);
+    else request.end(bytes);
   });
 }

@@ -133,7 +133,7 @@ export const SQL_CASES: readonly OnlineCase[] = [
     entries: 2,
     send: async (target) => {
       const sql = "insert into root.ok.d(timestamp,s) values(2,0.5)";
-      const client = await RawClient.open(target.address(2, "client"), target.client(2).session + 1);
+      const client = await RawClient.open(target.address(2, "client"));
       await client.execute(sql, { sequence: 1000, acknowledged: 999 });
       await client.execute(sql, { sequence: 5, acknowledged: 4, retry: true }).finally(() => client.close());
     },

@@ -1,7 +1,9 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import type { ErrorCode } from "@ringtide/common";
-import { PROJECT, type StartResult, startNode, temporaryDirectory } from "./starts.ts";
+import { freePorts } from "@ringtide/testkit/testing";
+import { PROJECT } from "../scripts.ts";
+import { type StartResult, startNode, temporaryDirectory } from "./starts.ts";
 import { MAX_WRITE_BYTES, type Target } from "./target.ts";
 
 /** A start that a node must refuse. */
@@ -21,12 +23,12 @@ interface Place {
   readonly ports: readonly [meta: number, data: number, client: number];
 }
 
-/** Different for each start. The ports lie below those of test clusters and below the default of http_port. */
-let nextPort = 12_000 + (process.pid % 550) * 10;
+/** The ports of a node: meta, data and client, each with the one after it. */
+const NODE_PORTS = 6;
 
-function newPlace(): Place {
-  const at = nextPort;
-  nextPort += 6;
+/** Reserves the ports of two nodes: some cases name a second one that does not run. */
+async function newPlace(): Promise<Place> {
+  const at = await freePorts(2 * NODE_PORTS);
   return { home: temporaryDirectory(), ports: [at, at + 2, at + 4] };
 }
 
@@ -53,8 +55,8 @@ function flag(name: string, code: ErrorCode, says: RegExp, changes: (place: Plac
     name,
     code,
     says,
-    start: () => {
-      const place = newPlace();
+    start: async () => {
+      const place = await newPlace();
       return run(flagsOf(place, changes(place)));
     },
   };
@@ -72,8 +74,8 @@ function add(
     name: `add-node: ${name}`,
     code,
     says,
-    start: (target) => {
-      const place = newPlace();
+    start: async (target) => {
+      const place = await newPlace();
       const flags = { raft_log_buffer_size: String(MAX_WRITE_BYTES), seed_nodes: seedOf(target, 1) };
       return run(flagsOf(place, { ...flags, ...changes(place, target) }), ["add", ...replace]);
     },
@@ -98,8 +100,8 @@ function file(
     name,
     code,
     says,
-    start: () => {
-      const place = newPlace();
+    start: async () => {
+      const place = await newPlace();
       const conf = `${place.home}/conf`;
       cpSync(`${PROJECT}/conf`, conf, { recursive: true });
       writeFileSync(`${conf}/${fileName}`, change(readFileSync(`${conf}/${fileName}`, "utf8")));
@@ -120,8 +122,8 @@ function identity(
     name,
     code,
     says,
-    start: (target) => {
-      const place = newPlace();
+    start: async (target) => {
+      const place = await newPlace();
       mkdirSync(`${place.home}/data`);
       writeFileSync(`${place.home}/data/identity.json`, text(target));
       return run(flagsOf(place, changes));
@@ -184,7 +186,7 @@ export const START_CASES: readonly StartCase[] = [
     seed_nodes: `${seed(place)},${seed(place, "127.0.0.1", 1)}`,
   })),
   flag("a node that is not among the seeds", "CONFIG_CONFLICT", /not among seed_nodes/, (place) => ({
-    seed_nodes: seed(place, "127.0.0.1", 1000),
+    seed_nodes: seed(place, "127.0.0.1", NODE_PORTS),
   })),
   flag("fewer seeds than a quorum", "CONFIG_CONFLICT", /fewer than the quorum 2/, () => ({ default_replica_num: "3" })),
   flag("loopback mixed with real addresses", "CONFIG_CONFLICT", /loopback/, (place) => ({
@@ -203,7 +205,7 @@ export const START_CASES: readonly StartCase[] = [
     name: "a data directory that a running node uses",
     code: "DATA_DIR_IN_USE",
     says: /node-1\/data/,
-    start: (target) => run(flagsOf(newPlace(), { data_dirs: target.node(1).dataDirectory })),
+    start: async (target) => run(flagsOf(await newPlace(), { data_dirs: target.node(1).dataDirectory })),
   },
   identity(
     "a data directory of another cluster",
@@ -242,7 +244,9 @@ export const START_CASES: readonly StartCase[] = [
       return {};
     },
   ),
-  add("a seed that nobody can reach", "NET_UNREACHABLE", /127\.0\.0\.1:\d+/, () => ({ seed_nodes: seed(newPlace()) })),
+  add("a seed that nobody can reach", "NET_UNREACHABLE", /127\.0\.0\.1:\d+/, (place) => ({
+    seed_nodes: seed(place, "127.0.0.1", NODE_PORTS),
+  })),
   add("no seed but itself", "CONFIG_CONFLICT", /seed_nodes names no other node/, (place) => ({
     seed_nodes: seed(place),
   })),
@@ -256,8 +260,8 @@ export const START_CASES: readonly StartCase[] = [
     name: "an empty node among the seeds of a formed cluster",
     code: "CONFIG_MISMATCH",
     says: /seed_nodes must agree/,
-    start: (target) => {
-      const place = newPlace();
+    start: async (target) => {
+      const place = await newPlace();
       const [meta, data, rpc] = [1, 2, 3].map((node) => target.address(node, "meta").port) as [number, number, number];
       const others = [meta, data, rpc].map((port) => `127.0.0.1:${port}:${port + 2}:${port + 4}`);
       const flags = { default_replica_num: "3", raft_log_buffer_size: String(MAX_WRITE_BYTES) };
@@ -283,7 +287,7 @@ function occupied(name: string, pair: 0 | 1 | 2, by: 0 | 1, first: readonly stri
     code: "ADDRESS_IN_USE",
     says: /127\.0\.0\.1:\d+ is in use by another program/,
     start: async () => {
-      const place = newPlace();
+      const place = await newPlace();
       const server = createServer();
       await new Promise<void>((done, reject) => {
         server.once("error", reject);

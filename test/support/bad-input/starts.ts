@@ -1,12 +1,11 @@
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { PROJECT } from "../scripts.ts";
 
-export const PROJECT = resolve(fileURLToPath(import.meta.url), "../../../..");
 const MAIN = join(PROJECT, "packages/server/src/main.ts");
-const LIMIT_MS = 30_000;
 
 /**
  * How the start of a node ended. `exit` is undefined when the node was still running at the time limit and was ended.
@@ -36,20 +35,11 @@ export function startNode(args: readonly string[]): Promise<StartResult> {
     child.stderr.on("data", (chunk: Buffer) => {
       stderr += chunk.toString();
     });
-    const timer = setTimeout(() => child.kill("SIGKILL"), LIMIT_MS);
+    const timer = setTimeout(() => child.kill("SIGKILL"), HANG_LIMIT_MS);
     child.on("error", reject);
     child.on("close", (exit) => {
       clearTimeout(timer);
       done({ exit: exit ?? undefined, stderr });
     });
   });
-}
-
-/** Runs the tasks, at most `width` at a time. */
-export async function inParallel(width: number, tasks: readonly (() => Promise<void>)[]): Promise<void> {
-  const queue = [...tasks];
-  const worker = async () => {
-    for (let task = queue.shift(); task !== undefined; task = queue.shift()) await task();
-  };
-  await Promise.all(Array.from({ length: width }, worker));
 }

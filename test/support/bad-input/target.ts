@@ -3,7 +3,7 @@ import { addressOf, type LocalClusterState, type LocalNode } from "@ringtide/cli
 import { fetchStatus, type StatusReport } from "@ringtide/client";
 import { type Address, dataGroup, groupName } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
-import { RawClient } from "./raw-client.ts";
+import { newSessionId, RawClient } from "./raw-client.ts";
 
 /** Number of connections that a door accepts in this test. */
 export const MAX_CONNECTIONS = 20;
@@ -33,7 +33,7 @@ export class Target {
 
   static async open(state: LocalClusterState): Promise<Target> {
     const { cluster } = await fetchStatus(addressOf(state.nodes[0]?.rpc ?? ""));
-    const session = Math.floor(Math.random() * 1e15) + 1;
+    const session = newSessionId();
     const clients = await Promise.all(state.nodes.map((node) => RawClient.open(addressOf(node.rpc), session)));
     return new Target(state, clients, cluster.uuid);
   }
