@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, rmSync } from "node:fs";
 import { afterAll, expect, it } from "vitest";
+import { skipOrFail } from "../robustness/support/capabilities.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../support/scripts.ts";
 
 const directory = temporaryDirectory();
@@ -14,7 +15,7 @@ const isClosed =
   (spawnSync("mount", ["--bind", closed, closed]).status === 0 &&
     spawnSync("mount", ["-o", "remount,bind,ro", closed]).status === 0);
 if (!isClosed)
-  console.warn("SKIPPED: directories that cannot be written. Root may write all, and mounting is not allowed here.");
+  skipOrFail("directories that cannot be written", "root can write everywhere, and mounting is not allowed here");
 
 afterAll(() => {
   if (isRoot && isClosed) spawnSync("umount", ["-l", closed]);

@@ -1,6 +1,6 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { type CopyReport, connect, operate, type Session, type SyncReport, tabletFromArrays } from "@ringtide/client";
-import { eventually, isFull } from "@ringtide/testkit/testing";
+import { eventually, isFull, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { canTest } from "../robustness/support/capabilities.ts";
 import { SmallDisk } from "../robustness/support/small-disk.ts";
@@ -32,6 +32,8 @@ const FLAGS = {
 
 /** The disk has to be full by what the edge writes, which takes minutes. */
 const isPossible = isFull && canTest("an edge whose disk fills up while it cannot send", "mounts");
+
+const random = new SeededRandom(SEED);
 
 let disk: SmallDisk;
 let edge: LocalClusterState;
@@ -68,7 +70,7 @@ async function writeSince(since: number): Promise<number> {
   const times = Array.from({ length: now - since }, (_, i) => since + i);
   for (const device of DEVICES) {
     const columns = Array.from({ length: COLUMNS }, (_, c) => {
-      return { name: `s${c}`, type: "DOUBLE" as const, values: times.map(() => Math.random()) };
+      return { name: `s${c}`, type: "DOUBLE" as const, values: times.map(() => random.unit()) };
     });
     await from.insert(tabletFromArrays({ device, times, columns }));
   }

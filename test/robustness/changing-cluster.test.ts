@@ -1,4 +1,4 @@
-import { isFull } from "@ringtide/testkit/testing";
+import { isFull, SEED } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { CASES, type CaseName, changeWithKill } from "./changing-cluster.ts";
 
@@ -12,10 +12,8 @@ it.each(isFull ? ALL : SHORT)(
     timeout: 600_000,
   },
   async (name) => {
-    const seed = 1 + Math.floor(Math.random() * 1e6);
-    console.log(`seed ${seed}`);
-    const { problems, ...result } = await changeWithKill(name, seed);
+    const { problems, ...result } = await changeWithKill(name, SEED);
     console.log(JSON.stringify(result));
-    expect(problems).toEqual([]);
+    expect(problems, `SEED=${SEED}`).toEqual([]);
   },
 );

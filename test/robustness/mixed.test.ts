@@ -1,4 +1,5 @@
 import type { Operation } from "@ringtide/testkit";
+import { SEED } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { FAULT_NAMES } from "./support/faults.ts";
 import { mixedRun } from "./support/mixed-run.ts";
@@ -7,18 +8,16 @@ import { SHORT_ELECTIONS } from "./support/settings.ts";
 const RUN_MS = 10_000;
 
 it("keeps its promises while nodes die, stand still and lose each other", async () => {
-  const seed = 1 + Math.floor(Math.random() * 1e6);
-  console.log(`seed ${seed}`);
   const kept: (readonly Operation[])[] = [];
   const result = await mixedRun({
     runMs: RUN_MS,
-    seed,
+    seed: SEED,
     consistency: "strong", // so that the history of the clients is checked too
     faults: FAULT_NAMES,
     settings: SHORT_ELECTIONS,
     onHistory: (operations) => kept.push(operations),
   });
-  expect(result.problems).toEqual([]);
+  expect(result.problems, `SEED=${SEED}`).toEqual([]);
   expect(result.operations.length).toBeGreaterThan(50);
   expect(kept).toEqual([result.operations]);
   const clientsOf = new Map<string, Set<number>>();

@@ -1,13 +1,13 @@
 import { addNode, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { amount, eventually } from "@ringtide/testkit/testing";
 import { type Value, valuesIn } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { pauseBriefly, Writer } from "../../support/writers.ts";
 
 /** How many nodes join, and leave again. */
-const JOINING = process.env["TESTS"] === "full" ? 2 : 1;
+const JOINING = amount(1, 2);
 const WRITERS = 6;
 const STILL_DEVICES = 50;
 const STILL_ROWS = 100;

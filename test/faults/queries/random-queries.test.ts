@@ -1,13 +1,12 @@
 import { killNode, type LocalClusterState, startCluster } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
-import { amount, isFull } from "@ringtide/testkit/testing";
+import { amount, SEED } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { askNodes, askRound, type Round } from "../../support/ask-nodes.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
-/** SQL_TEST_SEED sets another run, or with SQL_TEST_QUESTIONS=100 a round of one. Without it, each full run is new. */
-const SEED = Number(process.env["SQL_TEST_SEED"] ?? (isFull ? Date.now() % 1_000_000 : 1));
+/** To replay one round, set SEED to its seed and SQL_TEST_QUESTIONS=100. */
 const QUESTIONS = Number(process.env["SQL_TEST_QUESTIONS"] ?? amount(2000, 10_000));
 
 let state: LocalClusterState;
@@ -40,7 +39,7 @@ it("three nodes answer random queries as a plain evaluation of each row does", {
 }, async () => {
   const outcomes = await askNodes(rpcAddresses(state), SEED, QUESTIONS);
   last = outcomes.last;
-  console.log(`SQL_TEST_SEED=${SEED}: ${QUESTIONS} questions, ${outcomes.undecided} of them not judged`);
+  console.log(`SEED=${SEED}: ${QUESTIONS} questions, ${outcomes.undecided} of them not judged`);
   expect(outcomes.undecided).toBeLessThanOrEqual(QUESTIONS / 100);
 });
 

@@ -1,14 +1,11 @@
 import { addNode, addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type GroupsReport, operate, type Session } from "@ringtide/client";
-import { SeededRandom } from "@ringtide/testkit";
-import { amount, eventually, isFull } from "@ringtide/testkit/testing";
+import { amount, eventually, isFull, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { COLUMNS, SyncWriter } from "../../robustness/support/sync-writer.ts";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { LINK_ADDRESS, Sites, TARGET } from "../../support/sites.ts";
 
-/** SYNC_SEED sets another run. */
-const SEED = Number(process.env["SYNC_SEED"] ?? 1);
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.line${i % 3}.d${i}`);
 /** Of each device, before the link goes away. Then as many come again. */
 const ROWS = amount(20_000, 150_000);
@@ -90,7 +87,7 @@ async function rowsOf(session: Session, path: string) {
   return rows.map(({ time, values }) => [time, ...values]);
 }
 
-it(`sends each row once, whatever the edge does while the link is away (SYNC_SEED=${SEED})`, async () => {
+it(`sends each row once, whatever the edge does while the link is away (SEED=${SEED})`, async () => {
   const random = new SeededRandom(SEED);
   const writers = await Promise.all(
     DEVICES.map((device) => SyncWriter.open(device, rpcAddresses(edge), random.fork())),

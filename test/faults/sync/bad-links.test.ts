@@ -1,6 +1,6 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { ChunkWitness } from "../../support/chunk-witness.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
@@ -28,12 +28,14 @@ afterAll(async () => {
 /** Rows of a block. A link has to carry at least one between two breaks. */
 const BLOCK_ROWS = 4000;
 
+const random = new SeededRandom(SEED);
+
 /** Writes rows that take about 8 bytes each, however they are compressed. */
 async function write(device: string, rows: number): Promise<void> {
   const step = BLOCK_ROWS;
   for (let at = 0; at < rows; at += step) {
     const times = Array.from({ length: step }, (_, i) => at + i);
-    const values = times.map(() => Math.random() * 1e9);
+    const values = times.map(() => random.unit() * 1e9);
     await from.insert(tabletFromArrays({ device, times, columns: [{ name: "s", type: "DOUBLE", values }] }));
   }
 }

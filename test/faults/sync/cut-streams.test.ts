@@ -1,14 +1,11 @@
 import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import type { ImportItem } from "@ringtide/engine";
-import { SeededRandom } from "@ringtide/testkit";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
 
-/** SYNC_SEED sets another run. */
-const SEED = Number(process.env["SYNC_SEED"] ?? 1);
 const RANGES = amount(25, 400);
 const DEVICES = Array.from({ length: 8 }, (_, i) => `root.cut.d${i}`);
 const SERIES = ["a", "b"];
@@ -149,7 +146,7 @@ async function pointsThere(): Promise<Points> {
   return points;
 }
 
-it(`has every row once, however often senders are cut off and repeat (SYNC_SEED=${SEED})`, async () => {
+it(`has every row once, however often senders are cut off and repeat (SEED=${SEED})`, async () => {
   const expected: Points = new Map();
   let done: Sending["done"] = null;
   let killed: Promise<unknown> = Promise.resolve();

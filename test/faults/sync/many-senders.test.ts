@@ -1,8 +1,7 @@
 import { readFileSync } from "node:fs";
 import { addressOf, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { encodeItems } from "@ringtide/engine";
-import { SeededRandom } from "@ringtide/testkit";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, letTimePass, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { chunkOf, greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
@@ -27,7 +26,7 @@ function mostMemoryMib(): number {
 }
 
 /** Chunks of 32 KiB that cannot be compressed. All senders have the same: making them is not what is tried. */
-const random = new SeededRandom(1);
+const random = new SeededRandom(SEED);
 const CONTENT = Array.from({ length: CHUNKS }, (_, i) => {
   const times = Array.from({ length: ROWS }, (_, row) => BigInt(i * ROWS + row));
   const column = () => ["DOUBLE", times.map(() => random.unit())] as const;
@@ -72,7 +71,7 @@ async function sendAll(feed: number): Promise<Served> {
     } catch (error) {
       expect(error).toMatchObject({ code: expect.stringMatching(/^NET_|^OVERLOADED$/) as string });
       repeats++;
-      await new Promise((resolve) => setTimeout(resolve, 1000 * attempt * Math.random()));
+      await letTimePass(random.below(1000 * attempt));
     } finally {
       connection.close();
     }

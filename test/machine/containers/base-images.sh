@@ -2,7 +2,7 @@
 # Makes stand-ins for the two public images that the Dockerfile starts from, for a machine that reaches Debian's packages
 # and npm's, but no image registry. Needs root, debootstrap, npm and a Docker engine.
 set -eu
-project="$(dirname "$(dirname "$(dirname "$(readlink -f "$0")")")")"
+project="$(readlink -f "$(dirname "$(readlink -f "$0")")/../../..")"
 directory="$(mktemp -d)"
 trap 'rm -rf "$directory"' EXIT
 

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { canTest } from "../../robustness/support/capabilities.ts";
+import { canTest, skipOrFail } from "../../robustness/support/capabilities.ts";
 
 /** Everything that the test sets up and starts disappears with these namespaces. */
 const IN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"];
@@ -16,6 +16,7 @@ it.runIf(canTest("docs/deployment.md, followed on three machines", "namespaces")
     const { stdout } = await promisify(execFile)("unshare", [...IN_NAMESPACES, ...program]);
     console.log(stdout);
     expect(stdout).toContain("rows at the end: 5");
+    for (const [, reason = ""] of stdout.matchAll(/SKIPPED: (.*)/g)) skipOrFail("a step of docs/deployment.md", reason);
   },
   MOST_MS,
 );

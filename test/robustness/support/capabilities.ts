@@ -37,14 +37,15 @@ function lacks(capability: Capability): string | undefined {
   return undefined;
 }
 
-/**
- * True when the machine has the capability. Otherwise prints that the caller's tests are skipped, or fails if nothing
- * may be skipped (`ROBUSTNESS_MACHINE=required npm run test:machine`).
- */
-export function canTest(what: string, capability: Capability): boolean {
-  const reason = lacks(capability);
-  if (reason === undefined) return true;
+/** Reports that a test is skipped because the machine lacks something. With ROBUSTNESS_MACHINE=required it throws instead. */
+export function skipOrFail(what: string, reason: string): void {
   if (process.env["ROBUSTNESS_MACHINE"] === "required") throw new Error(`cannot test ${what}: ${reason}`);
   console.warn(`SKIPPED: ${what}; ${reason}`);
-  return false;
+}
+
+/** True when the machine has the capability. Otherwise calls `skipOrFail`. */
+export function canTest(what: string, capability: Capability): boolean {
+  const reason = lacks(capability);
+  if (reason !== undefined) skipOrFail(what, reason);
+  return reason === undefined;
 }

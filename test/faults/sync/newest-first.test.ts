@@ -1,5 +1,6 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, type SyncReport, tabletFromArrays } from "@ringtide/client";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Link } from "../../support/link.ts";
@@ -25,10 +26,12 @@ const DEVICES = Array.from({ length: 100 }, (_, i) => `root.line.d${i}`);
 const ROWS = 1000;
 const PERIOD_SECONDS = 8;
 
+const random = new SeededRandom(SEED);
+
 /** Rows that take about 8 bytes each, however they are compressed. */
 function backlogOf(device: string) {
   const times = Array.from({ length: ROWS }, (_, i) => i);
-  const values = times.map(() => Math.random() * 1e9);
+  const values = times.map(() => random.unit() * 1e9);
   return tabletFromArrays({ device, times, columns: [{ name: "s", type: "DOUBLE", values }] });
 }
 

@@ -4,9 +4,9 @@ import { checkStart, VERSION } from "@ringtide/common";
 import { readConfigFiles } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
+import { find, portOf, resourcesOf } from "../../machine/kubernetes/resources.ts";
+import { MANIFESTS, VERSIONS } from "../../machine/kubernetes/tools.ts";
 import { PROJECT, temporaryDirectory } from "../../support/scripts.ts";
-import { find, portOf, resourcesOf } from "./resources.ts";
-import { MANIFESTS, VERSIONS } from "./tools.ts";
 
 /* That the manifests fit the product and each other. Needs no tool. */
 
