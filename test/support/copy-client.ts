@@ -14,7 +14,7 @@ import {
   type OwnerDoor,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
@@ -30,11 +30,11 @@ export async function askToCopy<T>(
     service: CLIENT_SERVICE,
     metadata: { "ringtide-user": "root", "ringtide-password": read("owner-key"), ...as },
     maxMessageBytes: 1024 * 1024,
-    connectTimeoutMs: 5000,
+    connectTimeoutMs: HANG_LIMIT_MS,
   });
   try {
     const request = encodeMessage(OperateRequest, { json: JSON.stringify(command) });
-    const answer = await connection.unary("Copy", request, { timeoutMs: 30_000 });
+    const answer = await connection.unary("Copy", request, { timeoutMs: HANG_LIMIT_MS });
     return JSON.parse(decodeMessage(JsonResponse, answer, command.do).json) as T;
   } finally {
     connection.close();

@@ -24,6 +24,7 @@ import {
   SyncWelcome,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { type Column, columnFromValues, DataType, encodeBlock, timesFromBigints, type Value } from "@ringtide/tsfile";
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
@@ -41,18 +42,20 @@ export function syncConnection(address: Address, user = "root", password = "root
     service,
     metadata: { "ringtide-user": encodeURIComponent(user), "ringtide-password": encodeURIComponent(password) },
     maxMessageBytes: 32 * 1024 * 1024,
-    connectTimeoutMs: 60_000,
+    connectTimeoutMs: HANG_LIMIT_MS,
   });
 }
 
 export async function greet(connection: Connection, greeting: Init<SyncGreeting> = {}): Promise<SyncWelcome> {
   const request = encodeMessage(SyncGreeting, { ...EDGE, ...greeting });
-  return decodeMessage(SyncWelcome, await connection.unary("Greet", request, { timeoutMs: 60_000 }), "welcome");
+  return decodeMessage(SyncWelcome, await connection.unary("Greet", request, { timeoutMs: HANG_LIMIT_MS }), "welcome");
 }
 
 export async function sumsOf(connection: Connection, request: Init<SyncSumsRequest>): Promise<readonly SyncSums[]> {
   const sums: SyncSums[] = [];
-  const answers = connection.serverStream("Sums", encodeMessage(SyncSumsRequest, request), { timeoutMs: 60_000 });
+  const answers = connection.serverStream("Sums", encodeMessage(SyncSumsRequest, request), {
+    timeoutMs: HANG_LIMIT_MS,
+  });
   for await (const answer of answers) sums.push(decodeMessage(SyncSums, answer, "sums"));
   return sums;
 }

@@ -1,11 +1,11 @@
 import { type ConnectOptions, connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { isFull } from "@ringtide/testkit/testing";
+import { isFull, letTimePass } from "@ringtide/testkit/testing";
 
 const PAUSE_MS = 20;
 
 /** Between the requests of a client. Without it, a few of them take all processors from the elections that tests wait for. */
 export async function pauseBriefly(): Promise<void> {
-  if (!isFull) await new Promise((done) => setTimeout(done, PAUSE_MS));
+  if (!isFull) await letTimePass(PAUSE_MS);
 }
 
 /** A writer that sends tablets to its own device, one after the other, and remembers every acknowledged row. */

@@ -2,25 +2,29 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, fetchStatus, operate, type Session, tabletFromArrays } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { hasCode } from "@ringtide/common";
+import { checksSpeed, eventually, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
 /** How a cluster comes from no passwords to passwords, and what happens to those who are logged in. */
+
+/** How long a change of users may take to reach the other nodes. The manual says "at once". */
+const AT_ONCE = { limitMs: checksSpeed ? 5000 : undefined };
 
 let state: LocalClusterState | undefined;
 const addresses = () => (state === undefined ? [] : rpcAddresses(state));
 const sessions: Session[] = [];
 
 async function as(user: string, password: string, node = 0): Promise<Session> {
-  const session = await connect({ addresses: [addresses()[node] ?? ""], user, password, retryTimeoutMs: 5000 });
+  const session = await connect({ addresses: [addresses()[node] ?? ""], user, password });
   sessions.push(session);
   return session;
 }
 
 beforeAll(async () => {
-  state = await startTestCluster();
+  state = await startTestCluster({ flags: { consistency_level: "strong" } });
 });
 
 afterAll(async () => {
@@ -34,6 +38,8 @@ it("an open cluster takes all callers, and each node knows a new user at once", 
   await nobody.execute("CREATE USER \"O'Brien\" 'p\"w\\'1'");
   await nobody.execute("CREATE USER 张伟 '密码密码'");
   await nobody.execute("GRANT USER 张伟 PRIVILEGES READ_TIMESERIES, INSERT_TIMESERIES ON root.open.**");
+  // A node waits only a second for the leader before it relies on its own list of users.
+  if (!checksSpeed) await caughtUp(addresses());
   for (const node of [1, 2]) {
     const reader = await as("张伟", "密码密码", node);
     expect(await (await reader.execute("SELECT s FROM root.open.d")).toArray()).toHaveLength(1);
@@ -46,10 +52,11 @@ it("an open cluster takes all callers, and each node knows a new user at once", 
 
 /** More than fits on the way to a client that does not read. */
 async function writeMuch(session: Session): Promise<void> {
+  const random = new SeededRandom(SEED);
   const rows = 20_000;
   for (let part = 0; part < 60; part++) {
     const times = BigInt64Array.from({ length: rows }, (_, i) => BigInt(part * rows + i));
-    const values = Float64Array.from({ length: rows }, () => Math.random());
+    const values = Float64Array.from({ length: rows }, () => random.unit());
     await session.insert(
       tabletFromArrays({ device: "root.open.much", times, columns: [{ name: "s", type: "DOUBLE", values }] }),
     );
@@ -66,6 +73,8 @@ it("a query ends when its user may no longer read, and a dropped user is out at 
   const batches = result.batches();
   await batches.next();
   await root.execute("REVOKE USER reader PRIVILEGES READ_TIMESERIES ON root.open");
+  // Otherwise the query could finish before its node has applied the REVOKE.
+  await caughtUp(addresses());
   const readOn = async () => {
     while (!(await batches.next()).done);
   };
@@ -80,7 +89,7 @@ it("a query ends when its user may no longer read, and a dropped user is out at 
       );
       return code === "UNAUTHENTICATED";
     },
-    { limitMs: 5000 },
+    AT_ONCE,
   );
 });
 
@@ -94,9 +103,9 @@ it("the password of root closes all doors of all nodes", async () => {
     "every node has heard of it",
     async () => {
       const answers = await Promise.allSettled(addresses().map((address) => fetchStatus(addressOf(address))));
-      return answers.every(({ status }) => status === "rejected");
+      return answers.every((answer) => answer.status === "rejected" && hasCode(answer.reason, "UNAUTHENTICATED"));
     },
-    { limitMs: 5000 },
+    AT_ONCE,
   );
   await expect(nobody.execute("SHOW VERSION")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   await app.execute("INSERT INTO root.open.d(time, s) VALUES (2, 2)");
@@ -117,6 +126,9 @@ it("who owns the data directory sets a lost password anew", async () => {
   const key = readFileSync(join(node?.dataDirectory ?? "", "owner-key"), "utf8").trim();
   const owner = await as("root", key, 2);
   await owner.execute("ALTER USER root SET PASSWORD 'found again'");
+  await expect
+    .poll(() => fetchStatus(addressOf(addresses()[0] ?? ""), { user: "root", password: "found again" }))
+    .toBeDefined();
   await (await as("root", "found again", 0)).execute("SHOW STORAGE GROUP");
 });
 
@@ -130,7 +142,7 @@ it("the log has a line for each event, whatever its texts contain, and never a p
   }
   await root.execute("DELETE FROM root.open.d.s WHERE time < 2 -- \u001b[31m");
   const log = () => readFileSync(state?.nodes[0]?.logFile ?? "", "utf8");
-  await eventually("the lines are written", async () => log().includes("audit: deletes"), { limitMs: 5000 });
+  await eventually("the lines are written", async () => log().includes("audit: deletes"));
   const lines = log()
     .split("\n")
     .filter((line) => line.startsWith("{"))

@@ -1,4 +1,5 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { freePort } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type GuardedNode, startGuardedNode } from "../../support/guarded-node.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
@@ -107,15 +108,18 @@ describe("set-root-password.sh", () => {
     const run = (...args: string[]) =>
       runScript("set-root-password.sh", args, { cwd: directory, env: { RINGTIDE_NEW_PASSWORD: "abcd" } });
     writeFileSync(`${directory}/owner-key`, "another\n");
+    const unusedPort = await freePort();
     const [missing, other, down, short] = await Promise.all([
       run(...at, "--data", "nowhere"),
       run(...at, "--data", "."),
-      run("-p", "1"),
+      run("-p", String(unusedPort)),
       runScript("set-root-password.sh", at, { cwd: directory, env: { RINGTIDE_NEW_PASSWORD: "abc" } }),
     ]);
     expect(missing.err).toMatch(/^DISK_NOT_FOUND: nowhere has no owner-key/);
     expect(other.err).toMatch(/^UNAUTHENTICATED: the node at .* does not take the key in \./);
-    expect(down.err).toMatch(/^NET_UNREACHABLE: no node answers at 127\.0\.0\.1:1: start it/);
+    expect(down.err).toMatch(
+      new RegExp(`^NET_UNREACHABLE: no node answers at 127[.]0[.]0[.]1:${unusedPort}: start it`),
+    );
     expect(short.err).toMatch(/^ACCESS_INVALID: a password needs 4 to 256 characters/);
   });
 });

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
@@ -38,8 +39,12 @@ it("a node goes on when clients of a dropped user leave, and does not log them i
   leaving.close();
   await new Promise((resolve) => leaving.socket.once("close", resolve));
   expect((await (await newUser("next")).execute("SHOW VERSION")).status.code).toBe(200);
-  const log = readFileSync(node()?.logFile ?? "", "utf8").split("\n");
-  expect(log.filter((line) => line.includes("audit: log-in") && line.includes('"asking"'))).toHaveLength(1);
+  const logInsOf = (user: string) =>
+    readFileSync(node()?.logFile ?? "", "utf8")
+      .split("\n")
+      .filter((line) => line.includes("audit: log-in") && line.includes(`"${user}"`));
+  await eventually("the last log-in is in the log", () => logInsOf("next").length > 0);
+  expect(logInsOf("asking")).toHaveLength(1);
 });
 
 it("lists are answers to queries", async () => {

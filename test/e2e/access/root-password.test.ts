@@ -37,6 +37,10 @@ it("gives root a password with the key of any node, and then wants to know who c
     err: "",
   });
   await expect(fetchStatus(address)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
+  for (const other of [node(1), node(3)])
+    await expect
+      .poll(() => fetchStatus(other.address).catch((error: unknown) => error))
+      .toMatchObject({ code: "UNAUTHENTICATED" });
   const session = await connect({ addresses: state.nodes.map(({ rpc }) => rpc), user: "root", password: PASSWORD });
   await session.execute("CREATE USER ann 'secret'");
   await session.close();

@@ -125,7 +125,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "stopJob" },
 ];
 
-it("each call needs the privilege that the manual names, at every door", { timeout: 300_000 }, async () => {
+it("each call needs the privilege that the manual names, at every door", async () => {
   expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { addressOf, destroyCluster, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
+import { portsFor } from "../../support/ports.ts";
 import { runScript } from "../../support/scripts.ts";
 
 /** The scripts that call nodes reach those that take only TLS connections. */
@@ -18,7 +19,9 @@ function temporary(): string {
 async function startNode(flags: readonly string[], env: Readonly<Record<string, string>>) {
   const directory = temporary();
   onTestFinished(() => destroyCluster(directory));
-  const args = ["start", "--dir", directory, "--nodes", "1", "--json", ...flags.flatMap((flag) => ["--set", flag])];
+  const [ports] = await portsFor(1);
+  const settings = flags.flatMap((flag) => ["--set", flag]);
+  const args = ["start", "--dir", directory, "--nodes", "1", "--base-port", `${ports?.meta}`, "--json", ...settings];
   const { code, out, err } = await runScript("local-cluster.sh", args, { env });
   expect({ code, err }).toEqual({ code: 0, err: "" });
   const { nodes } = JSON.parse(out.trim().split("\n").at(-1) ?? "") as LocalClusterState;
@@ -26,7 +29,7 @@ async function startNode(flags: readonly string[], env: Readonly<Record<string, 
   return { directory, rpc, dataDirectory, at: ["-p", String(addressOf(rpc).port)] };
 }
 
-it("local-cluster.sh and set-root-password.sh work with tls=required", { timeout: 150_000 }, async () => {
+it("local-cluster.sh and set-root-password.sh work with tls=required", async () => {
   const certs = temporary();
   await runScript("certs.sh", ["--out", certs, "127.0.0.1"]);
   const ca = join(certs, "ca.crt");
@@ -50,7 +53,7 @@ it("local-cluster.sh and set-root-password.sh work with tls=required", { timeout
     });
 });
 
-it("local-cluster.sh starts nodes without TLS, whatever other clusters need", { timeout: 150_000 }, async () => {
+it("local-cluster.sh starts nodes without TLS, whatever other clusters need", async () => {
   const certs = temporary();
   await runScript("certs.sh", ["--out", certs, "127.0.0.1"]);
   await startNode([], { RINGTIDE_TLS_CA: join(certs, "ca.crt") });

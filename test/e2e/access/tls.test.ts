@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, fetchStatus, parseAddress } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
@@ -57,12 +58,14 @@ it("a running cluster gets passwords and TLS, node by node, without a failed wri
   onTestFinished(() => session.close());
   for (const { device, acknowledged, longestPauseMs } of [plain, encrypted]) {
     console.log(`${device}: ${acknowledged.size} rows, none refused; longest wait ${Math.round(longestPauseMs)} ms`);
-    const rows = await (await session.execute(`SELECT v FROM ${device}`)).toArray();
+    const rows = await (await session.execute(`SELECT v FROM ${device}`, { consistency: "strong" })).toArray();
     expect(rows.length).toBe(acknowledged.size);
     expect(rows.length).toBeGreaterThan(0);
   }
   await expect(fetchStatus(parseAddress(first))).rejects.toThrow("takes only TLS connections");
   await expect(fetchStatus(parseAddress(first), { tls })).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
-  expect((await fetchStatus(parseAddress(first), { tls, ...ROOT })).nodes.every(({ alive }) => alive)).toBe(true);
+  await eventually("all nodes are alive", async () =>
+    (await fetchStatus(parseAddress(first), { tls, ...ROOT })).nodes.every(({ alive }) => alive),
+  );
   for (const { logFile } of state.nodes) expect(readFileSync(logFile, "utf8")).not.toMatch(/no TLS to another node/);
-}, 90_000);
+});

@@ -1,7 +1,7 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
 /** What users see who may read a part of the series only: as if there were nothing else. */
@@ -18,8 +18,11 @@ async function as(user: string, password = PASSWORD): Promise<Session> {
   return connect({ addresses: state === undefined ? [] : rpcAddresses(state), user, password });
 }
 
+/** Waits until both nodes have the same privileges: a session may use either node. */
+const replicated = () => caughtUp(state === undefined ? [] : rpcAddresses(state));
+
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2 });
+  state = await startTestCluster({ nodes: 2, flags: { consistency_level: "strong" } });
   root = await as("root", "root");
   for (const device of ["root.pay.eu.d1", "root.pay.eu.d2", "root.pay.us.d1", "root.hidden.eu.d1", "root.open.d1"])
     await root.execute(`INSERT INTO ${device}(time, s, t) VALUES (1, 1, 2), (2, 3, 4)`);
@@ -29,6 +32,7 @@ beforeAll(async () => {
   await root.execute("CREATE ROLE guests");
   await root.execute("GRANT ROLE guests PRIVILEGES READ_TIMESERIES ON root.open");
   await root.execute("GRANT guests TO ann");
+  await replicated();
   ann = await as("ann");
 });
 
@@ -114,9 +118,11 @@ describe("who may read a part of the series", () => {
   it("loses what is taken from him while he reads on", async () => {
     await root.execute(`CREATE USER bob '${PASSWORD}'`);
     await root.execute("GRANT USER bob PRIVILEGES READ_TIMESERIES ON root.pay, root.open");
+    await replicated();
     const bob = await as("bob");
     const batches = (await bob.execute("SELECT * FROM root.**")).batches();
     await root.execute("REVOKE USER bob PRIVILEGES READ_TIMESERIES ON root.pay");
+    await replicated();
     expect(await columnsOf("SHOW DATABASES")).toHaveLength(1);
     expect(await textsOf(bob, "SHOW DATABASES")).toEqual(["root.open"]);
     await batches.return(undefined);

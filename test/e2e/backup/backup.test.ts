@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import {
   chmodSync,
   existsSync,
@@ -14,19 +13,26 @@ import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { Minio } from "@ringtide/object-store/test/minio";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { acknowledgedBy, compareWithWriters, restoreCluster, succeeded } from "../../support/backups.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
-import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { type Finished, PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 import { Writer } from "../../support/writers.ts";
 
 const directory = temporaryDirectory();
 afterAll(() => rmSync(directory, { recursive: true }));
 
+const random = new SeededRandom(SEED);
 const keyFile = join(directory, "backup.key");
-writeFileSync(keyFile, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600 });
+writeFileSync(keyFile, `${Buffer.from(random.bytes(32)).toString("hex")}\n`, { mode: 0o600 });
+
+/** Runs a script. Leaves out the progress lines, which it prints only when it takes longer than 5 s. */
+async function run(...call: Parameters<typeof runScript>): Promise<Finished> {
+  const finished = await runScript(...call);
+  return { ...finished, err: finished.err.replace(/^.* of .*\/s, about .* left\n/gm, "") };
+}
 
 const at = ({ nodes: [node] }: LocalClusterState) => ["-h", node?.rpc ?? ""];
 const rowsOf = async (session: Session, statement: string) =>
@@ -54,7 +60,7 @@ it("a backup under load, in S3 and encrypted, brings all rows and users to anoth
   await eventually("rows are written", async () => acknowledgedBy(writers).every((rows) => rows >= 100));
   const before = acknowledgedBy(writers);
   const backUp = (password: string) =>
-    runScript("backup.sh", ["--to", url, ...key, ...at(old), "-u", "root", "-pw", password], { env });
+    run("backup.sh", ["--to", url, ...key, ...at(old), "-u", "root", "-pw", password], { env });
   expect(await backUp("wrong")).toMatchObject({ code: 1, err: expect.stringMatching(/^UNAUTHENTICATED/) });
   const made = await backUp(root.password);
   for (const writer of writers) await writer.stop();
@@ -72,9 +78,9 @@ describe("with one node", () => {
   let session: Session;
   let stores = 0;
   const newStore = () => join(directory, `store ${++stores}`);
-  const backUp = (store: string, ...words: string[]) => runScript("backup.sh", ["--to", store, ...at(state), ...words]);
+  const backUp = (store: string, ...words: string[]) => run("backup.sh", ["--to", store, ...at(state), ...words]);
   const into = (store: string, ...words: string[]) =>
-    runScript("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", ...words]);
+    run("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", ...words]);
 
   beforeAll(async () => {
     state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
@@ -82,7 +88,7 @@ describe("with one node", () => {
     // Noise, so that the file has several pieces.
     for (let tablet = 0; tablet < 10; tablet++) {
       const times = Array.from({ length: 100_000 }, (_, row) => tablet * 100_000 + row);
-      const values = new BigInt64Array(Uint8Array.from(randomBytes(8 * times.length)).buffer);
+      const values = new BigInt64Array(new Uint32Array(2 * times.length).map(() => random.uint32()).buffer);
       await session.insert(
         tabletFromArrays({ device: "root.noise.d", times, columns: [{ name: "s", type: "INT64", values }] }),
       );
@@ -114,7 +120,7 @@ describe("with one node", () => {
     await session.execute("DELETE STORAGE GROUP root.plant");
     await succeeded(backUp(store));
     await session.execute("INSERT INTO root.plant.pump(time, speed) VALUES (9, 90)");
-    const { out: listed } = await runScript("backup.sh", ["list", "--from", store]);
+    const { out: listed } = await run("backup.sh", ["list", "--from", store]);
     expect(listed).toMatch(/^backup +has all up to +and deletions up to +size +cluster\n +1 .* MiB +default .*\n +2 /);
     expect((await into(store, "-sg", "root.plant")).err).toMatch(
       /^BACKUP_REFUSED: backup 2 has no storage group at root.plant, and has root.noise/,
@@ -167,7 +173,7 @@ describe("with one node", () => {
     for (const path of added) {
       const bytes = readFileSync(path);
       rmSync(path);
-      if (/with 1 point /.test((await runScript("backup.sh", ["verify", "--newest", "--from", store])).out)) break;
+      if (/with 1 point /.test((await run("backup.sh", ["verify", "--newest", "--from", store])).out)) break;
       writeFileSync(path, bytes);
     }
     expect((await into(store, "-sg", "root.v")).err).toContain("BACKUP_DAMAGED");
@@ -192,13 +198,13 @@ describe("with one node", () => {
     slow.child.kill("SIGINT");
     expect(await slow.finished()).toMatchObject({ code: 130, err: expect.stringContaining("it goes on") });
     expect(readdirSync(`${state.nodes[0]?.dataDirectory}/backup-links`)).toEqual([]);
-    expect(JSON.parse((await runScript("backup.sh", ["list", "--from", store, "--json"])).out)).toEqual({
+    expect(JSON.parse((await run("backup.sh", ["list", "--from", store, "--json"])).out)).toEqual({
       backups: [],
     });
     await succeeded(backUp(store));
     const again = JSON.parse((await backUp(store, "--json")).out) as { sizeBytes: number };
     expect(again).toMatchObject({ backup: 2, sentBytes: 0 });
-    const { out } = await runScript("backup.sh", ["tidy", "--from", store, "--keep", "1"]);
+    const { out } = await run("backup.sh", ["tidy", "--from", store, "--keep", "1"]);
     expect(out).toMatch(/^removed backup 1 and 7.0 MiB; kept 1 backup/);
     expect(objectsIn(store).reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(again.sizeBytes + 1000);
     const metrics = await (
@@ -210,7 +216,7 @@ describe("with one node", () => {
   it("verify ends with 0 when all is well, 1 when something is bad, and 2 when it cannot tell", async () => {
     const store = newStore();
     const verify = async (...words: string[]) => {
-      const { code, out, err } = await runScript("backup.sh", ["verify", "--from", store, ...words]);
+      const { code, out, err } = await run("backup.sh", ["verify", "--from", store, ...words]);
       return `${code} ${out}${err}`;
     };
     expect(await verify()).toMatch(/^2 BACKUP_REFUSED: .* has no backups/);
@@ -236,21 +242,21 @@ describe("with one node", () => {
     const [ports] = await portsFor(1);
     const start = ["start", "--dir", look, "--nodes", "1", "--base-port", `${ports?.meta}`, "--from", store];
     onTestFinished(() => endTestCluster({ ...state, directory: look }));
-    await succeeded(runScript("local-cluster.sh", start));
+    await succeeded(run("local-cluster.sh", start));
     const other = await connect({ addresses: [`127.0.0.1:${ports?.rpc}`] });
     onTestFinished(() => other.close());
     const statement = "SELECT count(s), min_value(s), max_value(s), sum(s) FROM root.noise.d";
     expect(await rowsOf(other, statement)).toEqual(await rowsOf(session, statement));
-    expect(await runScript("local-cluster.sh", start)).toMatchObject({
+    expect(await run("local-cluster.sh", start)).toMatchObject({
       code: 1,
       err: expect.stringContaining("--from needs a new --dir"),
     });
     const own = ["--from", store, "-c", `${PROJECT}/conf`, "--data_dirs", `${look}/node-1/data`];
-    expect(await runScript("restore.sh", [...own, "--if-empty"])).toMatchObject({
+    expect(await run("restore.sh", [...own, "--if-empty"])).toMatchObject({
       code: 0,
       out: expect.stringContaining("nothing is restored"),
     });
-    expect((await runScript("restore.sh", own)).err).toMatch(/^CONFIG_CONFLICT: .*timestamp_precision=us/);
+    expect((await run("restore.sh", own)).err).toMatch(/^CONFIG_CONFLICT: .*timestamp_precision=us/);
   });
 
   it("needs MAINTAIN and READ_TIMESERIES on root", async () => {
@@ -270,9 +276,7 @@ describe("with one node", () => {
       admin: expect.stringMatching(/^1 false NO_PERMISSION: .*READ_TIMESERIES/),
     });
     const audited = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8").match(/^.*"keeper".*audit: order.*$/gm);
-    await eventually("two plans and the links are audited", async () => (audited()?.length ?? 0) >= 3, {
-      limitMs: 10_000,
-    });
+    await eventually("two plans and the links are audited", async () => (audited()?.length ?? 0) >= 3);
   });
 
   it("takes the top of a file system, and refuses other folders and empty words", async () => {

@@ -11,9 +11,6 @@ import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts"
 
 /* Whatever copies series takes their aliases, tags, attributes and types along. */
 
-const SLOW = { timeout: 600_000 };
-const PATIENCE_MS = 240_000;
-
 let state: LocalClusterState;
 let session: Session;
 let groups = 0;
@@ -83,13 +80,13 @@ it("SELECT INTO keeps the types, and marks aligned devices", async () => {
   expect(await (await session.execute(`SELECT speed FROM ${top}.pump`)).toArray()).toMatchObject([{ values: [1481] }]);
 });
 
-it("a cluster that is restored from a backup has them", SLOW, async () => {
+it("a cluster that is restored from a backup has them", async () => {
   await alter();
   const restored = await sessionOf(await restoreCluster({ nodes: 1, words: ["--from", await backUp()] }));
   expect(await everything(restored, top)).toBe(await everything(session, top));
 });
 
-it("a part that is restored has them, also where inserts have made its series again", SLOW, async () => {
+it("a part that is restored has them, also where inserts have made its series again", async () => {
   const [before, store] = [await everything(session, top), await backUp()];
   expect(before).toMatch(/rpm.*"hall":"7".*SDT.*\.truck \| true/s);
   const restore = (...words: string[]) =>
@@ -109,7 +106,7 @@ it("a part that is restored has them, also where inserts have made its series ag
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
 });
 
-it("a part that is restored has them also where clients of IoTDB gave properties that SQL lacks", SLOW, async () => {
+it("a part that is restored has them also where clients of IoTDB gave properties that SQL lacks", async () => {
   const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
   onTestFinished(() => client.close());
   const settings = new Map(Object.entries({ loss: "SDT", compdev: "2", compressor: "x", "why?": "y" }));
@@ -123,7 +120,7 @@ it("a part that is restored has them also where clients of IoTDB gave properties
   expect(await everything(session, `${top}.even`)).toMatch(/\.s \| t \|.*SDT \| \{"compdev":"2"\}/);
 });
 
-it("a part that is restored with another precision has the same instants in a TIMESTAMP", SLOW, async () => {
+it("a part that is restored with another precision has the same instants in a TIMESTAMP", async () => {
   await session.execute(`INSERT INTO ${top}.truck(time, seen, label) VALUES (3, ${2n ** 62n}, 'too late')`);
   const finer = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
   const there = await sessionOf(finer);
@@ -136,7 +133,7 @@ it("a part that is restored with another precision has the same instants in a TI
   expect([code, err.match(/\S+ is left out/g)]).toEqual([1, [`${top}.truck.seen is left out`]]);
 });
 
-it("a part that is restored below a template uses it again", SLOW, async () => {
+it("a part that is restored below a template uses it again", async () => {
   const fleet = `${top}.fleet`;
   for (const statement of [
     "CREATE SCHEMA TEMPLATE meter (n INT32, t TEXT)",
@@ -151,7 +148,7 @@ it("a part that is restored below a template uses it again", SLOW, async () => {
   expect(await everything(session, fleet)).toBe(before);
 });
 
-it("a centre gets them from an edge, and what ALTER changes later", SLOW, async () => {
+it("a centre gets them from an edge, and what ALTER changes later", async () => {
   const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
   const there = await sessionOf(centre);
   const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
@@ -161,7 +158,7 @@ it("a centre gets them from an edge, and what ALTER changes later", SLOW, async 
   onTestFinished(() => sender.end());
   const arrives = async () => {
     const expected = await everything(session, top);
-    await expect.poll(() => everything(there, top), { timeout: PATIENCE_MS, interval: 200 }).toBe(expected);
+    await expect.poll(() => everything(there, top), { interval: 200 }).toBe(expected);
   };
   await arrives();
   await alter();
@@ -172,11 +169,11 @@ it("a centre gets them from an edge, and what ALTER changes later", SLOW, async 
   await there.execute(`DELETE TIMESERIES ${top}.truck.seen`);
   await session.execute(`INSERT INTO ${top}.truck(time, seen) VALUES (5, 5)`);
   const seen = () => there.execute(`SHOW TIMESERIES ${top}.truck.seen`).then((result) => result.toArray());
-  await expect.poll(seen, { timeout: PATIENCE_MS, interval: 200 }).toHaveLength(1);
+  await expect.poll(seen, { interval: 200 }).toHaveLength(1);
   expect((await seen())[0]?.values).toContain("TIMESTAMP");
 });
 
-it("tables have the types, and a second table follows the properties", SLOW, async () => {
+it("tables have the types, and a second table follows the properties", async () => {
   const programs = await ExportPrograms.of(state);
   onTestFinished(() => programs.end());
   const { lake } = programs;
@@ -187,9 +184,7 @@ it("tables have the types, and a second table follows the properties", SLOW, asy
     (await columnOf(lake, table, column)).filter((value) => value !== null);
   const has = (column: string, ...expected: readonly object[]) =>
     expect
-      .poll(async () => (await cells(`series.${top}`, column)).map((text) => JSON.parse(String(text))), {
-        timeout: PATIENCE_MS,
-      })
+      .poll(async () => (await cells(`series.${top}`, column)).map((text) => JSON.parse(String(text))))
       .toEqual(expected);
   await has("born", { type: "DATE", alias: '"the day"', aligned: true });
   await has("plain");

@@ -10,8 +10,6 @@ import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import { runScript, type Script } from "../../support/scripts.ts";
 import { authority, CertificateDirectory, LOCAL } from "../../support/tls.ts";
 
-const SLOW = { timeout: 600_000 };
-
 let state: LocalClusterState;
 let session: Session;
 let programs: ExportPrograms;
@@ -30,86 +28,80 @@ const says = (script: Script, text: string) =>
   eventually(`it says: ${text}`, async () => script.out.includes(text)).catch((error: Error) =>
     expect.fail(`${error.message}\n${script.out}${script.err}`),
   );
+const outputOf = async (...words: readonly string[]) => (await programs.helper(...words)).out;
 const has = (lake: string, folder: string, values: readonly number[]) =>
   eventually(`${folder} has ${values.join()}`, async () => {
     return (await columnOf(lake, folder, "s")).toSorted().join() === values.join();
   });
 
-it(
-  "has a table follow the cluster, by the scripts, while a collector and a SyncTool stand by and take over",
-  SLOW,
-  async () => {
-    const { lake } = programs;
-    const [collector, tool] = [programs.collector(0, "--data_dirs", state.directory), programs.tool(1)];
-    await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 1)');
-    await Promise.all([says(collector, "collecting"), says(tool, "works on the tasks")]);
-    const [otherCollector, otherTool] = [programs.collector(2, "--data_dirs", state.directory), programs.tool(3)];
-    expect(await programs.helper("create", "-t", 'root.plant."<b>"', "-m", "2", "-d", lake)).toMatchObject({
-      code: 0,
-      out: expect.stringContaining(`to file://${lake}, mode 2 FULL_AND_CONTINUOUS`),
-    });
-    await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "stands by"), says(otherTool, "stands by")]);
-    expect((await programs.helper("status")).out).toMatch(/data\(1,0\).*table scope.*0 of 1/s);
+it("has a table follow the cluster, by the scripts, while a collector and a SyncTool stand by and take over", async () => {
+  const { lake } = programs;
+  const [collector, tool] = [programs.collector(0, "--data_dirs", state.directory), programs.tool(1)];
+  await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 1)');
+  await Promise.all([says(collector, "collecting"), says(tool, "works on the tasks")]);
+  const [otherCollector, otherTool] = [programs.collector(2, "--data_dirs", state.directory), programs.tool(3)];
+  expect(await programs.helper("create", "-t", 'root.plant."<b>"', "-m", "2", "-d", lake)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining(`to file://${lake}, mode 2 FULL_AND_CONTINUOUS`),
+  });
+  await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "stands by"), says(otherTool, "stands by")]);
+  await expect.poll(() => outputOf("status")).toMatch(/data\(1,0\).*table scope.*0 of 1/s);
 
-    const page = (position: number, accept = "*/*") =>
-      fetch(`http://127.0.0.1:${programs.port(position)}/status`, { headers: { accept } });
-    expect(await (await page(0)).json()).toMatchObject({ nodes: [{ node: 1 }] });
-    const html = await (await page(1, "text/html")).text();
-    expect([html.includes("&#60;b&#62;"), html.includes("<b>")]).toEqual([true, false]);
+  const page = (position: number, accept = "*/*") =>
+    fetch(`http://127.0.0.1:${programs.port(position)}/status`, { headers: { accept } });
+  expect(await (await page(0)).json()).toMatchObject({ nodes: [{ node: 1 }] });
+  const html = await (await page(1, "text/html")).text();
+  expect([html.includes("&#60;b&#62;"), html.includes("<b>")]).toEqual([true, false]);
 
-    tool.child.kill("SIGTERM");
-    await collector.end();
-    await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 2), (2, 3)');
-    await has(lake, "root.plant", [2, 3]);
-    const { collectors } = JSON.parse((await programs.helper("collectors", "--format", "json")).out) as ExportsReport;
-    expect(collectors).toEqual([{ endpoint: `127.0.0.1:${programs.port(2)}`, nodes: [1] }]);
-    writeFileSync(`${state.directory}/tool.properties`, `server.port=${programs.port(3)}\n`);
-    expect((await programs.helper("tool-status", "-f", `${state.directory}/tool.properties`)).out).toContain("active");
+  tool.child.kill("SIGTERM");
+  await collector.end();
+  await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 2), (2, 3)');
+  await has(lake, "root.plant", [2, 3]);
+  const collectors = async () =>
+    (JSON.parse(await outputOf("collectors", "--format", "json")) as ExportsReport).collectors;
+  await expect.poll(collectors).toEqual([{ endpoint: `127.0.0.1:${programs.port(2)}`, nodes: [1] }]);
+  writeFileSync(`${state.directory}/tool.properties`, `server.port=${programs.port(3)}\n`);
+  await expect.poll(() => outputOf("tool-status", "-f", `${state.directory}/tool.properties`)).toContain("active");
 
-    mkdirSync(`${lake}/taken/root.plant`, { recursive: true });
-    writeFileSync(`${lake}/taken/root.plant/notes.txt`, "");
-    expect(
-      await programs.helper("create", "-t", "root.plant", "-m", "1", "-ts", "-5", "-d", `${lake}/taken`),
-    ).toMatchObject({
-      code: 1,
-      err: expect.stringMatching(/^EXPORT_REFUSED: .*has other files/),
-    });
-    expect(readdirSync(`${lake}/taken`, { recursive: true })).toHaveLength(2);
-    expect((await programs.helper("delete", "-t", 'root.plant."<b>"')).out).toContain("Its tables stay");
-    expect((await programs.helper("history")).out).toMatch(/DELETED.*from -5.*REFUSED/s);
-    for (const [name, script] of [
-      ["data-collector", otherCollector],
-      ["synctool", otherTool],
-    ] as const) {
-      expect((await runScript(`stop-${name}.sh`, ["--home", state.directory])).out).toContain(` ${script.child.pid}\n`);
-      expect(await script.finished()).toMatchObject({ code: 0 });
-    }
-  },
-);
+  mkdirSync(`${lake}/taken/root.plant`, { recursive: true });
+  writeFileSync(`${lake}/taken/root.plant/notes.txt`, "");
+  expect(
+    await programs.helper("create", "-t", "root.plant", "-m", "1", "-ts", "-5", "-d", `${lake}/taken`),
+  ).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/^EXPORT_REFUSED: .*has other files/),
+  });
+  expect(readdirSync(`${lake}/taken`, { recursive: true })).toHaveLength(2);
+  expect((await programs.helper("delete", "-t", 'root.plant."<b>"')).out).toContain("Its tables stay");
+  expect((await programs.helper("history")).out).toMatch(/DELETED.*from -5.*REFUSED/s);
+  for (const [name, script] of [
+    ["data-collector", otherCollector],
+    ["synctool", otherTool],
+  ] as const) {
+    expect((await runScript(`stop-${name}.sh`, ["--home", state.directory])).out).toContain(` ${script.child.pid}\n`);
+    expect(await script.finished()).toMatchObject({ code: 0 });
+  }
+});
 
-it(
-  "takes the files of the original as people save them, with a warning for each key that is no longer needed",
-  SLOW,
-  async () => {
-    const conf = `${state.directory}/conf`;
-    mkdirSync(conf);
-    writeFileSync(
-      `${conf}/data_collector.flags`,
-      `\ufeff--zk_cluster=a:1\r\n\r\n--zk_root_path = /a\r\n--data_dirs=${state.directory}\r\n`,
-    );
-    writeFileSync(
-      `${conf}/synctool.properties`,
-      "zookeeper.cluster=a:1\nsync_task.progress_path=/tmp/p\nhadoop.conf.dir=\n",
-    );
-    const [collector, tool] = [programs.collector(0, "-c", conf), programs.tool(1, { conf })];
-    await Promise.all([says(collector, "collecting"), says(tool, "this SyncTool")]);
-    for (const { out } of [collector, tool]) expect(out.match(/is no longer needed/g)).toHaveLength(2);
-    expect(await programs.tool(2, { comit_interval_ms: "1" }).finished()).toMatchObject({
-      code: 1,
-      err: expect.stringContaining("the nearest is commit_interval_ms"),
-    });
-  },
-);
+it("takes the files of the original as people save them, with a warning for each key that is no longer needed", async () => {
+  const conf = `${state.directory}/conf`;
+  mkdirSync(conf);
+  writeFileSync(
+    `${conf}/data_collector.flags`,
+    `\ufeff--zk_cluster=a:1\r\n\r\n--zk_root_path = /a\r\n--data_dirs=${state.directory}\r\n`,
+  );
+  writeFileSync(
+    `${conf}/synctool.properties`,
+    "zookeeper.cluster=a:1\nsync_task.progress_path=/tmp/p\nhadoop.conf.dir=\n",
+  );
+  const [collector, tool] = [programs.collector(0, "-c", conf), programs.tool(1, { conf })];
+  await Promise.all([says(collector, "collecting"), says(tool, "this SyncTool")]);
+  for (const { out } of [collector, tool]) expect(out.match(/is no longer needed/g)).toHaveLength(2);
+  expect(await programs.tool(2, { comit_interval_ms: "1" }).finished()).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("the nearest is commit_interval_ms"),
+  });
+});
 
 it("refuses a collector_datadir on another disk, and names both folders", async ({ skip }) => {
   const other = statSync("/dev/shm", { throwIfNoEntry: false });
@@ -124,7 +116,7 @@ it("refuses a collector_datadir on another disk, and names both folders", async 
     expect(err).toContain(text);
 });
 
-it("exports with passwords and TLS, and shows its status to nobody else", SLOW, async () => {
+it("exports with passwords and TLS, and shows its status to nobody else", async () => {
   const certificates = new CertificateDirectory();
   certificates.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() - 1000, days: 1 }));
   const secured = await startTestCluster({ nodes: 1, flags: { tls: "required", ...certificates.files } });

@@ -41,6 +41,7 @@ it("add-node.sh and remove-node.sh take a node in, restart it with either script
     cluster_rpc_port: ports.rpc,
     seed_nodes: `${seed.meta}:${seed.data.split(":")[1]}:${clientPort}`,
     http_port: 0,
+    rpc_port: 0,
   }).flatMap(([key, value]) => [`--${key}`, `${value}`]);
 
   for (const name of ["add-node.sh", "start-node.sh"]) {

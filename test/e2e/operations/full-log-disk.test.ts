@@ -18,6 +18,8 @@ it.runIf(hasFullDevice)("a node whose log's disk is full serves, and ends cleanl
     internal_meta_port: ports?.meta,
     internal_data_port: ports?.data,
     cluster_rpc_port: ports?.rpc,
+    http_port: 0,
+    rpc_port: 0,
     seed_nodes: `127.0.0.1:${ports?.meta}:${ports?.data}:${ports?.rpc}`,
     default_replica_num: 1,
     log_level: "debug",
@@ -44,6 +46,5 @@ it.runIf(hasFullDevice)("a node whose log's disk is full serves, and ends cleanl
   });
   await eventually(`ready: ${err}`, () => Promise.resolve(err.includes("ready: ")));
   node.kill("SIGTERM");
-  const late = new Promise((resolve) => setTimeout(() => resolve(["still runs after"]), 60_000).unref());
-  expect(await Promise.race([ended, late])).toEqual([0, null]);
+  expect(await ended).toEqual([0, null]);
 });

@@ -31,7 +31,8 @@ import { type Finished, runScript, Script } from "../../support/scripts.ts";
 /** The tests go on with the cluster as the one before left it. */
 let state: LocalClusterState;
 
-const DEVICES = Array.from({ length: 12 }, (_, i) => `root.plant.line${i}`);
+/** About 7 MiB for each group, so that a move lasts 7 s and a test has time to cancel it. */
+const DEVICES = Array.from({ length: 36 }, (_, i) => `root.plant.line${i}`);
 const ROWS = 200;
 
 beforeAll(async () => {
@@ -123,12 +124,16 @@ it("shows groups, slots, places, logs and configuration", async () => {
   const { groups } = await json<GroupsReport>(1, "slots");
   expect(groups.map((group) => Object.keys(group))).toEqual(groups.map(() => ["group", "members", "leader", "slots"]));
   expect(groups.reduce((sum, { slots }) => sum + slots, 0)).toBe(10_000);
-  expect((await ask(1, "groups")).out).toMatch(/│ data\(1,0\) │ 1 +│ 1 +│ 1, 2, 3 +│/);
+  // Leaders are polled: after an election on a busy machine they take a moment to return to their preferred nodes.
+  await expect.poll(async () => (await ask(1, "groups")).out).toMatch(/│ data\(1,0\) │ 1 +│ 1 +│ 1, 2, 3 +│/);
   // Each node has no replica of one group, and has to ask who leads it.
   for (const node of [1, 2, 3, 4])
-    expect((await json<RingReport>(node, "ring")).groups.map(({ leader }) => leader)).toEqual([1, 2, 3, 4]);
-  const status = await json<StatusReport>(1, "status");
-  expect(status.nodes.map(({ replicas, leads }) => [replicas, leads])).toEqual([1, 2, 3, 4].map(() => [3, 1]));
+    await expect
+      .poll(async () => (await json<RingReport>(node, "ring")).groups.map(({ leader }) => leader))
+      .toEqual([1, 2, 3, 4]);
+  const shares = async () =>
+    (await json<StatusReport>(1, "status")).nodes.map(({ replicas, leads }) => [replicas, leads]);
+  await expect.poll(shares).toEqual([1, 2, 3, 4].map(() => [3, 1]));
 
   const held = await json<HoldersReport>(1, "host", "-p", "root.plant.line3.note");
   expect(held).toMatchObject({ storageGroup: "root.plant", device: "root.plant.line3" });
@@ -147,7 +152,7 @@ it("shows groups, slots, places, logs and configuration", async () => {
   expect(settings.find(({ key }) => key === "default_replica_num")).toMatchObject({ value: "3", source: "flag" });
   expect(settings.find(({ key }) => key === "cluster_name")).toMatchObject({ source: "file" });
   await findsOnly(1);
-  expect(await ask(1, "doctor")).toEqual({ code: 0, out: "nothing is wrong\n", err: "" });
+  await expect.poll(() => ask(1, "doctor")).toEqual({ code: 0, out: "nothing is wrong\n", err: "" });
 });
 
 it("moves leaderships, and leaves them where they were put", async () => {
@@ -158,8 +163,8 @@ it("moves leaderships, and leaves them where they were put", async () => {
   await findsOnly(1, "node-drained");
   expect((await ask(1, "status")).out).toMatch(/│ 3 +│ \S+ +│ drained │/);
   expect((await ask(3, "drain", "--end")).out).toBe("node 3 takes leaderships again\n");
-  const { groups } = await json<GroupsReport>(1, "groups");
-  expect(groups.find(({ group }) => group === "data(1,0)")).toMatchObject({ leader: 2, home: 2 });
+  const moved = async () => (await json<GroupsReport>(1, "groups")).groups.find(({ group }) => group === "data(1,0)");
+  await expect.poll(moved).toMatchObject({ leader: 2, home: 2 });
 });
 
 it("pauses, shows and cancels moves", async () => {
@@ -188,10 +193,7 @@ it("pauses, shows and cancels moves", async () => {
   // The node that was asked knows it at once, the others a moment later.
   await eventually(
     "node 1 knows that nothing moves",
-    async () => {
-      return (await question<MovesReport>(1, { do: "moves" })).moves.length === 0;
-    },
-    { limitMs: 10_000 },
+    async () => (await question<MovesReport>(1, { do: "moves" })).moves.length === 0,
   );
   expect(await json<MovesReport>(1, "moves")).toMatchObject({ moves: [], isPaused: true, leaving: [4] });
   expect((await ask(1, "moves", "--cancel")).out).toMatch(/^no group was moving\nMoves are paused now: /);
@@ -211,7 +213,7 @@ it("removes a node, whose data the others have then", async () => {
   const session = await connect({ addresses: rpcAddresses(state).slice(0, 3) });
   for (const device of DEVICES) {
     let count = 0;
-    for await (const _ of await session.execute(`SELECT note FROM ${device}`)) count++;
+    for await (const _ of await session.execute(`SELECT note FROM ${device}`, { consistency: "strong" })) count++;
     expect(count, device).toBe(ROWS);
   }
   await session.close();

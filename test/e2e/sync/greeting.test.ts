@@ -8,7 +8,7 @@ import { EDGE, greet, syncConnection } from "../../support/sync-client.ts";
 let state: LocalClusterState;
 let session: Session;
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2, replicas: 1 });
+  state = await startTestCluster({ nodes: 2, replicas: 1, flags: { consistency_level: "strong" } });
   session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
   await session.execute("CREATE USER factory 'factory7'");
 });
@@ -35,7 +35,9 @@ it("welcomes another cluster, names the other nodes, and creates what it needs",
   const welcome = await greet(as("root", "root"), { storageGroups: ["root.line1", "root.line2.cell"] });
   expect(welcome.protocol).toBe(1);
   expect((await greet(as("root", "root"), { feed: 0 })).clusterUuid).toBe(welcome.clusterUuid);
-  expect(welcome.nodes).toEqual([{ nodeId: expect.any(Number) as number, address: state.nodes[1]?.sync }]);
+  // A node that answers late is left out of a welcome.
+  const otherNodes = async () => (await greet(as("root", "root"), { feed: 0 })).nodes;
+  await expect.poll(otherNodes).toEqual([{ nodeId: expect.any(Number) as number, address: state.nodes[1]?.sync }]);
   expect(await storageGroups()).toEqual(expect.arrayContaining(["root.line1", "root.line2.cell"]));
 });
 

@@ -1,6 +1,6 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
-import { SeededRandom } from "@ringtide/testkit";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
@@ -21,7 +21,7 @@ it("takes rows in several entries when they get too large for one, because their
   await greet(connection);
   const sender = new Sender(connection);
   const times = Array.from({ length: ROWS }, (_, i) => BigInt(i));
-  const random = new SeededRandom(1);
+  const random = new SeededRandom(SEED);
   const values = times.map(() => Math.fround(random.unit()));
   const columns = Object.fromEntries(NAMES.map((name) => [name, ["FLOAT", values] as const]));
   const item = rowsOf({ major: 2 ** 33, minor: 2 ** 28 }, "root.wide.d", times, columns);

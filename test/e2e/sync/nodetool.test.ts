@@ -31,6 +31,7 @@ it("shows copies elsewhere and sources while nothing runs beside the node, pause
   await session.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
   await session.close();
   const connection = syncConnection(addressOf(state.nodes[0]?.sync ?? ""));
+  const beforeGreetingMs = performance.now();
   await greet(connection, { targetPath: "root.edge" });
   connection.close();
 
@@ -40,7 +41,7 @@ it("shows copies elsewhere and sources while nothing runs beside the node, pause
   ]);
   expect(copies[0]?.bytesBehind).toBeGreaterThan(0);
   expect(sources).toMatchObject([{ clusterName: "edge", targetPath: "root.edge", bytesPerSecond: 0 }]);
-  expect(sources[0]?.secondsSilent).toBeLessThan(60);
+  expect(sources[0]?.secondsSilent).toBeLessThanOrEqual(Math.ceil((performance.now() - beforeGreetingMs) / 1000));
 
   expect(await nodetool("--pause", "centre")).toMatchObject({
     code: 0,

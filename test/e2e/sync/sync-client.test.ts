@@ -77,7 +77,7 @@ it("says with its exit code whether a person has to change something", async () 
     err: expect.stringContaining("target_path='f7' is not allowed"),
   });
   // Without --once, too: nothing has to be waited for.
-  const missing = ["--user", "f7", "--password_file", "nothing"];
+  const missing = ["--user", "f7", "--password_file", "nothing", "--server_port", `${await freePort()}`];
   expect(await runScript("start-sync-client.sh", missing, { cwd })).toMatchObject({
     code: 1,
     err: expect.stringMatching(/^DISK_NOT_FOUND: password_file .*nothing/),

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, eventually, letTimePass, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { runScript, Script } from "../../support/scripts.ts";
@@ -18,7 +18,7 @@ let to: Session;
 beforeAll(async () => {
   [edge, centre] = await Promise.all([
     startTestCluster({ nodes: 1 }),
-    startTestCluster({ nodes: 3, flags: { cluster_name: "centre" } }),
+    startTestCluster({ nodes: 3, flags: { cluster_name: "centre", consistency_level: "strong" } }),
   ]);
   from = await connect({ addresses: edge.nodes.map(({ rpc }) => rpc) });
   to = await connect({ addresses: centre.nodes.map(({ rpc }) => rpc) });
@@ -120,18 +120,24 @@ it("brings every row once although the sender is killed again and again", async 
     const answer = await session.execute(`SELECT count(s), max_value(s) FROM ${path}.*`);
     return (await answer.toArray()).map(({ values }) => values);
   };
-  const flags = [...TARGET, "--max_bytes_per_second", "2000000"];
-  let kills = 0;
-  for (; kills < 100; kills++) {
-    const client = startClient(...flags, "--once");
-    const timer = setTimeout(() => client.child.kill("SIGKILL"), 700 + 100 * kills);
+  const rowsAtCentre = async () => {
+    const [row] = await (await to.execute("SELECT count(s) FROM root.f7.line2.*")).toArray();
+    return (row?.values ?? []).reduce<number>((sum, count) => sum + Number(count), 0);
+  };
+  const random = new SeededRandom(SEED);
+  for (let kill = 0; kill < amount(3, 8); kill++) {
+    const before = await rowsAtCentre();
+    // At this rate all rows take more than 10 s, so the kill interrupts the transfer.
+    const client = startClient(...TARGET, "--max_bytes_per_second", "400000");
+    await eventually("more rows arrive", async () => before === devices * rows || (await rowsAtCentre()) > before);
+    await letTimePass(random.below(300));
+    client.child.kill("SIGKILL");
     const { code, err } = await client.finished();
-    clearTimeout(timer);
-    if (code === 0) break;
     expect(code, err).toBe(null);
+    if (checksSpeed && kill < 2) expect(await rowsAtCentre()).toBeLessThan(devices * rows);
   }
-  expect(kills).toBeGreaterThan(1);
-  expect(await counts(to, "root.f7.line2")).toEqual(await counts(from, "root.line2"));
+  expect(await startClient(...TARGET, "--once").finished()).toMatchObject({ code: 0 });
+  expect(await counts(to, "root.f7.line2"), `SEED=${SEED}`).toEqual(await counts(from, "root.line2"));
 });
 
 it("says whether both have the same, and what differs", async () => {

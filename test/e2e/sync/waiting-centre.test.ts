@@ -1,5 +1,6 @@
 import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
+import { letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
@@ -16,13 +17,13 @@ async function senderTo({ nodes }: LocalClusterState): Promise<Sender> {
 }
 
 it("waits while a group has no leader, and then takes the rows once", async () => {
-  const state = await startTestCluster({ nodes: 2, replicas: 2 });
+  const state = await startTestCluster({ nodes: 2, replicas: 2, flags: { consistency_level: "strong" } });
   onTestFinished(() => endTestCluster(state));
   const sender = await senderTo(state);
   expect((await sender.range(RANGE)).error).toBeNull();
   await killNode(state.directory, 2);
   const answers = [1, 2, 3].map((minor) => sender.items([rowsAt(minor)]));
-  await new Promise((resolve) => setTimeout(resolve, 1000));
+  await letTimePass(1000);
   await restartNode(state.directory, 2);
   for (const answer of answers) expect((await answer).error).toBeNull();
   const session = await connect({ addresses: state.nodes.map(({ rpc }) => rpc) });

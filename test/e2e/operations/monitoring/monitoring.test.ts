@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, tabletFromArrays } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../../support/cluster.ts";
+import { endTestCluster, ledAtHome, rpcAddresses, startTestCluster } from "../../../support/cluster.ts";
 import { beginCopy } from "../../../support/copy-client.ts";
 import { PROJECT } from "../../../support/scripts.ts";
 import { withTable } from "../../../support/tables.ts";
@@ -26,6 +26,8 @@ const url = (path: string) => `http://127.0.0.1:${addressOf(cluster.nodes[0]?.rp
 
 beforeAll(async () => {
   cluster = await startTestCluster();
+  // A change of leader would show in the metrics that the tests compare.
+  await ledAtHome(rpcAddresses(cluster));
   const session = await connect({ addresses: rpcAddresses(cluster).slice(0, 1) });
   const columns = [{ name: "s", type: "DOUBLE" as const, values: [1, 2, 3] }];
   await session.insert(tabletFromArrays({ device: "root.a.d", times: [1, 2, 3], columns }));

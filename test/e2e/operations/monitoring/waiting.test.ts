@@ -28,6 +28,7 @@ it("a node that waits for its seeds says so; one whose http_port is taken starts
       internal_data_port: data,
       cluster_rpc_port: rpc,
       http_port: httpPort,
+      rpc_port: 0,
       seed_nodes: `${seedOf(one)},${seedOf(two)}`,
       default_replica_num: 2,
     };
