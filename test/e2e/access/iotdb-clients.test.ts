@@ -13,7 +13,9 @@ let root: Session;
 const node = () => state?.nodes[0];
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1, flags: { max_statements_per_user: "2" } });
+  // The node retries an insert beyond the user's limit until the write timeout, and the last test waits for that.
+  const flags = { max_statements_per_user: "2", write_operation_timeout_ms: "10000" };
+  state = await startTestCluster({ nodes: 1, flags });
   root = await connect({ addresses: [node()?.rpc ?? ""], user: "root", password: "root" });
   await root.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
 });
