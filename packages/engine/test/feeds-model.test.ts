@@ -10,7 +10,7 @@ import { Model } from "./support/model.ts";
 import { SeededRandom } from "./support/random.ts";
 import { randomCommand } from "./support/workload.ts";
 
-const STEPS = 200;
+const STEPS = amount(120, 200);
 const FEED = 7;
 
 /** A group of two replicas, and a copy of its rows outside. */

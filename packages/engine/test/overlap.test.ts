@@ -36,7 +36,7 @@ function constants(count: number, rows: number, value: number): Column[] {
 }
 
 describe("many versions of the same times", () => {
-  const rows = amount(20_000, 40_000);
+  const rows = amount(10_000, 40_000);
   const wanted = range(1, 10).map((id) => ({ id, type: DataType.DOUBLE }));
   // Version v begins v rows later. So row t has the value of the newest version that has begun by then.
   const versions = range(0, 40).map((v) => blockOf(v + 1, v, constants(10, rows, v)));

@@ -4,7 +4,7 @@ import { askRandomly, askStored } from "./support/questions.ts";
 
 const QUESTIONS_PER_SEED = 20;
 /** QUERY_TEST_RUNS sets the number of seeds. */
-const SEEDS = seeds(Number(process.env["QUERY_TEST_RUNS"] ?? amount(50, 5000)));
+const SEEDS = seeds(Number(process.env["QUERY_TEST_RUNS"] ?? amount(30, 5000)));
 /** Real storage takes longer. */
 const STORED_SEEDS = SEEDS.filter((_, at) => at % 10 === 0);
 
