@@ -109,9 +109,13 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
       // When the session is open, these events no longer matter here: each call notices them itself.
       session.on("error", (error) => fail(`cannot be reached: ${error.message}`));
       session.on("close", () => fail(socket === undefined ? "closed the connection" : CLOSED_AFTER_HANDSHAKE));
+      // TLS sockets stay half-open, so the session does not close when the peer refuses our certificate.
+      const onEnd = (): void => fail(CLOSED_AFTER_HANDSHAKE);
+      socket?.once("end", onEnd);
       // Nothing is sent until the peer has sent its settings: a process that hangs accepts connections too.
       session.once("remoteSettings", (settings) => {
         timer.cancel();
+        socket?.off("end", onEnd);
         if (session !== undefined) resolve({ session, socket, settings });
       });
     };

@@ -4,6 +4,7 @@ import { createServer } from "node:tls";
 import { createCertificate } from "@ringtide/certs";
 import { type Connection, type Listener, nullLogger, RingtideError } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import {
   authority,
@@ -42,7 +43,7 @@ function connect({ listener }: Door, tls?: CallTls, host = HOST, logger = nullLo
   const net = createNet({ logger, metrics: createMetrics(), clock: systemClock, ...(tls && { tls }) });
   const connection = net.connect(
     { host, port: listener.address.port },
-    { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: 2000 },
+    { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: HANG_LIMIT_MS },
   );
   onTestFinished(() => connection.close());
   return connection;
@@ -51,7 +52,7 @@ function connect({ listener }: Door, tls?: CallTls, host = HOST, logger = nullLo
 /** "ok", or code and text of the error. */
 async function outcome(connection: Connection): Promise<string> {
   try {
-    await connection.unary("Echo", Uint8Array.of(1, 2), { timeoutMs: 5000 });
+    await connection.unary("Echo", Uint8Array.of(1, 2), { timeoutMs: HANG_LIMIT_MS });
     return "ok";
   } catch (error) {
     if (error instanceof RingtideError) return `${error.code}: ${error.message}`;
@@ -111,7 +112,7 @@ it("a caller hears that the certificate of a node has expired, and whose it is",
   onTestFinished(() => void server.close());
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock, tls: CLIENT });
   const { port } = server.address() as AddressInfo;
-  const options = { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: 2000 };
+  const options = { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: HANG_LIMIT_MS };
   const connection = net.connect({ host: HOST, port }, options);
   onTestFinished(() => connection.close());
   expect(await outcome(connection)).toMatch(/^TLS_FAILED: .*has expired: subject CN=localhost.*valid from .* to /);
@@ -127,7 +128,9 @@ describe("a port for nodes", () => {
       signedBy: foreignAuthority,
       trusts: foreignAuthority.certificate + authority.certificate,
     });
-    expect(await outcome(connect(door, { certificates: foreign, isOptional: false }))).toMatch(/^NET_UNREACHABLE: /);
+    expect(await outcome(connect(door, { certificates: foreign, isOptional: false }))).toMatch(
+      /^NET_UNREACHABLE: \S+ (closed the connection after the TLS handshake|cannot be reached)/,
+    );
     expect(door.lines.map(({ fields }) => fields["reason"])).toEqual([
       "peer did not return a certificate",
       expect.stringContaining("no certificate of tls_authorities"),
