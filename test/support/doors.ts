@@ -29,13 +29,15 @@ export function unformedNode(
 ): DoorHost {
   const flags = { [DOORS[door].port]: String(port), max_concurrent_client_num: String(maxConnections) };
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags });
+  // Time stands still for the port, so that a test falls into one period of its limit on log lines.
+  const opener = new PortOpener(rules, { logger, metrics, clock: { ...systemClock, monotonicMs: () => 0 } });
   return {
     config,
     clock: systemClock,
     random: systemRandom,
     logger,
     calls: { nowMs: 0, inserted: () => undefined, done: () => undefined, failed: () => undefined },
-    openPort: doorPort(config, door, new PortOpener(rules, { logger, metrics, clock: systemClock }), logger),
+    openPort: doorPort(config, door, opener, logger),
     serveGuests: () => undefined,
     serving: () => {
       throw new RingtideError("NOT_FORMED", "no cluster");

@@ -1,10 +1,16 @@
 import { RingtideError } from "@ringtide/common";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { connect, type Session } from "../src/index.ts";
 import { FakeNode } from "./fake-node.ts";
+import { type VirtualPorts, virtualPorts } from "./virtual-time.ts";
 
 const nodes: FakeNode[] = [];
 let session: Session | undefined;
+let ports: VirtualPorts;
+
+beforeEach(() => {
+  ports = virtualPorts();
+});
 
 afterEach(async () => {
   await session?.close();
@@ -16,11 +22,11 @@ afterEach(async () => {
  * came.
  */
 async function fullNode(refusals: number, retryAfterMs: number) {
-  const node = await new FakeNode().start();
+  const node = await new FakeNode(ports.net).start();
   nodes.push(node);
   const atMs: number[] = [];
   node.onExecute = async function* () {
-    atMs.push(performance.now());
+    atMs.push(ports.clock.monotonicMs());
     if (atMs.length <= refusals) throw new RingtideError("OVERLOADED", "full", { details: { retryAfterMs } });
     yield { header: { operation: "select" } };
     yield { done: {} };
@@ -30,14 +36,14 @@ async function fullNode(refusals: number, retryAfterMs: number) {
 
 it("a query goes to another node first when a node is full", async () => {
   const [full, other] = [await fullNode(9, 40_000), await fullNode(0, 0)];
-  session = await connect({ addresses: [full.address, other.address] });
+  session = await connect({ ...ports, addresses: [full.address, other.address] });
   await session.execute("SELECT s FROM root.sg.d1");
   expect([full.atMs.length, other.atMs.length]).toEqual([1, 1]);
 });
 
 it("a query returns to a full node after the time that the node names", async () => {
   const full = await fullNode(2, 300);
-  session = await connect({ addresses: [full.address] });
+  session = await connect({ ...ports, addresses: [full.address] });
   await session.execute("SELECT s FROM root.sg.d1");
   const [, second = 0, third = 0] = full.atMs;
   expect(third - second).toBeGreaterThanOrEqual(299);
@@ -45,7 +51,7 @@ it("a query returns to a full node after the time that the node names", async ()
 
 it("a query fails at once when all nodes are full for longer than its retry timeout", async () => {
   const full = await fullNode(9, 40_000);
-  session = await connect({ addresses: [full.address] });
+  session = await connect({ ...ports, addresses: [full.address] });
   await expect(session.execute("SELECT s FROM root.sg.d1")).rejects.toMatchObject({
     code: "OVERLOADED",
     details: { retryAfterMs: 40_000 },

@@ -1,4 +1,4 @@
-import { type Listener, type MessageStream, nullLogger, type ServiceHandlers } from "@ringtide/common";
+import { type Listener, type MessageStream, type Net, nullLogger, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import {
   CancelRequest,
@@ -16,14 +16,15 @@ import {
   OpenSessionResponse,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
+import { freePort } from "@ringtide/testkit/testing";
 
 /** How a test answers an insert. Undefined: it gives no answer. */
 export type OnInsert = (request: InsertRequest, stream: MessageStream) => Init<InsertResponse> | undefined;
 export type OnExecute = (request: ExecuteRequest, signal: AbortSignal) => AsyncIterable<Init<ExecuteResponse>>;
 
-/** A node that speaks the client protocol over real sockets and answers as the test says. */
+/** A node that speaks the client protocol and answers as the test says. By default it uses real sockets. */
 export class FakeNode {
-  readonly net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
+  readonly net: Net;
   readonly inserts: InsertRequest[] = [];
   readonly statements: ExecuteRequest[] = [];
   readonly opened: OpenSessionRequest[] = [];
@@ -35,6 +36,10 @@ export class FakeNode {
     yield { done: {} };
   };
   #listener: Listener | undefined;
+
+  constructor(net: Net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock })) {
+    this.net = net;
+  }
 
   get address(): string {
     return `127.0.0.1:${this.#listener?.address.port}`;
@@ -95,6 +100,11 @@ export class FakeNode {
     this.statements.push(request);
     for await (const part of this.onExecute(request, signal)) yield encodeMessage(ExecuteResponse, part);
   }
+}
+
+/** An address at which nothing listens. */
+export async function deadAddress(): Promise<string> {
+  return `127.0.0.1:${await freePort()}`;
 }
 
 /** An answer with an error. */

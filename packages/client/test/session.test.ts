@@ -1,5 +1,5 @@
-import { hasCode, RingtideError, sleep } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { hasCode, type Net, RingtideError, sleep } from "@ringtide/common";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import {
   columnFromValues,
   DataType,
@@ -9,23 +9,26 @@ import {
   timesFromNumbers,
 } from "@ringtide/tsfile";
 import { afterEach, describe, expect, it } from "vitest";
-import { connect, type Session, type Tablet, tabletFromArrays } from "../src/index.ts";
-import { FakeNode, refusal } from "./fake-node.ts";
+import { type ConnectOptions, connect, type Session, type Tablet, tabletFromArrays } from "../src/index.ts";
+import { deadAddress, FakeNode, refusal } from "./fake-node.ts";
+import { runUntil, virtualPorts } from "./virtual-time.ts";
 
 const nodes: FakeNode[] = [];
 const sessions: Session[] = [];
 
-async function node(): Promise<FakeNode> {
-  const started = await new FakeNode().start();
+async function node(net?: Net): Promise<FakeNode> {
+  const started = await new FakeNode(net).start();
   nodes.push(started);
   return started;
 }
 
-async function session(
-  addresses: readonly string[],
-  times: { requestTimeoutMs?: number; retryTimeoutMs?: number } = {},
-) {
-  const opened = await connect({ addresses, retryTimeoutMs: 5000, ...times });
+async function session(addresses: readonly string[], options: Partial<ConnectOptions> = {}) {
+  const opened = await connect({
+    addresses,
+    requestTimeoutMs: HANG_LIMIT_MS,
+    retryTimeoutMs: HANG_LIMIT_MS,
+    ...options,
+  });
   sessions.push(opened);
   return opened;
 }
@@ -52,20 +55,14 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   return error instanceof RingtideError ? error.code : String(error);
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 1000 && !condition(); i++) await sleep(systemClock, 5);
-  expect(condition()).toBe(true);
-}
-
 const header = { columns: [{ name: "root.sg.d1.s", type: "INT64" }], hasTime: true, operation: "select" };
 
 describe("opening a session", () => {
   it("uses the first node that answers, with one session number at all nodes", async () => {
-    const dead = await node();
+    const dead = await deadAddress();
     const [first, second] = [await node(), await node()];
-    await dead.stop();
     first.welcome = { nodes: [{ nodeId: 2, address: second.address }] };
-    const opened = await session([dead.address, first.address]);
+    const opened = await session([dead, first.address]);
     expect(opened.cluster.clusterName).toBe("test");
     first.onInsert = (request) => refusal(request.sequence, "NO_LEADER");
     await first.stop();
@@ -75,9 +72,8 @@ describe("opening a session", () => {
   });
 
   it("fails with NET_UNREACHABLE when no node answers, and refuses a bad address", async () => {
-    const dead = await node();
-    await dead.stop();
-    expect(await codeOf(connect({ addresses: [dead.address] }))).toBe("NET_UNREACHABLE");
+    const dead = await deadAddress();
+    expect(await codeOf(connect({ addresses: [dead] }))).toBe("NET_UNREACHABLE");
     expect(await codeOf(connect({ addresses: ["nowhere"] }))).toBe("CONFIG_INVALID_VALUE");
   });
 });
@@ -99,7 +95,8 @@ describe("insert", () => {
   });
 
   it("respects the window's limits for requests and bytes", async () => {
-    const home = await node();
+    const ports = virtualPorts();
+    const home = await node(ports.net);
     const answers: (() => void)[] = [];
     home.onInsert = (request, stream) => {
       answers.push(() => stream.write(new Uint8Array([10, 2, 8, request.sequence])));
@@ -107,13 +104,13 @@ describe("insert", () => {
     };
     const size = tablet().sizeBytes;
     home.welcome = { insertWindowRequests: 4, insertWindowBytes: size * 3 };
-    const opened = await session([home.address]);
+    const opened = await session([home.address], ports);
     const all = Array.from({ length: 10 }, () => opened.insert(tablet()));
-    await until(() => answers.length === 3);
-    await sleep(systemClock, 30);
+    await runUntil(ports.clock, "the window is full", () => answers.length === 3);
+    await sleep(ports.clock, 30);
     expect(answers).toHaveLength(3);
     for (let i = 0; i < 10; i++) {
-      await until(() => answers.length > i);
+      await runUntil(ports.clock, "the next insert arrives", () => answers.length > i);
       answers[i]?.();
     }
     await Promise.all(all);
@@ -140,14 +137,15 @@ describe("insert", () => {
   });
 
   it("gives each insert its own time to be answered", async () => {
-    const home = await node();
+    const ports = virtualPorts();
+    const home = await node(ports.net);
     home.onInsert = () => undefined;
-    const opened = await session([home.address], { requestTimeoutMs: 200, retryTimeoutMs: 1 });
+    const opened = await session([home.address], { ...ports, requestTimeoutMs: 200, retryTimeoutMs: 1 });
     const waitedMs = async (pauseMs: number) => {
-      await sleep(systemClock, pauseMs);
-      const sinceMs = performance.now();
+      await sleep(ports.clock, pauseMs);
+      const sinceMs = ports.clock.monotonicMs();
       expect(await codeOf(opened.insert(tablet()))).toBe("OUTCOME_UNKNOWN");
-      return performance.now() - sinceMs;
+      return ports.clock.monotonicMs() - sinceMs;
     };
     expect(Math.min(...(await Promise.all([0, 50, 120].map(waitedMs))))).toBeGreaterThanOrEqual(200);
   });
@@ -193,11 +191,12 @@ describe("insert", () => {
   });
 
   it("waits for a leader, and fails with the node's error when none appears in time", async () => {
-    const home = await node();
+    const ports = virtualPorts();
+    const home = await node(ports.net);
     let asked = 0;
     home.onInsert = (request) =>
       ++asked < 4 ? refusal(request.sequence, "NO_LEADER") : { sequence: request.sequence };
-    const opened = await session([home.address], { retryTimeoutMs: 300 });
+    const opened = await session([home.address], { ...ports, retryTimeoutMs: 300 });
     await opened.insert(tablet());
     expect(home.inserts.map((request) => [request.sequence, request.retry])).toEqual([
       [1, false],
@@ -218,26 +217,28 @@ describe("insert", () => {
   });
 
   it("fails at once when the session is closed", async () => {
-    const home = await node();
+    const ports = virtualPorts();
+    const home = await node(ports.net);
     home.onInsert = () => undefined;
-    const opened = await session([home.address]);
+    const opened = await session([home.address], ports);
     const failure = codeOf(opened.insert(tablet()));
-    await until(() => home.inserts.length === 1);
-    const startMs = systemClock.monotonicMs();
+    await runUntil(ports.clock, "the insert arrives", () => home.inserts.length === 1);
+    const startMs = ports.clock.monotonicMs();
     await opened.close();
     expect(await failure).toBe("OUTCOME_UNKNOWN");
-    expect(systemClock.monotonicMs() - startMs).toBeLessThan(3000);
+    expect(ports.clock.monotonicMs() - startMs).toBeLessThan(3000);
     expect(await codeOf(opened.insert(tablet()))).toBe("SESSION_UNKNOWN");
   });
 
   it("fails with OUTCOME_UNKNOWN when an answer was lost and the outcome cannot be known", async () => {
-    const home = await node();
+    const ports = virtualPorts();
+    const home = await node(ports.net);
     home.onInsert = () => undefined;
-    const opened = await session([home.address], { requestTimeoutMs: 300, retryTimeoutMs: 900 });
+    const opened = await session([home.address], { ...ports, requestTimeoutMs: 300, retryTimeoutMs: 900 });
     expect(await codeOf(opened.insert(tablet()))).toBe("OUTCOME_UNKNOWN");
     expect(new Set(home.inserts.map((request) => request.sequence))).toEqual(new Set([1]));
     home.onInsert = (request) => ({ sequence: request.sequence });
-    await sleep(systemClock, 1100);
+    await sleep(ports.clock, 1100);
     await opened.insert(tablet());
     expect(home.inserts.at(-1)).toMatchObject({ sequence: 2, acknowledged: 1, retry: false });
   });
@@ -327,7 +328,7 @@ describe("execute", () => {
       if (request.sequence === 0) throw new RingtideError("NO_LEADER", "too late to hide");
       yield { done: { affected: 7 } };
     };
-    const opened = await session([first.address, second.address], { retryTimeoutMs: 2000 });
+    const opened = await session([first.address, second.address]);
     const result = await opened.execute("select s from root.sg.d1");
     expect([first.statements.length, second.statements.length]).toEqual([1, 1]);
     expect(await codeOf(result.toArray())).toBe("NO_LEADER");
@@ -361,7 +362,7 @@ describe("execute", () => {
       signal.addEventListener("abort", () => gone++);
       yield { header };
       yield { batch: block([1]) };
-      for (let i = 0; i < 200 && home.cancelled.length === 0 && !signal.aborted; i++) await sleep(systemClock, 5);
+      await eventually("the statement is cancelled", () => home.cancelled.length > 0 || signal.aborted);
       throw new RingtideError("QUERY_CANCELLED", "cancelled");
     };
     const opened = await session([home.address]);
@@ -376,6 +377,6 @@ describe("execute", () => {
     const reading = second.toArray().catch((error: unknown) => error);
     abort.abort(new RingtideError("QUERY_CANCELLED", "the user pressed Ctrl-C"));
     expect(hasCode(await reading, "QUERY_CANCELLED")).toBe(true);
-    await until(() => gone > 0);
+    await eventually("the node sees that the caller is gone", () => gone > 0);
   });
 });

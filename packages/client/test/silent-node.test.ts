@@ -1,8 +1,23 @@
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
+import { type Net, nullLogger } from "@ringtide/common";
+import { createMetrics, systemClock } from "@ringtide/common/node";
+import { createNet } from "@ringtide/rpc";
+import { amount, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { connect, parseAddress } from "../src/index.ts";
-import { FakeNode } from "./fake-node.ts";
+import { deadAddress, FakeNode } from "./fake-node.ts";
+
+/** Each silent connection costs this long. The client's own value is 1 s. */
+const CONNECT_TIMEOUT_MS = amount(200, 1000);
+/** Ends during the second attempt. */
+const OPEN_TIMEOUT_MS = 1.5 * CONNECT_TIMEOUT_MS;
+
+const real = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
+const net: Net = {
+  ...real,
+  connect: (address, options) => real.connect(address, { ...options, connectTimeoutMs: CONNECT_TIMEOUT_MS }),
+};
 
 /** A node that stands still during its first `silences` connections. The system accepts them all the same. */
 async function silentNode(silences: number) {
@@ -25,14 +40,14 @@ async function silentNode(silences: number) {
 
 it("a session opens at a node that stood still for some seconds", async () => {
   const { address, node } = await silentNode(2);
-  const session = await connect({ addresses: [address], openTimeoutMs: 60_000 });
+  const session = await connect({ net, addresses: [address], openTimeoutMs: HANG_LIMIT_MS });
   await session.close();
   expect(node.opened).toHaveLength(1);
 });
 
 it("the other nodes are asked before a silent one is asked again", async () => {
   const [silent, other] = [await silentNode(Number.POSITIVE_INFINITY), await silentNode(0)];
-  const session = await connect({ addresses: [silent.address, other.address], openTimeoutMs: 60_000 });
+  const session = await connect({ net, addresses: [silent.address, other.address], openTimeoutMs: HANG_LIMIT_MS });
   await session.close();
   expect(silent.connections()).toBeLessThanOrEqual(other.connections());
   expect(other.node.opened).toHaveLength(1);
@@ -41,26 +56,26 @@ it("the other nodes are asked before a silent one is asked again", async () => {
 it("a node that stays silent is given up after the time for opening", async () => {
   const { address, connections } = await silentNode(Number.POSITIVE_INFINITY);
   const sinceMs = performance.now();
-  await expect(connect({ addresses: [address], openTimeoutMs: 1500 })).rejects.toMatchObject({
+  await expect(connect({ net, addresses: [address], openTimeoutMs: OPEN_TIMEOUT_MS })).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: expect.stringContaining(`${address} did not accept a connection`) as string,
   });
-  expect(performance.now() - sinceMs).toBeGreaterThanOrEqual(1500);
+  expect(performance.now() - sinceMs).toBeGreaterThanOrEqual(OPEN_TIMEOUT_MS);
   expect(connections()).toBeLessThanOrEqual(2);
 });
 
 it("a silent node does not hide the error of the last one", async () => {
-  const [silent, dead] = [await silentNode(Number.POSITIVE_INFINITY), await new FakeNode().start()];
-  await dead.stop();
-  await expect(connect({ addresses: [silent.address, dead.address], openTimeoutMs: 1500 })).rejects.toMatchObject({
-    message: expect.stringContaining(dead.address) as string,
+  const [silent, dead] = [await silentNode(Number.POSITIVE_INFINITY), await deadAddress()];
+  await expect(
+    connect({ net, addresses: [silent.address, dead], openTimeoutMs: OPEN_TIMEOUT_MS }),
+  ).rejects.toMatchObject({
+    message: expect.stringContaining(dead) as string,
   });
 });
 
 it("a node that refuses the connection is given up at once", async () => {
-  const dead = await new FakeNode().start();
-  await dead.stop();
+  const dead = await deadAddress();
   // Longer than a test may take.
-  const opening = connect({ addresses: [dead.address], openTimeoutMs: 3_600_000 });
+  const opening = connect({ addresses: [dead], openTimeoutMs: 3_600_000 });
   await expect(opening).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
 });

@@ -6,11 +6,7 @@ import { type SqlParameter, sql } from "../src/index.ts";
 import { bindStatement, bindText } from "../src/sql.ts";
 
 const MS: ParseOptions = { precision: "ms", zone: "Z" };
-/** `SQL_RUNS=n` sets the number of runs, `SQL_SEED=n` replays a failed run. */
-const RUNS = {
-  numRuns: Number(process.env["SQL_RUNS"] ?? 500),
-  ...(process.env["SQL_SEED"] !== undefined && { seed: Number(process.env["SQL_SEED"]) }),
-};
+const RUNS = { numRuns: 500 };
 
 /** Pieces of text that could end a value or begin something else if they were not escaped. */
 const NASTY = fc.oneof(

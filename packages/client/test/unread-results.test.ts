@@ -1,16 +1,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { RingtideError, sleep } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { RingtideError } from "@ringtide/common";
+import { eventually, letTimePass } from "@ringtide/testkit/testing";
 import { columnFromValues, DataType, encodeBlock, timesFromNumbers } from "@ringtide/tsfile";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { connect } from "../src/index.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const CLIENT = join(import.meta.dirname, "../src/index.ts");
-/** Much longer than a session takes to close, much shorter than the longest call. */
-const END_MS = 20_000;
 const ROWS = 20_000;
 
 const header = { columns: [{ name: "root.sg.d1.s", type: "DOUBLE" }], hasTime: true, operation: "select" };
@@ -33,7 +31,8 @@ function answer(blocks: number): void {
     for (let i = 0; i < blocks; i++) {
       if (node.cancelled.includes(statementId)) throw new RingtideError("QUERY_CANCELLED", "cancelled");
       yield { batch };
-      await sleep(systemClock, 0, signal);
+      await letTimePass(0);
+      signal.throwIfAborted();
     }
     yield { done: { rows: ROWS * blocks, served: "leader" } };
   };
@@ -50,9 +49,8 @@ describe.each([1, 1000])("a program that leaves a result of %i blocks unread", (
       await session.close();
     `;
     const program = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" });
-    const timer = setTimeout(() => program.kill("SIGKILL"), END_MS);
+    onTestFinished(() => void program.kill("SIGKILL"));
     expect(await once(program, "exit")).toEqual([0, null]);
-    clearTimeout(timer);
   });
 });
 
@@ -67,15 +65,21 @@ it("cancelling a result ends its call, although nobody reads the rest", async ()
   };
   const session = await connect({ addresses: [node.address] });
   await (await session.execute("SELECT s FROM root.sg.d1")).cancel();
-  await expect.poll(() => isGone, { timeout: END_MS }).toBe(true);
+  await expect.poll(() => isGone).toBe(true);
   await session.close();
 });
 
 it("a reader of a cancelled result gets QUERY_CANCELLED, even when the whole result had arrived", async () => {
-  answer(3);
+  let isSent = false;
+  node.onExecute = async function* () {
+    yield* [{ header }, { batch }, { batch }, { batch }, { done: { rows: 3 * ROWS } }];
+    isSent = true;
+  };
   const session = await connect({ addresses: [node.address] });
   const result = await session.execute("SELECT s FROM root.sg.d1");
-  await sleep(systemClock, 200);
+  await eventually("the node has sent the whole result", () => isSent);
+  // A second result of the same size follows the first one on the connection.
+  await (await session.execute("SELECT s FROM root.sg.d1")).toArray();
   await result.cancel();
   await expect(result.toArray()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });
   await session.close();

@@ -1,15 +1,12 @@
 import { type MessageStream, RingtideError, sleep } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { connect, type RowValue, type WriteFailure } from "../src/index.ts";
 import { StoringNode } from "./storing-node.ts";
+import { type VirtualPorts, virtualPorts } from "./virtual-time.ts";
 
-/** `WRITER_RUNS=n` sets the number of runs, `WRITER_SEED=n` replays a failed run. */
-const RUNS = {
-  numRuns: Number(process.env["WRITER_RUNS"] ?? 20),
-  ...(process.env["WRITER_SEED"] !== undefined && { seed: Number(process.env["WRITER_SEED"]) }),
-};
+const RUNS = { numRuns: amount(50, 1000) };
 
 const NAMES = ["a", "b", "c"] as const;
 const TYPES = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"] as const;
@@ -27,8 +24,12 @@ const ROW = fc.record({
 const FATE = fc.constantFrom("answered", "answered", "late", "answer lost", "lost", "no leader");
 const EXISTING = fc.dictionary(fc.constantFrom("root.a.d1.a", "root.a.d2.b"), fc.constantFrom(...TYPES));
 
-function unreliable(fates: readonly string[], types: Readonly<Record<string, string>>): StoringNode {
-  const node = new StoringNode();
+function unreliable(
+  { net, clock }: VirtualPorts,
+  fates: readonly string[],
+  types: Readonly<Record<string, string>>,
+): StoringNode {
+  const node = new StoringNode(net);
   for (const [path, type] of Object.entries(types)) node.types.set(path, type);
   let next = 0;
   node.onInsert = (request, stream) => {
@@ -38,7 +39,7 @@ function unreliable(fates: readonly string[], types: Readonly<Record<string, str
     const answer = node.take(request);
     if (fate === "answer lost") return broken(stream);
     if (fate !== "late") return answer;
-    void sleep(systemClock, 3).then(() => stream.write(node.answer(answer)));
+    void sleep(clock, 3).then(() => stream.write(node.answer(answer)));
     return undefined;
   };
   return node;
@@ -49,11 +50,12 @@ function broken(stream: MessageStream): undefined {
 }
 
 it("each row is written once, complete and unchanged, or is reported and not written at all", async () => {
+  const ports = virtualPorts();
   const fates = fc.array(FATE, { minLength: 1, maxLength: 6 }).map((some) => [...some, "answered"]);
   await fc.assert(
     fc.asyncProperty(fc.array(ROW, { maxLength: 60 }), fates, EXISTING, async (rows, lot, types) => {
-      const node = await unreliable(lot, types).start();
-      const session = await connect({ addresses: [node.address] });
+      const node = await unreliable(ports, lot, types).start();
+      const session = await connect({ ...ports, addresses: [node.address] });
       const failures: WriteFailure[] = [];
       const writer = session.writer({
         flushRows: 7,
@@ -63,7 +65,7 @@ it("each row is written once, complete and unchanged, or is reported and not wri
       try {
         for (const [time, { device, values, next }] of rows.entries()) {
           await writer.write(device, time, values);
-          if (next === "waits") await sleep(systemClock, 1);
+          if (next === "waits") await sleep(ports.clock, 1);
           if (next === "flushes") await writer.flush();
         }
         await writer.close();

@@ -1,9 +1,8 @@
-import { randomBytes } from "node:crypto";
 import { sleep } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
-import { expect, it, onTestFinished } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { connect, type RowWriter, type WriteFailure, type WriterOptions } from "../src/index.ts";
 import { StoringNode } from "./storing-node.ts";
+import { runUntil, type VirtualPorts, virtualPorts } from "./virtual-time.ts";
 
 interface Setting {
   readonly node: StoringNode;
@@ -11,12 +10,23 @@ interface Setting {
   readonly failures: WriteFailure[];
 }
 
+let ports: VirtualPorts;
+
+beforeEach(() => {
+  ports = virtualPorts();
+});
+
 async function start(
   options: Partial<WriterOptions> = {},
-  { node = new StoringNode(), retryTimeoutMs = 5000 } = {},
+  { node = new StoringNode(ports.net), retryTimeoutMs = 5000 } = {},
 ): Promise<Setting> {
   await node.start();
-  const session = await connect({ addresses: [node.address], requestTimeoutMs: retryTimeoutMs / 3, retryTimeoutMs });
+  const session = await connect({
+    ...ports,
+    addresses: [node.address],
+    requestTimeoutMs: retryTimeoutMs / 3,
+    retryTimeoutMs,
+  });
   const failures: WriteFailure[] = [];
   const writer = session.writer({ onFailure: (failure) => failures.push(failure), ...options });
   onTestFinished(async () => {
@@ -53,9 +63,8 @@ it("sends rows of many devices together, and infers the type of each value", asy
 
 it("sends by itself after a time, a number of rows, or a number of bytes", async () => {
   const { node, writer } = await start({ flushRows: 5, flushIntervalMs: 30, flushBytes: 50_000 });
-  const arrived = async (count: number) => {
-    while (node.inserts.length < count) await sleep(systemClock, 2);
-  };
+  const arrived = (count: number) =>
+    runUntil(ports.clock, `request ${count} arrives`, () => node.inserts.length >= count);
   void writer.write("root.a.d", 0, { s: 1 });
   await arrived(1);
   for (let i = 1; i <= 5; i++) void writer.write("root.a.d", i, { s: 1 });
@@ -87,12 +96,12 @@ it("takes rows in any order and with different columns; of equal times the later
 });
 
 it("has one request at a time with rows of a device, so the later value wins across requests too", async () => {
-  const node = new StoringNode();
+  const node = new StoringNode(ports.net);
   let underWay = 0;
   let most = 0;
   node.onInsert = (request) => {
     most = Math.max(most, ++underWay);
-    void sleep(systemClock, 3).then(() => underWay--);
+    void sleep(ports.clock, 3).then(() => underWay--);
     return node.take(request);
   };
   const { writer } = await start({ flushRows: 1 }, { node });
@@ -209,7 +218,7 @@ it("writes nothing to a series whose type differs from the one that the caller g
 });
 
 it("reports rows as unknown when their answer was lost, and others as failed", async () => {
-  const node = new StoringNode();
+  const node = new StoringNode(ports.net);
   const { writer, failures } = await start({ unit: "s" }, { node, retryTimeoutMs: 300 });
   node.onInsert = () => undefined;
   void writer.write("root.a.d", 7, { s: 1 });
@@ -233,7 +242,7 @@ it("reports rows as unknown when their answer was lost, and others as failed", a
 });
 
 it("makes the caller wait while the cluster takes no rows, and refuses rows of a caller that does not wait", async () => {
-  const node = new StoringNode();
+  const node = new StoringNode(ports.net);
   const waiting: (() => void)[] = [];
   node.onInsert = (request, stream) => {
     waiting.push(() => stream.write(node.answer(node.take(request))));
@@ -256,7 +265,7 @@ it("makes the caller wait while the cluster takes no rows, and refuses rows of a
   const flushed = writer.flush();
   while (writer.counts.pending > 0) {
     waiting.shift()?.();
-    await sleep(systemClock, 1);
+    await sleep(ports.clock, 1);
   }
   await flushed;
   expect(hasRoom).toBe(true);
@@ -264,7 +273,7 @@ it("makes the caller wait while the cluster takes no rows, and refuses rows of a
 });
 
 it("counts the memory that many devices take besides their values", async () => {
-  const node = new StoringNode();
+  const node = new StoringNode(ports.net);
   const waiting: (() => void)[] = [];
   node.onInsert = (request, stream) => {
     waiting.push(() => stream.write(node.answer(node.take(request))));
@@ -277,7 +286,7 @@ it("counts the memory that many devices take besides their values", async () => 
   const closed = writer.close();
   while (writer.counts.pending > 0) {
     waiting.shift()?.();
-    await sleep(systemClock, 1);
+    await sleep(ports.clock, 1);
   }
   await closed;
   expect(writer.counts.acknowledged).toBe(devices);
@@ -291,9 +300,9 @@ it("does not make a caller wait for rows that are not due yet", async () => {
 });
 
 it("settles its rows when it or its session is closed, and then takes no more", async () => {
-  const node = await new StoringNode().start();
+  const node = await new StoringNode(ports.net).start();
   onTestFinished(() => node.stop());
-  const session = await connect({ addresses: [node.address] });
+  const session = await connect({ ...ports, addresses: [node.address] });
   const onFailure = () => expect.unreachable();
   const [one, other] = [session.writer({ onFailure }), session.writer({ onFailure })];
   void one.write("root.a.d", 1, { s: 1 });
@@ -308,7 +317,7 @@ it("settles its rows when it or its session is closed, and then takes no more", 
 
 it("needs a callback for failures", async () => {
   const { node } = await start();
-  const session = await connect({ addresses: [node.address] });
+  const session = await connect({ ...ports, addresses: [node.address] });
   expect(() => session.writer({} as WriterOptions)).toThrow("a writer needs onFailure");
   expect(() => session.writer({ onFailure: () => undefined, flushRows: 0 })).toThrow(
     "flushRows of a writer is a number above 0",
@@ -318,7 +327,7 @@ it("needs a callback for failures", async () => {
 
 it("halves a request that is too large, until only single rows that are too large fail", async () => {
   const { node, writer, failures } = await start();
-  const text = (length: number) => randomBytes(length / 2).toString("hex");
+  const text = (length: number) => Buffer.from(ports.random.bytes(length / 2)).toString("hex");
   void writer.write("root.a.d", 1, { s: 1 });
   void writer.write("root.a.d", 2, { a: text(300_000), b: text(300_000), c: text(300_000), d: text(300_000) });
   await writer.flush();

@@ -1,8 +1,10 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
-import { type Listener, nullLogger, type ServiceHandlers, sleep } from "@ringtide/common";
+import { type Listener, nullLogger, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 import { createNet } from "../src/index.ts";
+import { deliver, roundTrip } from "./support/round-trip.ts";
 
 const SERVICE = "test.Echo";
 const LIMITS = { maxConnections: 5, maxMessageBytes: 1024 * 1024 };
@@ -52,14 +54,18 @@ it("survives a second message in a call whose answer has not left", async () => 
   session = connect(`http://127.0.0.1:${address.port}`, { settings: { initialWindowSize: 0 } });
   session.on("error", () => undefined);
   const request = call("Echo");
-  request.write(MESSAGE);
-  await sleep(systemClock, 30);
-  request.write(MESSAGE);
-  await sleep(systemClock, 30);
-  session.settings({ initialWindowSize: 65_535 });
-  await sleep(systemClock, 30);
-  const connection = net.connect(address, { service: SERVICE, metadata: {}, connectTimeoutMs: 1000, ...LIMITS });
-  expect(await connection.unary("Echo", Uint8Array.of(1), { timeoutMs: 3000 })).toHaveLength(1);
+  await deliver(session, request, MESSAGE);
+  await deliver(session, request, MESSAGE);
+  // The server may have ended the connection already.
+  if (!session.destroyed) session.settings({ initialWindowSize: 65_535 });
+  await roundTrip(session);
+  const connection = net.connect(address, {
+    service: SERVICE,
+    metadata: {},
+    connectTimeoutMs: HANG_LIMIT_MS,
+    ...LIMITS,
+  });
+  expect(await connection.unary("Echo", Uint8Array.of(1), { timeoutMs: HANG_LIMIT_MS })).toHaveLength(1);
   connection.close();
 });
 
@@ -67,10 +73,9 @@ it("keeps the other calls of a connection when one is cancelled in the middle of
   const { address } = await listen({ unary: { Echo: async (request) => request } });
   session = connect(`http://127.0.0.1:${address.port}`);
   const request = call("Echo");
-  request.write(MESSAGE.subarray(0, 6));
-  await sleep(systemClock, 30);
-  request.close(constants.NGHTTP2_CANCEL);
-  await sleep(systemClock, 30);
+  await deliver(session, request, MESSAGE.subarray(0, 6));
+  await new Promise<void>((closed) => request.close(constants.NGHTTP2_CANCEL, closed));
+  await roundTrip(session);
   await echoes();
   expect(session.closed).toBe(false);
 });
@@ -87,13 +92,20 @@ it.each([0, 20, 50])(
         },
       },
     }).then((open) => ({ address: open.address, close: () => open.close(0) }));
-    const connection = net.connect(address, { service: SERVICE, metadata: {}, connectTimeoutMs: 1000, ...LIMITS });
-    const messages = connection.serverStream("Many", new Uint8Array(1), { timeoutMs: 10_000 })[Symbol.asyncIterator]();
+    const connection = net.connect(address, {
+      service: SERVICE,
+      metadata: {},
+      connectTimeoutMs: HANG_LIMIT_MS,
+      ...LIMITS,
+    });
+    const messages = connection
+      .serverStream("Many", new Uint8Array(1), { timeoutMs: HANG_LIMIT_MS })
+      [Symbol.asyncIterator]();
     await messages.next();
     await expect.poll(() => isAllSent).toBe(true);
-    await sleep(systemClock, ms);
+    await letTimePass(ms);
     await close();
-    await sleep(systemClock, 20);
+    await letTimePass(20); // a slow reader
     const rest = async () => {
       let count = 1;
       while (!(await messages.next()).done) count++;
@@ -119,8 +131,7 @@ it("tells a handler that its caller is gone, even after the caller had ended its
   });
   session = connect(`http://127.0.0.1:${address.port}`);
   session.on("error", () => undefined);
-  call("Talk").write(MESSAGE);
-  await sleep(systemClock, 50);
+  await deliver(session, call("Talk"), MESSAGE);
   expect(closes).toBe(0);
   session.destroy();
   await expect.poll(() => closes).toBe(1);

@@ -1,5 +1,6 @@
 import { nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 
@@ -16,9 +17,8 @@ it("connects although the process stood still for longer than it may wait", asyn
     ...LIMITS,
   });
   onTestFinished(() => connection.close());
-  const answer = connection.unary("Echo", Uint8Array.of(7), { timeoutMs: 10_000 });
+  const answer = connection.unary("Echo", Uint8Array.of(7), { timeoutMs: HANG_LIMIT_MS });
   await new Promise((done) => setImmediate(done));
-  const untilMs = performance.now() + 2 * CONNECT_TIMEOUT_MS;
-  while (performance.now() < untilMs);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * CONNECT_TIMEOUT_MS); // blocks the event loop
   expect([...(await answer)]).toEqual([7]);
 });

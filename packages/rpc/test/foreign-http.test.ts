@@ -1,8 +1,10 @@
+import { once } from "node:events";
 import { connect, createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { gzipSync } from "node:zlib";
-import { type Listener, nullLogger, RingtideError, type ServiceHandlers, sleep } from "@ringtide/common";
+import { type Listener, nullLogger, RingtideError, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 
@@ -30,13 +32,13 @@ describe("an answer that is not gRPC", () => {
     const port = typeof bound === "object" && bound !== null ? bound.port : 0;
     const connection = net.connect(
       { host: "127.0.0.1", port },
-      { service: SERVICE, metadata: {}, connectTimeoutMs: 1000, ...LIMITS },
+      { service: SERVICE, metadata: {}, connectTimeoutMs: HANG_LIMIT_MS, ...LIMITS },
     );
     onTestFinished(() => connection.close());
     const codeOf = (error: unknown) => (error as { code?: string }).code;
-    const unary = connection.unary("Echo", MESSAGE, { timeoutMs: 10_000 }).then(() => "ok", codeOf);
+    const unary = connection.unary("Echo", MESSAGE, { timeoutMs: HANG_LIMIT_MS }).then(() => "ok", codeOf);
     const read = async () => {
-      for await (const _ of connection.serverStream("Echo", MESSAGE, { timeoutMs: 10_000 })) return "a message";
+      for await (const _ of connection.serverStream("Echo", MESSAGE, { timeoutMs: HANG_LIMIT_MS })) return "a message";
       return "ok";
     };
     const duplex = new Promise<string | undefined>((resolve) => {
@@ -155,12 +157,13 @@ describe("a request on a port", () => {
   it("ends with DEADLINE_EXCEEDED when its grpc-timeout is over, and its handler is cancelled", async () => {
     const ended: string[] = [];
     const { request, echoes } = await open({
-      unary: { ...echo.unary, Slow: (message) => sleep(systemClock, 60_000).then(() => message) },
+      unary: { ...echo.unary, Slow: () => new Promise(() => undefined) },
       serverStream: {
         async *Slow2(message, _, signal) {
           signal.addEventListener("abort", () => ended.push("server stream"));
           yield message;
-          await sleep(systemClock, 60_000, signal);
+          if (!signal.aborted) await once(signal, "abort");
+          signal.throwIfAborted();
         },
       },
       duplex: {

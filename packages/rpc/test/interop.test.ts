@@ -1,11 +1,12 @@
 import { Client, credentials, Metadata, Server, ServerCredentials, type ServiceError, status } from "@grpc/grpc-js";
 import { nullLogger, RingtideError, utf8Bytes, utf8Text } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import { createNet } from "../src/index.ts";
 
 const SERVICE = "test.Echo";
-const TIMEOUT = { timeoutMs: 5000 };
+const TIMEOUT = { timeoutMs: HANG_LIMIT_MS };
 const LIMITS = { maxConnections: 5, maxMessageBytes: 1024 * 1024 };
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
@@ -114,7 +115,7 @@ describe("a server of the gRPC project's own library", () => {
     toEnd.push(() => server.forceShutdown());
     const connection = net.connect(
       { host: "127.0.0.1", port },
-      { service: SERVICE, metadata: {}, maxMessageBytes: LIMITS.maxMessageBytes, connectTimeoutMs: 1000 },
+      { service: SERVICE, metadata: {}, maxMessageBytes: LIMITS.maxMessageBytes, connectTimeoutMs: HANG_LIMIT_MS },
     );
     toEnd.push(() => connection.close());
     return connection;

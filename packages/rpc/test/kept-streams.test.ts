@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type ClientHttp2Stream, connect, type IncomingHttpHeaders } from "node:http2";
+import { setImmediate } from "node:timers/promises";
 import {
   type Caller,
   type Connection,
@@ -8,17 +9,17 @@ import {
   nullLogger,
   RingtideError,
   type ServiceHandlers,
-  sleep,
   utf8Bytes,
   utf8Text,
 } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { checksSpeed, eventually, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createNet } from "../src/index.ts";
 
 const SERVICE = "test.Service";
 const LIMITS = { maxConnections: 10, maxMessageBytes: 1000 };
-const TIMEOUT = { timeoutMs: 10_000 };
+const TIMEOUT = { timeoutMs: HANG_LIMIT_MS };
 
 const metrics = createMetrics();
 const net = createNet({ logger: nullLogger, metrics, clock: systemClock });
@@ -30,7 +31,12 @@ async function listen(handlers: ServiceHandlers): Promise<Listener> {
 }
 
 function connectTo({ address }: Listener): Connection {
-  const connection = net.connect(address, { service: SERVICE, metadata: {}, connectTimeoutMs: 2000, ...LIMITS });
+  const connection = net.connect(address, {
+    service: SERVICE,
+    metadata: {},
+    connectTimeoutMs: HANG_LIMIT_MS,
+    ...LIMITS,
+  });
   onTestFinished(() => connection.close());
   return connection;
 }
@@ -43,7 +49,7 @@ describe("a caller", () => {
       unary: {
         Echo: async (request, caller) => {
           streams.add(caller);
-          await sleep(systemClock, 1);
+          await letTimePass(1);
           return request;
         },
       },
@@ -109,7 +115,7 @@ describe("a caller", () => {
     const get = (text: string, signal?: AbortSignal) =>
       connection.unary("Get", utf8Bytes(text), { ...TIMEOUT, ...(signal && { signal }) });
     await get("alone");
-    await sleep(systemClock, 5);
+    await setImmediate();
     const abort = new AbortController();
     // The three answers arrive together, in this order.
     const first = get("a").then(() => abort.abort());
@@ -123,7 +129,7 @@ describe("a caller", () => {
     let begun = 0;
     const listener = await listen({
       unary: {
-        Echo: (request) => sleep(systemClock, 5).then(() => request),
+        Echo: (request) => letTimePass(5).then(() => request),
         Wait: () => {
           begun++;
           return new Promise(() => undefined);
@@ -138,22 +144,25 @@ describe("a caller", () => {
     const others = echoes();
     for (let i = 0; i < 32; i++) void wait();
     await others;
-    await expect.poll(() => begun, { timeout: 5000 }).toBe(1024);
+    await expect.poll(() => begun).toBe(1024);
   });
 
   it("does not hold up the end of a port or of a connection with free streams", async () => {
     const { connection, listener } = await open();
     await Promise.all([echo(connection, "a"), echo(connection, "b")]);
     const beganMs = performance.now();
+    // The timer that would end the connection by force never fires.
+    vi.useFakeTimers({ toFake: ["setTimeout"] });
     connection.close();
+    vi.useRealTimers();
     const connections = async () =>
       new RegExp(`^ringtide_net_connections\\{port="${listener.address.port}"\\} (\\d+)$`, "m").exec(
         await metrics.render(),
       )?.[1];
     await expect.poll(connections).toBe("0");
     await echo(connectTo(listener), "c");
-    await listener.close(10_000);
-    expect(performance.now() - beganMs).toBeLessThan(900);
+    await listener.close(Number.POSITIVE_INFINITY);
+    if (checksSpeed) expect(performance.now() - beganMs).toBeLessThan(900);
   });
 
   it("lets its process end while streams are free", async () => {
@@ -166,10 +175,10 @@ describe("a caller", () => {
       const connection = net.connect(${JSON.stringify(listener.address)}, ${JSON.stringify({
         service: SERVICE,
         metadata: {},
-        connectTimeoutMs: 2000,
+        connectTimeoutMs: HANG_LIMIT_MS,
         ...LIMITS,
       })});
-      for (let i = 0; i < 3; i++) await connection.unary("Echo", Uint8Array.of(65), { timeoutMs: 5000 });
+      for (let i = 0; i < 3; i++) await connection.unary("Echo", Uint8Array.of(65), ${JSON.stringify(TIMEOUT)});
       console.log("done");
     `;
     const child = spawn(process.execPath, ["--input-type=module", "--eval", program], {
@@ -231,7 +240,7 @@ describe("a port", () => {
         if (utf8Text(message) === "bad") throw new RingtideError("PATH_NOT_FOUND", "no such thing");
         return message;
       },
-      Slow: (message) => sleep(systemClock, 200).then(() => message),
+      Never: () => new Promise(() => undefined),
     },
   };
 
@@ -253,7 +262,7 @@ describe("a port", () => {
   });
 
   it("refuses a request that comes before the last one is answered", async () => {
-    const { call, answer } = openStream(await listen(handlers), "Slow");
+    const { call, answer } = openStream(await listen(handlers), "Never");
     call.write(Buffer.concat([request("a"), request("b")]));
     await once(call, "close");
     expect(answer).toMatchObject({ messages: [], trailers: { "ringtide-code": "FRAME_MALFORMED" } });
@@ -300,16 +309,24 @@ describe("a port", () => {
   });
 
   it("that closes answers what has arrived, and refuses the next request", async () => {
-    const listener = await listen(handlers);
+    const [arrived, mayAnswer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const slow = async (message: Uint8Array): Promise<Uint8Array> => {
+      arrived.resolve();
+      await mayAnswer.promise;
+      return message;
+    };
+    const listener = await listen({ unary: { ...handlers.unary, Slow: slow } });
     const busy = openStream(listener, "Slow");
     const free = openStream(listener, "Echo");
     free.call.write(request("a"));
     await expect.poll(() => free.answer.messages.length).toBe(2);
     busy.call.write(request("slow"));
-    await sleep(systemClock, 50);
-    const closed = listener.close(5000);
+    await arrived.promise;
+    const closed = listener.close(HANG_LIMIT_MS);
     await expect.poll(() => free.answer.trailers["ringtide-code"]).toBe("SHUTTING_DOWN");
+    mayAnswer.resolve();
     await closed;
+    await eventually("the answer has ended", () => "grpc-status" in busy.answer.trailers);
     expect(busy.answer.messages).toEqual([{ flag: 0, text: "slow" }]);
     expect(busy.answer.trailers["grpc-status"]).toBe("0");
   });

@@ -1,9 +1,12 @@
 import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
-import { type Listener, type LogFields, type Logger, nullLogger, type ServiceHandlers, sleep } from "@ringtide/common";
+import { setImmediate } from "node:timers/promises";
+import { type Listener, type LogFields, type Logger, nullLogger, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { afterEach, describe, expect, it } from "vitest";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { createNet } from "../src/index.ts";
+import { deliver } from "./support/round-trip.ts";
 
 const SERVICE = "test.Echo";
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
@@ -21,12 +24,12 @@ class Door {
   readonly net;
   listener: Listener | undefined;
 
-  constructor(prefaceTimeoutMs = 10_000) {
+  constructor() {
     const logger: Logger = {
       ...nullLogger,
       warn: (_, fields) => this.lines.push(fields ?? {}),
     };
-    this.net = createNet({ logger, metrics: this.metrics, clock: systemClock, prefaceTimeoutMs });
+    this.net = createNet({ logger, metrics: this.metrics, clock: systemClock, prefaceTimeoutMs: HANG_LIMIT_MS });
   }
 
   async open(maxConnections = 10): Promise<number> {
@@ -42,23 +45,30 @@ class Door {
     return Number(line?.[1] ?? 0);
   }
 
+  allClosed(): Promise<void> {
+    return eventually("the port has no connections", async () =>
+      /^ringtide_net_connections\{.*\} 0$/m.test(await this.metrics.render()),
+    );
+  }
+
   dial() {
     const port = this.listener?.address.port ?? 0;
     return this.net.connect(
       { host: "127.0.0.1", port },
-      { service: SERVICE, metadata: {}, maxMessageBytes: 100_000, connectTimeoutMs: 1000 },
+      { service: SERVICE, metadata: {}, maxMessageBytes: 100_000, connectTimeoutMs: HANG_LIMIT_MS },
     );
   }
 
   async stillAnswers(): Promise<void> {
     const connection = this.dial();
-    expect(await connection.unary("Echo", Uint8Array.of(1), { timeoutMs: 3000 })).toHaveLength(1);
+    expect(await connection.unary("Echo", Uint8Array.of(1), { timeoutMs: HANG_LIMIT_MS })).toHaveLength(1);
     connection.close();
   }
 }
 
 let door = new Door();
 afterEach(async () => {
+  vi.useRealTimers();
   await door.listener?.close(0);
   door = new Door();
 });
@@ -79,7 +89,7 @@ function send(port: number, bytes: Uint8Array, end: boolean): Promise<Socket> {
 }
 
 async function reported(count: number): Promise<void> {
-  for (let i = 0; i < 400 && (await door.garbage()) < count; i++) await sleep(systemClock, 5);
+  await eventually("the malformed input is counted", async () => (await door.garbage()) >= count);
   expect(await door.garbage()).toBe(count);
 }
 
@@ -115,8 +125,7 @@ describe("malformed input on a port", () => {
     call.on("error", () => undefined);
     session.on("error", () => undefined);
     // The head announces 1000 bytes, but only 12 follow.
-    call.write(Buffer.concat([Buffer.from([0, 0, 0, 3, 232]), Buffer.alloc(12)]));
-    await sleep(systemClock, 50);
+    await deliver(session, call, Buffer.concat([Buffer.from([0, 0, 0, 3, 232]), Buffer.alloc(12)]));
     expect(await door.garbage()).toBe(0);
     socket.destroy();
     await reported(1);
@@ -135,22 +144,29 @@ describe("malformed input on a port", () => {
     stream.close();
     connection.close();
     await send(port, new Uint8Array(0), true);
-    await sleep(systemClock, 50);
+    await door.allClosed();
     expect(await door.garbage()).toBe(0);
     expect(door.lines).toEqual([]);
   });
 
   it("closes a connection that stays silent", async () => {
-    door = new Door(50);
     const port = await door.open();
-    await send(port, new Uint8Array(0), false);
+    vi.useFakeTimers({ toFake: ["setTimeout"] });
+    const closed = send(port, new Uint8Array(0), false);
+    // The port sets its timer when it accepts the connection.
+    while (!/^ringtide_net_connections\{.*\} 1$/m.test(await door.metrics.render())) await setImmediate();
+    vi.advanceTimersByTime(HANG_LIMIT_MS);
+    vi.useRealTimers();
+    await closed;
     await door.stillAnswers();
   });
 
   it("refuses calls on connections above the limit, and closes connections far above it without an answer", async () => {
     const port = await door.open(2);
     const connections = Array.from({ length: 3 }, () => door.dial());
-    const calls = connections.map((connection) => connection.unary("Echo", Uint8Array.of(1), { timeoutMs: 3000 }));
+    const calls = connections.map((connection) =>
+      connection.unary("Echo", Uint8Array.of(1), { timeoutMs: HANG_LIMIT_MS }),
+    );
     const codes = (await Promise.allSettled(calls)).map((call) =>
       call.status === "fulfilled" ? "ok" : (call.reason as { code: string }).code,
     );
@@ -158,11 +174,10 @@ describe("malformed input on a port", () => {
     const sockets = Array.from({ length: 40 }, () => connect(port, "127.0.0.1"));
     let closed = 0;
     for (const socket of sockets) socket.on("error", () => undefined).on("close", () => closed++);
-    await sleep(systemClock, 200);
-    expect(closed).toBeGreaterThanOrEqual(20);
+    await expect.poll(() => closed).toBeGreaterThanOrEqual(20);
     for (const socket of sockets) socket.destroy();
     for (const connection of connections) connection.close();
-    await sleep(systemClock, 50);
+    await door.allClosed();
     await door.stillAnswers();
   });
 });

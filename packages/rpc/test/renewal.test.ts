@@ -1,7 +1,8 @@
 import { connect } from "node:tls";
 import { createCertificate } from "@ringtide/certs";
-import { nullLogger, sleep } from "@ringtide/common";
+import { nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { eventually, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import {
   authority,
@@ -25,11 +26,6 @@ async function shownEnd(port: number): Promise<number> {
   return end;
 }
 
-async function until(isSo: () => boolean): Promise<void> {
-  for (let i = 0; i < 1000 && !isSo(); i++) await sleep(systemClock, 5);
-  expect(isSo()).toBe(true);
-}
-
 it("new certificates are used without a failed call, and broken ones are not", async () => {
   const directory = new CertificateDirectory();
   const { logger, lines } = keepLines();
@@ -49,11 +45,12 @@ it("new certificates are used without a failed call, and broken ones are not", a
   onTestFinished(() => listener.close(0));
   let isOver = false;
   let calls = 0;
-  const options = { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: 5000 };
+  const options = { service: SERVICE, metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: HANG_LIMIT_MS };
   const load = async (): Promise<void> => {
     while (!isOver) {
       const connection = net.connect(listener.address, options);
-      for (let i = 0; i < 5; i++, calls++) await connection.unary("Echo", Uint8Array.of(i), { timeoutMs: 5000 });
+      for (let i = 0; i < 5; i++, calls++)
+        await connection.unary("Echo", Uint8Array.of(i), { timeoutMs: HANG_LIMIT_MS });
       connection.close();
     }
   };
@@ -61,19 +58,19 @@ it("new certificates are used without a failed call, and broken ones are not", a
   const linesOf = (level: string) => lines.filter((line) => line.level === level);
   for (const [round, days] of [40, 50, 60].entries()) {
     directory.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() - DAY_MS, days }));
-    await until(() => linesOf("info").length > round);
+    await eventually("the new certificate is used", () => linesOf("info").length > round);
     expect(Math.round(((await shownEnd(listener.address.port)) - Date.now()) / DAY_MS)).toBe(days - 1);
   }
   directory.replace("tls_certificate", "no certificate");
-  await until(() => linesOf("error").length > 0);
-  await sleep(systemClock, 100);
+  await eventually("the broken certificate is refused", () => linesOf("error").length > 0);
+  await letTimePass(100); // further checks of the files must not repeat the line
   expect(linesOf("error")).toEqual([
     expect.objectContaining({ fields: { reason: expect.stringContaining("has no certificate in PEM") } }),
   ]);
   expect(Math.round(((await shownEnd(listener.address.port)) - Date.now()) / DAY_MS)).toBe(59);
+  await expect.poll(() => calls).toBeGreaterThan(50);
   isOver = true;
   await working;
-  expect(calls).toBeGreaterThan(50);
 });
 
 it("a certificate that ends soon causes a warning, once a day", async () => {
@@ -81,8 +78,8 @@ it("a certificate that ends soon causes a warning, once a day", async () => {
   const { logger, lines } = keepLines();
   await certificatesOf({ logger }, directory);
   directory.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() - DAY_MS, days: 10 }));
-  await until(() => lines.some(({ level }) => level === "warn"));
-  await sleep(systemClock, 100);
+  await eventually("the warning is logged", () => lines.some(({ level }) => level === "warn"));
+  await letTimePass(100); // further checks of the files must not repeat the line
   expect(lines.map(({ message }) => message)).toEqual([
     "new connections use the new certificate",
     "the certificate expires soon: renew it",

@@ -2,6 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { checksSpeed, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { createNet } from "../src/index.ts";
 
@@ -38,14 +39,16 @@ it("keeps no sent messages in memory on a stream that the peer never answers", a
     service: SERVICE,
     metadata: {},
     maxMessageBytes: 100_000,
-    connectTimeoutMs: 1000,
+    connectTimeoutMs: HANG_LIMIT_MS,
   });
   try {
     const stream = connection.duplex("Listen");
     const before = heldBytes();
     for (let i = 0; i < MESSAGES; i++) stream.write(new Uint8Array(MESSAGE_BYTES));
     await allReceived.promise;
-    await expect.poll(() => heldBytes() - before).toBeLessThan((MESSAGES * MESSAGE_BYTES) / 2);
+    expect(received).toBe(MESSAGES);
+    await expect.poll(() => stream.queuedBytes).toBe(0);
+    if (checksSpeed) await expect.poll(() => heldBytes() - before).toBeLessThan((MESSAGES * MESSAGE_BYTES) / 2);
   } finally {
     connection.close();
     await listener.close(0);

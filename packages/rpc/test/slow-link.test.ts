@@ -1,7 +1,8 @@
 import { connect } from "node:http2";
-import { hasCode, nullLogger, type ServiceHandlers, sleep } from "@ringtide/common";
+import { hasCode, nullLogger, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { expect, it, onTestFinished } from "vitest";
+import { amount, checksSpeed, eventually, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
+import { expect, it, type TestContext } from "vitest";
 import { createNet } from "../src/index.ts";
 import { SlowLink } from "./support/slow-link.ts";
 
@@ -10,15 +11,10 @@ const INTERVAL_MS = 500;
 const LIMITS = { maxConnections: 5, maxMessageBytes: 4 * 1024 * 1024 };
 const MESSAGE_BYTES = 512 * 1024;
 const MESSAGES = 11;
+/** For a caller with the default HTTP/2 window of 64 KiB, which makes every transfer slow. */
+const FEW_MESSAGES = amount(2, MESSAGES);
 /** At this rate, a full HTTP/2 window (4 MiB) takes several intervals. */
 const SLOW = 3_000_000;
-
-const net = createNet({
-  logger: nullLogger,
-  metrics: createMetrics(),
-  clock: systemClock,
-  keepAliveIntervalMs: INTERVAL_MS,
-});
 
 const handlers: ServiceHandlers = {
   unary: {
@@ -26,47 +22,55 @@ const handlers: ServiceHandlers = {
     Never: () => new Promise(() => undefined),
   },
   serverStream: {
+    async *Few() {
+      for (let i = 0; i < FEW_MESSAGES; i++) yield new Uint8Array(MESSAGE_BYTES);
+    },
     async *Many() {
       for (let i = 0; i < MESSAGES; i++) yield new Uint8Array(MESSAGE_BYTES);
     },
   },
 };
 
-async function open(bytesPerSecond: number) {
+/** The tests mostly wait for keep-alive intervals, so they run at the same time. */
+async function open({ onTestFinished }: TestContext, bytesPerSecond: number, keepAliveIntervalMs = INTERVAL_MS) {
+  const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock, keepAliveIntervalMs });
   const listener = await net.listen({ host: "127.0.0.1", port: 0 }, { service: SERVICE, handlers, ...LIMITS });
   onTestFinished(() => listener.close(0));
   const link = await SlowLink.open(listener.address.port, bytesPerSecond);
+  onTestFinished(() => link.close());
   const connection = net.connect(
     { host: "127.0.0.1", port: link.port },
-    { service: SERVICE, metadata: {}, connectTimeoutMs: 5000, ...LIMITS },
+    { service: SERVICE, metadata: {}, connectTimeoutMs: HANG_LIMIT_MS, ...LIMITS },
   );
   onTestFinished(() => connection.close());
   return { link, connection };
 }
 
-it("transfers a long result over a slow link", async () => {
-  const { connection } = await open(SLOW);
+it.concurrent("transfers a long result over a slow link", async (context) => {
+  const { connection } = await open(context, SLOW);
   let received = 0;
-  for await (const _ of connection.serverStream("Many", new Uint8Array(0), { timeoutMs: 60_000 })) received++;
+  for await (const _ of connection.serverStream("Many", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS })) received++;
   expect(received).toBe(MESSAGES);
 });
 
-it("transfers a long request over a slow link", async () => {
-  const { connection } = await open(SLOW);
+it.concurrent("transfers a long request over a slow link", async (context) => {
+  const { connection } = await open(context, SLOW);
   const requests = [1, 2].map(() =>
-    connection.unary("Count", new Uint8Array(LIMITS.maxMessageBytes * 0.7), { timeoutMs: 60_000 }),
+    connection.unary("Count", new Uint8Array(LIMITS.maxMessageBytes * 0.7), { timeoutMs: HANG_LIMIT_MS }),
   );
   expect(await Promise.all(requests)).toHaveLength(2);
 });
 
-it("keeps a caller that was busy for a while, and gives up a caller that is gone", async () => {
-  const { link } = await open(1e9);
+it.concurrent("keeps a caller that was busy for a while, and gives up a caller that is gone", async (context) => {
+  // The server counts intervals, and only waits longer if the machine is slow.
+  const intervalMs = INTERVAL_MS / 2;
+  const { link } = await open(context, 1e9, intervalMs);
   const session = connect(`http://127.0.0.1:${link.port}`);
   session.on("error", () => undefined);
-  onTestFinished(() => session.destroy());
+  context.onTestFinished(() => session.destroy());
   const call = session.request({
     ":method": "POST",
-    ":path": `/${SERVICE}/Many`,
+    ":path": `/${SERVICE}/Few`,
     "content-type": "application/grpc",
     te: "trailers",
   });
@@ -77,21 +81,25 @@ it("keeps a caller that was busy for a while, and gives up a caller that is gone
     if (bytes === 0) link.state = "stopped";
     bytes += part.length;
   });
-  await expect.poll(() => link.state).toBe("stopped");
-  await sleep(systemClock, 2.5 * INTERVAL_MS);
+  await eventually("the result begins to arrive", () => link.state === "stopped");
+  await letTimePass(2.5 * intervalMs);
   expect(link.ended).toBe(0);
   link.state = "up";
   await new Promise((resolve) => call.on("close", resolve));
-  expect(bytes).toBe(MESSAGES * (MESSAGE_BYTES + 5));
+  expect(bytes).toBe(FEW_MESSAGES * (MESSAGE_BYTES + 5));
 
   link.state = "cut";
-  await expect.poll(() => link.ended, { timeout: 60 * INTERVAL_MS }).toBe(1);
+  await eventually("the server ends the connection", () => link.ended === 1, {
+    limitMs: checksSpeed ? 60 * intervalMs : undefined,
+  });
 });
 
-it("soon tells a caller that its server is gone", async () => {
-  const { link, connection } = await open(1e9);
-  const call = connection.unary("Never", new Uint8Array(0), { timeoutMs: 60_000 }).catch((error: unknown) => error);
-  await sleep(systemClock, INTERVAL_MS);
+it.concurrent("soon tells a caller that its server is gone", async (context) => {
+  const { link, connection } = await open(context, 1e9);
+  const call = connection
+    .unary("Never", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS })
+    .catch((error: unknown) => error);
+  await connection.unary("Count", new Uint8Array(1), { timeoutMs: HANG_LIMIT_MS }); // the connection is open
   link.state = "cut";
   const error = await call;
   expect(hasCode(error, "NET_CLOSED")).toBe(true);

@@ -2,6 +2,7 @@ import { createServer, type ServerHttp2Session } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 
@@ -28,13 +29,15 @@ async function strangerWith(answerAfterMs: number) {
   });
   server.on("stream", (stream) => {
     stream.on("error", () => undefined);
-    stream.resume().on("end", () =>
-      setTimeout(() => {
-        if (stream.destroyed) return;
-        stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
-        stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-        stream.end(Buffer.from([0, 0, 0, 0, 1, 7]));
-      }, answerAfterMs),
+    stream.resume().on(
+      "end",
+      () =>
+        void letTimePass(answerAfterMs).then(() => {
+          if (stream.destroyed) return;
+          stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
+          stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+          stream.end(Buffer.from([0, 0, 0, 0, 1, 7]));
+        }),
     );
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -44,7 +47,7 @@ async function strangerWith(answerAfterMs: number) {
   });
   const connection = net.connect(
     { host: "127.0.0.1", port: (server.address() as AddressInfo).port },
-    { service: "test.Stranger", metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: 5000 },
+    { service: "test.Stranger", metadata: {}, maxMessageBytes: 1000, connectTimeoutMs: HANG_LIMIT_MS },
   );
   onTestFinished(() => connection.close());
   return { connection, sessions };
@@ -52,14 +55,14 @@ async function strangerWith(answerAfterMs: number) {
 
 it("a long call to another program's server, or through a proxy, is not ended because of pings", async () => {
   const { connection } = await strangerWith(10 * INTERVAL_MS);
-  expect([...(await connection.unary("Wait", new Uint8Array(0), { timeoutMs: 10_000 }))]).toEqual([7]);
+  expect([...(await connection.unary("Wait", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS }))]).toEqual([7]);
 });
 
 it("a connection to one stays open between calls", async () => {
   const { connection, sessions } = await strangerWith(0);
   for (let call = 0; call < 2; call++) {
-    await connection.unary("Wait", new Uint8Array(0), { timeoutMs: 10_000 });
-    await new Promise((resolve) => setTimeout(resolve, 10 * INTERVAL_MS));
+    if (call > 0) await letTimePass(10 * INTERVAL_MS);
+    await connection.unary("Wait", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS });
   }
   expect(sessions).toHaveLength(1);
 });

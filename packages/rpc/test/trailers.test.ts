@@ -1,6 +1,7 @@
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { nullLogger, RingtideError } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 
@@ -48,10 +49,15 @@ async function fail(error: RingtideError, isBegun: boolean) {
   call.resume();
   await new Promise((resolve) => call.on("close", resolve));
 
-  const connection = net.connect(address, { service: SERVICE, metadata: {}, connectTimeoutMs: 1000, ...LIMITS });
+  const connection = net.connect(address, {
+    service: SERVICE,
+    metadata: {},
+    connectTimeoutMs: HANG_LIMIT_MS,
+    ...LIMITS,
+  });
   onTestFinished(() => connection.close());
   const read = async () => {
-    for await (const _ of connection.serverStream("Fail", new Uint8Array(0), { timeoutMs: 10_000 }));
+    for await (const _ of connection.serverStream("Fail", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS }));
   };
   const received = await read().then(
     () => undefined,

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { loadConfig, type Network } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { keepLines } from "../../../test/support/tls.ts";
 import { PortOpener } from "../src/index.ts";
@@ -25,9 +26,15 @@ it.each([
   const { logger, lines } = keepLines();
   const metrics = createMetrics();
   const server = createServer((socket) => socket.end("served"));
-  const opener = new PortOpener({ allowed: networks(list) }, { logger, metrics, clock: systemClock });
+  // Time stands still, so that all connections fall into one period of the limit on log lines.
+  const clock = { ...systemClock, monotonicMs: () => 0 };
+  const opener = new PortOpener({ allowed: networks(list) }, { logger, metrics, clock });
   // Such a port also takes IPv4, and sees addresses like ::ffff:127.0.0.1.
-  const port = await opener.open(server, FROM_EVERYWHERE, { silenceMs: 1000, names: [], refusePlain: () => undefined });
+  const port = await opener.open(server, FROM_EVERYWHERE, {
+    silenceMs: HANG_LIMIT_MS,
+    names: [],
+    refusePlain: () => undefined,
+  });
   onTestFinished(() => port.close());
   for (let i = 0; i < 30; i++) {
     const socket = connect(port.address.port, host);

@@ -1,12 +1,13 @@
 import { createServer, type ServerHttp2Session } from "node:http2";
-import { type Connection, nullLogger, sleep, utf8Bytes, utf8Text } from "@ringtide/common";
+import { type Connection, nullLogger, utf8Bytes, utf8Text } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 
 const SERVICE = "test.Echo";
 const LIMITS = { maxConnections: 100, maxMessageBytes: 1024 * 1024 };
-const TIMEOUT = { timeoutMs: 20_000 };
+const TIMEOUT = { timeoutMs: HANG_LIMIT_MS };
 
 async function echoes(connection: Connection, count: number): Promise<void> {
   const texts = Array.from({ length: count }, (_, i) => String(i));
@@ -38,7 +39,7 @@ it("replaces a connection before its stream numbers run out, and no call fails",
   const connection = net.connect(listener.address, {
     service: SERVICE,
     metadata: {},
-    connectTimeoutMs: 5000,
+    connectTimeoutMs: HANG_LIMIT_MS,
     ...LIMITS,
   });
   onTestFinished(() => connection.close());
@@ -48,12 +49,15 @@ it("replaces a connection before its stream numbers run out, and no call fails",
   let closes = 0;
   talk.onMessage((message) => heard.push(utf8Text(message)));
   talk.onClose(() => closes++);
-  for (let round = 0; round < 10; round++) {
+  const useStreams = async (): Promise<void> => {
     await echoes(connection, 7);
     for (let i = 0; i < 7; i++) connection.duplex("Talk").close();
-    await sleep(systemClock, 10);
-  }
-  expect(callers.size).toBeGreaterThan(3);
+  };
+  for (let round = 0; round < 10; round++) await useStreams();
+  await eventually("calls have come over more than three connections", async () => {
+    await useStreams();
+    return callers.size > 3;
+  });
   // A stream that began on the first connection still works.
   talk.write(utf8Bytes("on"));
   await expect.poll(() => heard).toEqual(["on"]);
@@ -90,7 +94,7 @@ it("repeats a call on the next connection if the server said that it had not loo
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
   const connection = net.connect(
     { host: "127.0.0.1", port },
-    { service: SERVICE, metadata: {}, connectTimeoutMs: 5000, ...LIMITS },
+    { service: SERVICE, metadata: {}, connectTimeoutMs: HANG_LIMIT_MS, ...LIMITS },
   );
   onTestFinished(() => connection.close());
   for (let i = 0; i < 4; i++) await echoes(connection, 1);

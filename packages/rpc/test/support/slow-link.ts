@@ -1,5 +1,4 @@
 import { connect, createServer, type Socket } from "node:net";
-import { onTestFinished } from "vitest";
 
 const TURN_MS = 20;
 
@@ -7,6 +6,7 @@ const TURN_MS = 20;
 export class SlowLink {
   readonly #bytesPerSecond: number;
   readonly #sockets = new Set<Socket>();
+  readonly #server = createServer();
   port = 0;
   /** `stopped`: data waits, as if the process was busy. `cut`: data is lost, and nobody is told. */
   state: "up" | "stopped" | "cut" = "up";
@@ -19,7 +19,7 @@ export class SlowLink {
 
   static async open(targetPort: number, bytesPerSecond: number): Promise<SlowLink> {
     const link = new SlowLink(bytesPerSecond);
-    const server = createServer((near) => {
+    const server = link.#server.on("connection", (near) => {
       const far = connect(targetPort, "127.0.0.1");
       far.on("close", () => link.ended++);
       link.#carry(near, far);
@@ -28,11 +28,12 @@ export class SlowLink {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const bound = server.address();
     if (typeof bound === "object" && bound !== null) link.port = bound.port;
-    onTestFinished(() => {
-      for (const socket of link.#sockets) socket.destroy();
-      server.close();
-    });
     return link;
+  }
+
+  close(): void {
+    for (const socket of this.#sockets) socket.destroy();
+    this.#server.close();
   }
 
   #carry(from: Socket, to: Socket): void {

@@ -14,4 +14,4 @@ it("the client library and its dependencies use only what Node 20 has", () => {
     expect((error as { stdout: string }).stdout).toBe("");
     throw error;
   }
-}, 120_000);
+});
