@@ -12,7 +12,7 @@ function newDirectory(): string {
   return directory;
 }
 
-const nowMs = Date.now();
+const nowMs = Date.UTC(2026, 0, 1);
 const read = (directory: string, name: string) => new X509Certificate(readFileSync(join(directory, name)));
 
 it("makes an authority once, renews the nodes that are named, and adds new ones", async () => {

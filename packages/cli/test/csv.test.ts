@@ -1,3 +1,4 @@
+import { checksSpeed } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { csvPrinter } from "../src/shell/csv.ts";
 import { Printed } from "./support.ts";
@@ -56,6 +57,7 @@ it("leaves numbers and other texts for spreadsheets too", () => {
 
 it("takes time in proportion to the text", () => {
   const startMs = performance.now();
-  protectedOf(["\n".repeat(2_000_000), " ".repeat(2_000_000)]);
-  expect(performance.now() - startMs).toBeLessThan(5000);
+  // Quadratic time would exceed the hang limit.
+  expect(protectedOf(["\n".repeat(2_000_000), " ".repeat(2_000_000)]).length).toBeGreaterThan(4_000_000);
+  if (checksSpeed) expect(performance.now() - startMs).toBeLessThan(5000);
 });

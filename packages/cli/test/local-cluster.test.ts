@@ -1,50 +1,12 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, type Server } from "node:net";
-import { afterEach, describe, expect, it } from "vitest";
-import {
-  destroyCluster,
-  killNode,
-  type LocalClusterState,
-  restartNode,
-  startCluster,
-  stopCluster,
-} from "../src/index.ts";
+import { createServer } from "node:net";
+import { freePorts } from "@ringtide/testkit/testing";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { destroyCluster, startCluster } from "../src/index.ts";
 import { choosePorts } from "../src/local-cluster/ports.ts";
 import { isNodeProcess, isNodeRunning } from "../src/local-cluster/processes.ts";
 import { nodeOf, readState, requireState, withNode, writeState } from "../src/local-cluster/state.ts";
-import { refuseForeign } from "../src/quickstart/ownership.ts";
-import { temporaryDirectory } from "./support.ts";
-
-const directories: string[] = [];
-const servers: Server[] = [];
-
-function directory(): string {
-  const made = temporaryDirectory();
-  directories.push(made);
-  return made;
-}
-
-afterEach(async () => {
-  for (const server of servers.splice(0)) server.close();
-  for (const made of directories.splice(0)) {
-    await destroyCluster(made);
-    rmSync(made, { recursive: true, force: true });
-  }
-});
-
-function stateIn(path: string): LocalClusterState {
-  const nodes = [1, 2].map((number) => ({
-    number,
-    pid: 0,
-    dataDirectory: `${path}/node-${number}/data`,
-    logFile: `${path}/node-${number}/node.log`,
-    rpc: `127.0.0.1:${number}4`,
-    meta: `127.0.0.1:${number}0`,
-    data: `127.0.0.1:${number}2`,
-  }));
-  return { format: 1, directory: path, replicas: 2, flags: {}, nodes };
-}
+import { directory, stateIn } from "./local-state.ts";
 
 describe("the state of a local cluster", () => {
   it("is read as it was written", () => {
@@ -79,8 +41,9 @@ describe("the state of a local cluster", () => {
 
 describe("ports", () => {
   it("are six for each node from the base port on and two behind them, or any free ones", async () => {
-    const [first] = await choosePorts(3, undefined);
-    const start = first?.meta ?? 0;
+    const any = await choosePorts(3, undefined);
+    expect(any.map(({ meta }) => meta - (any[0]?.meta ?? 0))).toEqual([0, 6, 12]);
+    const start = await freePorts(16);
     expect(await choosePorts(2, start)).toEqual([
       { meta: start, data: start + 2, rpc: start + 4, iotdb: start + 12, sync: start + 14 },
       { meta: start + 6, data: start + 8, rpc: start + 10, iotdb: start + 13, sync: start + 15 },
@@ -88,10 +51,9 @@ describe("ports", () => {
   });
 
   it("are refused when they are in use or out of range", async () => {
-    const [first] = await choosePorts(1, undefined);
-    const taken = (first?.meta ?? 0) + 3;
+    const taken = (await freePorts(8)) + 3;
     const server = createServer().listen(taken, "127.0.0.1");
-    servers.push(server);
+    onTestFinished(() => void server.close());
     await new Promise((done) => server.once("listening", done));
     await expect(choosePorts(1, taken - 3)).rejects.toMatchObject({
       code: "ADDRESS_IN_USE",
@@ -112,71 +74,6 @@ describe("a local cluster", () => {
         code: "CONFIG_INVALID_VALUE",
       });
     expect(existsSync(path)).toBe(false);
-  });
-
-  it("can be started, killed, restarted and stopped with its data, but not started with other settings", async () => {
-    const path = directory();
-    const started = await startCluster({ ...one, directory: path, flags: { log_level: "warn" } });
-    const pid = nodeOf(started, 1).pid;
-    expect(isNodeRunning(nodeOf(started, 1))).toBe(true);
-    expect(nodeOf(await startCluster({ ...one, directory: path }), 1).pid).toBe(pid); // it is still running
-    expect(nodeOf(await killNode(path, 1), 1).pid).toBe(0);
-    expect(isNodeRunning(nodeOf(started, 1))).toBe(false);
-    const restarted = nodeOf(await restartNode(path, 1), 1);
-    expect({ ...restarted, pid }).toEqual(nodeOf(started, 1));
-    await stopCluster(path);
-    expect(isNodeRunning(restarted)).toBe(false);
-    for (const other of [{ nodes: 2 }, { replicas: 2 }, { basePort: 1 }, { flags: { log_level: "info" } }])
-      await expect(startCluster({ ...one, directory: path, ...other })).rejects.toMatchObject({
-        code: "CONFIG_CONFLICT",
-      });
-    expect(readState(path)).toEqual({ ...started, nodes: [{ ...nodeOf(started, 1), pid: 0 }] });
-  });
-
-  it("shows the end of a node's log when the node does not start", async () => {
-    const path = directory();
-    const failing = startCluster({ ...one, directory: path, flags: { no_such_key: "1" } });
-    await expect(failing).rejects.toThrow(/node 1 ended; the end of .*node\.log:\n(.*\n)*.*no_such_key/);
-  });
-
-  it("keeps its running nodes when another one does not start", async () => {
-    const path = directory();
-    const two = { directory: path, nodes: 2, replicas: 2, basePort: undefined, flags: {} };
-    const running = nodeOf(await startCluster(two), 2);
-    const broken = nodeOf(await killNode(path, 1), 1);
-    writeFileSync(`${broken.dataDirectory}/identity.json`, "{");
-    await expect(startCluster(two)).rejects.toThrow(/node 1 ended/);
-    expect(isNodeRunning(running)).toBe(true);
-    expect(requireState(path).nodes).toEqual([broken, running]);
-  });
-
-  it("leaves no node running when the next one cannot be started", async () => {
-    const path = directory();
-    writeFileSync(`${path}/node-2`, "in the way of a directory");
-    await expect(startCluster({ ...one, directory: path, nodes: 2 })).rejects.toThrow(/node-2/);
-    const state = requireState(path);
-    expect(existsSync(nodeOf(state, 1).logFile)).toBe(true); // it was started
-    expect(state.nodes.map((node) => node.pid)).toEqual([0, 0]);
-    const processes = spawnSync("ps", ["-e", "-ww", "-o", "args="], { encoding: "utf8" }).stdout;
-    expect(processes).toContain("ps -e -ww");
-    expect(processes).not.toContain(path);
-  });
-
-  it("is removed by the quickstart only if the quickstart has made it", async () => {
-    const path = directory();
-    expect(() => refuseForeign(path)).not.toThrow(); // there is no cluster yet
-    writeState(stateIn(path));
-    expect(() => refuseForeign(path)).toThrow(
-      expect.objectContaining({
-        code: "CONFIG_CONFLICT",
-        message: expect.stringContaining(`the cluster in ${path} was not made by this quickstart`) as string,
-      }) as Error,
-    );
-    await destroyCluster(path);
-    await startCluster({ ...one, directory: path, madeBy: "quickstart" });
-    expect(requireState(path).madeBy).toBe("quickstart");
-    expect((await stopCluster(path)).madeBy).toBe("quickstart");
-    expect(() => refuseForeign(path)).not.toThrow();
   });
 
   it("is removed without the files that others have put into its directory", async () => {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { setTimeout as delay } from "node:timers/promises";
+import { letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { PagedAnswer } from "../src/shell/pager.ts";
 import { temporaryDirectory } from "./support.ts";
@@ -15,10 +15,11 @@ it("takes no more of an answer than the pager reads", async () => {
   const piece = "line\n".repeat(20_000);
   let pieces = 0;
   let writing: Promise<void>;
+  // A write that is only slow ends the loop early, which the assertions allow.
   do {
     writing = answer.write(piece, signal);
     pieces++;
-  } while (await Promise.race([writing.then(() => true), delay(500, false)]));
+  } while (await Promise.race([writing.then(() => true), letTimePass(300).then(() => false)]));
   expect(pieces * piece.length).toBeLessThan(2 * 1024 * 1024);
   expect(existsSync(out)).toBe(false);
   writeFileSync(go, "");

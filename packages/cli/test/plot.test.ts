@@ -1,3 +1,4 @@
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { columnFromValues, DataType, timesFromNumbers } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { ASCII, BRAILLE, type Signs } from "../src/shell/plot/canvas.ts";
@@ -126,12 +127,8 @@ describe("a drawing", () => {
 
 describe("reduced points", () => {
   it("keep the extremes of every column, in whatever order points come", () => {
-    const seed = Number(process.env["PLOT_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-    let state = seed;
-    const random = () => {
-      state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
-      return state / 0x7fffffff;
-    };
+    const source = new SeededRandom(SEED);
+    const random = () => source.unit();
     for (const order of ["up", "down", "mixed"]) {
       const columns = 10 + Math.floor(random() * 100);
       const length = 10 ** (2 + 10 * random());
@@ -146,7 +143,7 @@ describe("reduced points", () => {
         wanted.set(x, { min: Math.min(min, value), max: Math.max(max, value) });
       }
       const found = reduction.drawn(0, columns);
-      expect(new Map(found.map(({ x, stretch }) => [x, stretch])), `PLOT_SEED=${seed}, ${order}`).toMatchObject(wanted);
+      expect(new Map(found.map(({ x, stretch }) => [x, stretch])), `SEED=${SEED}, ${order}`).toMatchObject(wanted);
       expect([found[0]?.x, found.at(-1)?.x]).toEqual([0, columns - 1]);
     }
   });

@@ -1,33 +1,12 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
-import { destroyCluster, startCluster } from "../src/index.ts";
 import { type Format, printRows } from "../src/shell/format.ts";
 import type { ShellOptions } from "../src/shell/statement.ts";
 
-/** A real node in a temporary directory, and a session with it. */
-export interface TestNode {
-  readonly session: Session;
-  end(): Promise<void>;
-}
-
 export function temporaryDirectory(): string {
   return mkdtempSync(join(tmpdir(), "ringtide-cli-"));
-}
-
-export async function startTestNode(): Promise<TestNode> {
-  const directory = temporaryDirectory();
-  const state = await startCluster({ directory, nodes: 1, replicas: 1, basePort: undefined, flags: {} });
-  const session = await connect({ addresses: state.nodes.map((node) => node.rpc) });
-  return {
-    session,
-    end: async () => {
-      await session.close();
-      await destroyCluster(directory);
-    },
-  };
 }
 
 /** The output of a shell, with answers and other texts apart. */

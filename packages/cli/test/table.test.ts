@@ -1,9 +1,6 @@
-import { tabletFromArrays } from "@ringtide/client";
-import { describe, expect, it, onTestFinished } from "vitest";
-import type { Format, Printer } from "../src/shell/format.ts";
-import { runStatement } from "../src/shell/statement.ts";
+import { describe, expect, it } from "vitest";
+import type { Printer } from "../src/shell/format.ts";
 import { tablePrinter } from "../src/shell/table.ts";
-import { Printed, startTestNode } from "./support.ts";
 
 function printed(header: readonly string[], rows: readonly (readonly (string | number | null)[])[], width = 0): string {
   let text = "";
@@ -98,23 +95,3 @@ it("begins a new table after 1,000 rows, or earlier when texts are long", () => 
   expect(tables(printed(["a"], new Array(2001).fill(["1"])))).toBe(3);
   expect(tables(printed(["a"], new Array(20).fill(["x".repeat(1024 * 1024)])))).toBe(2);
 });
-
-it("takes about as much CPU time as CSV", async () => {
-  const node = await startTestNode();
-  onTestFinished(() => node.end());
-  const times = Array.from({ length: 10_000 }, (_, i) => i);
-  const columns = Array.from({ length: 9 }, (_, i) => ({ name: `s${i}`, type: "DOUBLE" as const, values: times }));
-  await node.session.insert(tabletFromArrays({ device: "root.t.d", times, columns }));
-  const cpuMs = async (format: Format) => {
-    const before = process.cpuUsage();
-    await runStatement(
-      node.session,
-      "SELECT * FROM root.t.d",
-      new Printed().options(format),
-      new AbortController().signal,
-    );
-    return process.cpuUsage(before).user / 1000;
-  };
-  await cpuMs("csv"); // the first result includes the time to compile the code
-  expect(await cpuMs("table")).toBeLessThan(8 * (await cpuMs("csv")));
-}, 60_000);

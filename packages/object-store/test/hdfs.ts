@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isFull, letTimePass } from "@ringtide/testkit/testing";
 
 const PROJECT = join(import.meta.dirname, "hdfs");
 const BUILT = join(import.meta.dirname, "../../../node_modules/.cache/hdfs");
@@ -23,7 +24,7 @@ export class Hdfs {
   /** Undefined, with a line that says so, where Java or Maven are missing, and in short runs. HDFS_SERVER=required: an error. */
   static async start(): Promise<Hdfs | undefined> {
     const isRequired = process.env["HDFS_SERVER"] === "required";
-    if (!isRequired && process.env["TESTS"] !== "full") return undefined;
+    if (!isRequired && !isFull) return undefined;
     try {
       const goals = ["compile", "dependency:copy-dependencies", `-DoutputDirectory=${BUILT}/lib`];
       execFileSync("mvn", ["-q", "-B", "-f", PROJECT, `-DbuildDirectory=${BUILT}`, ...goals]);
@@ -40,7 +41,7 @@ export class Hdfs {
   /** Kills both nodes, and starts them again with their data. */
   async restart(downMs: number): Promise<void> {
     this.kill();
-    await Promise.all([once(this.#process, "exit"), new Promise((resolve) => setTimeout(resolve, downMs))]);
+    await Promise.all([once(this.#process, "exit"), letTimePass(downMs)]);
     this.#process = (await run(this.#directory, new URL(this.nameNode).port)).java;
   }
 

@@ -3,11 +3,10 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@ringtide/testkit/testing";
+import { eventually, freePort, letTimePass } from "@ringtide/testkit/testing";
 
 const PREFIX = join(import.meta.dirname, "../../../node_modules/.cache/minio");
 const SERVER = join(PREFIX, "bin/minio");
-const START_MS = 30_000;
 
 /** An S3 server of its own, with one bucket. */
 export class Minio {
@@ -53,7 +52,7 @@ export class Minio {
   /** Kills the server, and starts it again with its data. */
   async restart(downMs: number): Promise<void> {
     this.kill();
-    await Promise.all([once(this.#process, "exit"), new Promise((resolve) => setTimeout(resolve, downMs))]);
+    await Promise.all([once(this.#process, "exit"), letTimePass(downMs)]);
     this.#process = this.#spawn();
     await this.#awaitReady();
   }
@@ -63,12 +62,10 @@ export class Minio {
   }
 
   async #awaitReady(): Promise<void> {
-    for (const untilMs = Date.now() + START_MS; !(await this.#isReady()); )
-      if (Date.now() > untilMs) throw new Error("the S3 server does not start");
+    await eventually("the S3 server has started", () => this.#isReady());
   }
 
   async #isReady(): Promise<boolean> {
-    await new Promise((resolve) => setTimeout(resolve, 50));
     const answer = await fetch(`http://127.0.0.1:${this.port}/minio/health/live`).catch(() => undefined);
     return answer?.ok === true;
   }

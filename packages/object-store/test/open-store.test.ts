@@ -7,8 +7,9 @@ import { hdfsPlaceIn } from "../src/hadoop-conf.ts";
 import { openStore } from "../src/index.ts";
 import { credentialsIn, placeIn } from "../src/s3-environment.ts";
 
-const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, environment: {} };
 const directory = mkdtempSync(join(tmpdir(), "ringtide-store-"));
+// With its own HOME, the test does not read the profiles of whoever runs it.
+const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, environment: { HOME: directory } };
 afterAll(() => rmSync(directory, { recursive: true }));
 
 it("opens folders and buckets", async () => {

@@ -2,7 +2,8 @@ import { tabletFromArrays } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Format } from "../src/shell/format.ts";
 import { runStatement } from "../src/shell/statement.ts";
-import { Printed, startTestNode, type TestNode } from "./support.ts";
+import { Printed } from "./support.ts";
+import { startTestNode, type TestNode } from "./test-node.ts";
 
 const TEXTS = ["plain", 'comma, "quotes"', "two\nlines", "", "tab\tand \u001b[31mred", null] as const;
 const BIG = 2n ** 53n + 1n;
@@ -35,7 +36,7 @@ beforeAll(async () => {
       }),
     );
   }
-}, 60_000);
+});
 
 afterAll(() => node.end());
 

@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runBatch } from "../src/shell/batch.ts";
-import { Printed, startTestNode, type TestNode } from "./support.ts";
+import { Printed } from "./support.ts";
+import { startTestNode, type TestNode } from "./test-node.ts";
 
 let node: TestNode;
 
 beforeAll(async () => {
   node = await startTestNode();
-}, 60_000);
+});
 
 afterAll(() => node.end());
 

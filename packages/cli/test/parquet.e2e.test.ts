@@ -1,12 +1,15 @@
+import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { tabletFromArrays } from "@ringtide/client";
 import { parquetMetadataAsync, parquetReadObjects } from "hyparquet";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { parquetPrinter } from "../src/shell/parquet.ts";
 import { runStatement } from "../src/shell/statement.ts";
-import { Printed, startTestNode, type TestNode, temporaryDirectory } from "./support.ts";
+import { Printed, temporaryDirectory } from "./support.ts";
+import { startTestNode, type TestNode } from "./test-node.ts";
 
 let node: TestNode;
 const directory = temporaryDirectory();
@@ -28,7 +31,7 @@ beforeAll(async () => {
       ],
     }),
   );
-}, 60_000);
+});
 
 afterAll(() => node.end());
 
@@ -113,8 +116,12 @@ it("keeps the file that is there until the new one is whole, and refuses a secon
 });
 
 it("does not replace what is no ordinary file", async () => {
-  const { isDone, rest } = await write("SELECT int FROM root.t.d", parquetPrinter("/dev/null"));
-  expect([isDone, rest]).toEqual([false, expect.stringContaining("/dev/null is there, and is no ordinary file")]);
+  const socket = join(temporaryDirectory(), "socket");
+  const server = createServer().listen(socket);
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const { isDone, rest } = await write("SELECT int FROM root.t.d", parquetPrinter(socket));
+  expect([isDone, rest]).toEqual([false, expect.stringContaining(`${socket} is there, and is no ordinary file`)]);
 });
 
 it("has STRING, DATE, TIMESTAMP and BLOB as such, and so have the other formats", async () => {
