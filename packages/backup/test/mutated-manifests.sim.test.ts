@@ -1,11 +1,10 @@
 import { type Manifest, Repository, sizeOf, verify } from "@ringtide/backup";
 import { asRingtideError, type Compression } from "@ringtide/common";
 import { SAFE, SeededRandom } from "@ringtide/testkit";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, isFull, SEED } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
 const ROUNDS = Number(process.env["ROUNDS"] ?? amount(2000, 1_000_000));
 /** One of so many manifests that are taken is also verified and restored. */
 const RESTORED_EVERY = 40;
@@ -62,44 +61,41 @@ function other(value: unknown, random: SeededRandom): unknown {
   return `${value.slice(0, at)}${String.fromCharCode(random.below(128))}${value.slice(at + random.below(3))}`;
 }
 
-it(
-  `${ROUNDS} mutated manifests with good checksums are refused by name, or can be used (SEED=${SEED})`,
-  async () => {
-    const at = await backingUp();
-    await at.sql("CREATE USER one 'secret'", "CREATE ROLE staff", "SET TTL TO root.a 1000");
-    const { number: _, ...manifest } = (await at.backUp()).backup;
-    const store = at.store.view(SAFE);
-    const repository = await Repository.open({ ...at.site.optionsOf(at.process, store), compression: NO_COMPRESSION });
-    const usual = await Repository.open(at.site.optionsOf(at.process, store));
-    const node = at.site.newCluster(1).node(0);
-    const random = new SeededRandom(SEED);
-    const outcomes = new Map<string, number>();
-    const count = (outcome: string) => outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
-    const beforeBytes = process.memoryUsage.rss();
-    for (let round = 0; round < ROUNDS; round++) {
-      let step: unknown = manifest;
-      for (let changes = 1 + random.below(2); changes > 0; changes--) step = mutated(step, random);
-      await store.remove("steps/0000000001");
-      await repository.addStep(1, step as Manifest);
-      const outcome = await repository.backup(1).then(
-        (backup) => (backup !== undefined && sizeOf(backup) >= 0 ? "taken" : "no backup"),
-        (error: unknown) =>
-          asRingtideError(asRingtideError(error).cause).code === "INTERNAL" ? "INTERNAL" : asRingtideError(error).code,
-      );
-      count(outcome);
-      const said = [outcome];
-      if (outcome === "taken" && round % RESTORED_EVERY === 0) {
-        node.machine.disk.clear();
-        said.push(await refusal(verify(usual, { isDeep: true })), await refusal(at.restoreOn(node, { store })));
-        count(`restore: ${said[2]?.split(":")[0]}`);
-      }
-      if (said.some((text) => text.startsWith("INTERNAL")))
-        expect.fail(`round ${round}: ${said.join(", ")}: ${JSON.stringify(step)}`);
+it(`${ROUNDS} mutated manifests with good checksums are refused by name, or can be used (SEED=${SEED})`, async () => {
+  const at = await backingUp();
+  await at.sql("CREATE USER one 'secret'", "CREATE ROLE staff", "SET TTL TO root.a 1000");
+  const { number: _, ...manifest } = (await at.backUp()).backup;
+  const store = at.store.view(SAFE);
+  const repository = await Repository.open({ ...at.site.optionsOf(at.process, store), compression: NO_COMPRESSION });
+  const usual = await Repository.open(at.site.optionsOf(at.process, store));
+  const node = at.site.newCluster(1).node(0);
+  const random = new SeededRandom(SEED);
+  const outcomes = new Map<string, number>();
+  const count = (outcome: string) => outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+  const beforeBytes = process.memoryUsage.rss();
+  for (let round = 0; round < ROUNDS; round++) {
+    let step: unknown = manifest;
+    for (let changes = 1 + random.below(2); changes > 0; changes--) step = mutated(step, random);
+    await store.remove("steps/0000000001");
+    await repository.addStep(1, step as Manifest);
+    const outcome = await repository.backup(1).then(
+      (backup) => (backup !== undefined && sizeOf(backup) >= 0 ? "taken" : "no backup"),
+      (error: unknown) =>
+        asRingtideError(asRingtideError(error).cause).code === "INTERNAL" ? "INTERNAL" : asRingtideError(error).code,
+    );
+    count(outcome);
+    const said = [outcome];
+    if (outcome === "taken" && round % RESTORED_EVERY === 0) {
+      node.machine.disk.clear();
+      said.push(await refusal(verify(usual, { isDeep: true })), await refusal(at.restoreOn(node, { store })));
+      count(`restore: ${said[2]?.split(":")[0]}`);
     }
-    const grownMib = Math.round((process.memoryUsage.rss() - beforeBytes) / 2 ** 20);
+    if (said.some((text) => text.startsWith("INTERNAL")))
+      expect.fail(`round ${round}: ${said.join(", ")}: ${JSON.stringify(step)}`);
+  }
+  const grownMib = Math.round((process.memoryUsage.rss() - beforeBytes) / 2 ** 20);
+  if (isFull)
     console.log(`${ROUNDS} manifests: ${JSON.stringify(Object.fromEntries(outcomes))}; memory grew by ${grownMib} MiB`);
-    expect(Array.from(outcomes.keys())).toEqual(expect.arrayContaining(["taken", "BACKUP_DAMAGED", "FORMAT_UNKNOWN"]));
-    expect(grownMib).toBeLessThan(MAX_GROWTH_MIB);
-  },
-  120_000 + ROUNDS * 5,
-);
+  expect(Array.from(outcomes.keys())).toEqual(expect.arrayContaining(["taken", "BACKUP_DAMAGED", "FORMAT_UNKNOWN"]));
+  if (checksSpeed) expect(grownMib).toBeLessThan(MAX_GROWTH_MIB);
+});

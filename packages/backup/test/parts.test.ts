@@ -1,5 +1,6 @@
 import { utf8Bytes } from "@ringtide/common";
 import { systemRandom, zstdCompression } from "@ringtide/common/node";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { backupsToKeep, parseKeep } from "../src/keep.ts";
 import { keyOf } from "../src/key.ts";
@@ -22,7 +23,7 @@ describe("a key file", () => {
   });
 
   it("with random bytes is taken as it is, even if they end as a line does", () => {
-    const bytes = Uint8Array.of(0xff, 0xfe, ...systemRandom.bytes(29), 10);
+    const bytes = Uint8Array.of(0xff, 0xfe, ...new SeededRandom(SEED).bytes(29), 10);
     expect(keyOf(bytes, "key")).toEqual(bytes);
   });
 
@@ -40,7 +41,7 @@ describe.each([
   const text = utf8Bytes("root.plant.pump ".repeat(20_000));
 
   it("is compressed only where that saves", async () => {
-    const noise = systemRandom.bytes(300_000);
+    const noise = new SeededRandom(SEED).bytes(300_000);
     const [small, large] = [await seal.seal("here", text), await seal.seal("here", noise)];
     expect(small.length).toBeLessThan(text.length / 100);
     expect([small[0], large[0]]).toEqual([1, 0]);

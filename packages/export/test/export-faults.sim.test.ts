@@ -7,7 +7,6 @@ import { EPOCH_MS, LAKE, SeededRandom, Troubles, writeOwnerFiles } from "@ringti
 import { describe, expect, it } from "vitest";
 import { exporting, insert } from "./support/exporting.ts";
 
-const SLOW = { timeout: 120_000 };
 const failing = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
 const ONE_REPLICA = { default_replica_num: "1" };
 
@@ -23,7 +22,7 @@ function devicesOfTwoGroups(cluster: SimCluster): readonly [string, string] {
   return [on(0), on(1)];
 }
 
-describe("a task is refused", SLOW, () => {
+describe("a task is refused", () => {
   it("by the cluster, for what is wrong with its words", async () => {
     const { create, store, tasks } = await exporting();
     for (const [order, code, text] of [
@@ -92,7 +91,7 @@ describe("a task is refused", SLOW, () => {
   });
 });
 
-describe("a task has FAILED, and says what to do,", SLOW, () => {
+describe("a task has FAILED, and says what to do,", () => {
   it("while its creator lacks a right", async () => {
     const { cluster, sql, create, task, follows, table, problems } = await exporting();
     await sql("CREATE USER ann 'secret'", "GRANT EXPORT TO USER ann", "GRANT READ ON root.a.** TO USER ann");
@@ -195,7 +194,7 @@ describe("a task has FAILED, and says what to do,", SLOW, () => {
   });
 });
 
-describe("a task goes on", SLOW, () => {
+describe("a task goes on", () => {
   it.each(["NET_UNREACHABLE", "NET_TIMEOUT", "DISK_FULL"] as const)(
     "after its destination has said %s",
     async (code) => {
@@ -281,7 +280,7 @@ describe("a task goes on", SLOW, () => {
   });
 });
 
-describe("a collector", SLOW, () => {
+describe("a collector", () => {
   it("lets go of files that the group has replaced when the disk gets full, and the range comes again", async () => {
     const { site, cluster, sql, create, follows } = await exporting({ settings: { commitBytes: 1e9 } });
     const [node, random] = [cluster.node(0), new SeededRandom(1)];

@@ -4,9 +4,7 @@ import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { exporting, insert } from "./support/exporting.ts";
 
-const SLOW = { timeout: 120_000 };
-
-describe("modes", SLOW, () => {
+describe("modes", () => {
   it("FULL ends by itself, leaves the status, stays in the history, and gives up its feed", async () => {
     const { cluster, sql, create, tasks, until, table, ask } = await exporting();
     await sql(insert("root.a.d", 1, 5));
@@ -61,7 +59,7 @@ describe("modes", SLOW, () => {
   });
 });
 
-describe("a table that follows", SLOW, () => {
+describe("a table that follows", () => {
   it("has rows within two intervals, and gets no commit, and the cluster no entry, while nothing is written", async () => {
     const { cluster, store, sql, create, table, follows } = await exporting({ nodes: 3 });
     await create();
@@ -175,7 +173,7 @@ describe("a table that follows", SLOW, () => {
   });
 });
 
-describe("programs", SLOW, () => {
+describe("programs", () => {
   it("are waited for, named by the doctor after five minutes, and the task goes on by itself", async () => {
     const { site, cluster, sql, create, task, follows, problems } = await exporting({ starts: false });
     await sql(insert("root.a.d", 1, 1));

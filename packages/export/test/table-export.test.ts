@@ -6,6 +6,7 @@ import { createDisk, holdingClock, systemRandom } from "@ringtide/common/node";
 import { DeltaTable } from "@ringtide/delta";
 import { openStore } from "@ringtide/object-store";
 import { RowReader } from "@ringtide/parquet";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import {
   columnFromValues,
   type DataTypeName,
@@ -247,20 +248,12 @@ it("joins small files, so that a month has few of them after many commits", asyn
 });
 
 /** A source of random numbers that is the same for each seed. */
-function randomOf(seed: number) {
-  let state = seed;
-  return (bound: number): number => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    return Math.floor((state / 2 ** 32) * bound);
-  };
-}
-
 describe("a table has what the cluster has, after each commit", () => {
-  const first = Math.floor(Math.random() * 1e6);
   for (const [i, precision] of (["ms", "us", "ns", "ms"] as const).entries()) {
-    const seed = first + i;
+    const seed = SEED + i;
     it(`in ${precision}, seed ${seed}`, async () => {
-      const random = randomOf(seed);
+      const source = new SeededRandom(seed);
+      const random = (bound: number): number => source.below(bound);
       const folder = `root.r${i}`;
       const table = await TableExport.open(await optionsOf(folder, precision));
       const perMs = { ms: 1n, us: 1000n, ns: 1_000_000n }[precision];

@@ -44,7 +44,7 @@ const anyHistory = fc
   );
 
 describe("the checker agrees with the definition", () => {
-  it("on short histories of all sorts", { timeout: 120_000 }, () => {
+  it("on short histories of all sorts", () => {
     const counts = { linearizable: 0, not: 0 };
     fc.assert(
       fc.property(anyHistory, (history) => {
@@ -59,7 +59,7 @@ describe("the checker agrees with the definition", () => {
     expect(Math.min(counts.linearizable, counts.not)).toBeGreaterThan(RUNS * 2);
   });
 
-  it("on short histories of a register, correct and spoiled ones", { timeout: 120_000 }, () => {
+  it("on short histories of a register, correct and spoiled ones", () => {
     const counts = { linearizable: 0, not: 0 };
     fc.assert(
       fc.property(
@@ -90,7 +90,7 @@ describe("the checker agrees with the definition", () => {
 });
 
 describe("the search alone, without looking for contradictions first", () => {
-  it("agrees with the definition", { timeout: 120_000 }, () => {
+  it("agrees with the definition", () => {
     const counts = { linearizable: 0, not: 0 };
     fc.assert(
       fc.property(anyHistory.map(readingWhatIsWritten), (history) => {
@@ -122,7 +122,7 @@ function isWrittenBefore(read: Operation, history: readonly Operation[]): boolea
 }
 
 describe("the explanation of a violation", () => {
-  it("is the smallest bad prefix: without its last answer it is linearizable", { timeout: 60_000 }, () => {
+  it("is the smallest bad prefix: without its last answer it is linearizable", () => {
     let violations = 0;
     fc.assert(
       fc.property(fc.nat(), (seed) => {

@@ -119,7 +119,7 @@ describe("history:check", () => {
     const path = join(directory, "history.jsonl");
     await writeFile(path, text);
     return new Promise((resolve) => {
-      execFile(process.execPath, [MAIN, path], { timeout: 20_000 }, (error, stdout, stderr) => {
+      execFile(process.execPath, [MAIN, path], (error, stdout, stderr) => {
         resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr });
       });
     });

@@ -1,7 +1,7 @@
 import { asRingtideError, hasCode } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { SimCluster, type SimNode } from "../src/index.ts";
-import { amount } from "../src/testing/index.ts";
+import { amount, isFull, SEED } from "../src/testing/index.ts";
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.g.d${i}`);
 const ROWS = 20;
@@ -80,7 +80,7 @@ async function expectRest(cluster: SimCluster, file: string, { groups }: Shown, 
   }
 }
 
-it.each([
+it.for([
   ["link", 0],
   ["link", 1],
   ["rename", 0],
@@ -91,28 +91,32 @@ it.each([
   ["unlink", 2],
   ["datasync", 0],
   ["datasync", 1],
-] as const)("a loss of power after a %s on node %i leaves the old file or the new one", async (operation, position) => {
-  for (let step = 1; step <= STEPS; step++) {
-    const { cluster, file } = await withLoss(step);
-    const shown = await cluster.runFor(accept(cluster, file), 60_000);
-    const node = cluster.node(position);
-    let left = step;
-    let cancel: () => void = () => undefined;
-    const wait = () => {
-      cancel = node.machine.disk.device.onNext(operation, "/data", () => {
-        if (--left > 0) wait();
-        else node.losePower();
-      });
-    };
-    wait();
-    const attempted = accept(cluster, file, shown.lossId).then(() => undefined, asRingtideError);
-    await cluster.runFor(attempted, 30_000).catch(() => undefined);
-    cancel();
-    if (node.state === "off") node.start();
-    await acceptAtLast(cluster, file, shown);
-    await expectRest(cluster, file, shown);
-  }
-});
+] as const)(
+  "a loss of power after a %s on node %i leaves the old file or the new one",
+  async ([operation, position], { skip }) => {
+    skip(!isFull && (position === 0) === (SEED % 2 === 0), "a short run takes one of the two nodes, by its SEED");
+    for (let step = 1; step <= STEPS; step++) {
+      const { cluster, file } = await withLoss(step);
+      const shown = await cluster.runFor(accept(cluster, file), 60_000);
+      const node = cluster.node(position);
+      let left = step;
+      let cancel: () => void = () => undefined;
+      const wait = () => {
+        cancel = node.machine.disk.device.onNext(operation, "/data", () => {
+          if (--left > 0) wait();
+          else node.losePower();
+        });
+      };
+      wait();
+      const attempted = accept(cluster, file, shown.lossId).then(() => undefined, asRingtideError);
+      await cluster.runFor(attempted, 30_000).catch(() => undefined);
+      cancel();
+      if (node.state === "off") node.start();
+      await acceptAtLast(cluster, file, shown);
+      await expectRest(cluster, file, shown);
+    }
+  },
+);
 
 it("a node that merged its whole copy before it heard of the loss gets what the others have", async () => {
   const { cluster, path, file } = await withFiles(1, 2);

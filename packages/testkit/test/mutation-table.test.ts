@@ -7,6 +7,7 @@ import type { Mutation } from "../src/mutations/mutation.ts";
 import { Results } from "../src/mutations/results.ts";
 import { outcomeOf, passes, runSimulator } from "../src/mutations/run-simulator.ts";
 import { type Row, renderPage, renderTable } from "../src/mutations/table.ts";
+import { HANG_LIMIT_MS } from "../src/testing/index.ts";
 
 const PAGE = join(import.meta.dirname, "../src/mutations/README.md");
 
@@ -39,13 +40,13 @@ describe("a run of the simulator", () => {
 
   it("gets the mutation and the number of seeds", async () => {
     const echo = `console.log(JSON.stringify({ seeds: 3, failures: [{ seed: 2, invariant: process.argv.slice(1).join(" ") }] })); process.exit(1);`;
-    const run = { command: [process.execPath, "-e", echo, "--"], seeds: 5, timeoutMs: 20_000 };
+    const run = { command: [process.execPath, "-e", echo, "--"], seeds: 5, timeoutMs: HANG_LIMIT_MS };
     const invariant = "--mutation disk-forgets --seeds 5 --jobs 1 --json";
     expect(await runSimulator(MUTATION, run)).toEqual({ kind: "caught", seed: 2, invariant, seeds: 3 });
   });
 
   it("is ended when it hangs, and then says nothing about the mutation", async () => {
-    const run = { command: [process.execPath, "-e", "setInterval(() => 0, 1000)", "--"], seeds: 5, timeoutMs: 500 };
+    const run = { command: [process.execPath, "-e", "setInterval(() => 0, 1000)", "--"], seeds: 5, timeoutMs: 100 };
     expect(await runSimulator(MUTATION, run)).toMatchObject({
       kind: "broken",
       reason: expect.stringContaining("SIGTERM"),

@@ -17,7 +17,7 @@ interface Ended {
 }
 
 function node(args: readonly string[], env: Record<string, string> = {}): Promise<Ended> {
-  const options = { cwd: ROOT, timeout: 20_000, env: { ...process.env, ...env } };
+  const options = { cwd: ROOT, env: { ...process.env, ...env } };
   return new Promise((resolve) => {
     execFile(process.execPath, args, options, (error, stdout, stderr) => {
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr });

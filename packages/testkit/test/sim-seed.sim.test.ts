@@ -8,22 +8,18 @@ beforeAll(async () => {
 });
 
 describe("a seed of the simulator", () => {
-  // `sim-command.test.ts` compares only the hashes of the traces, in every run. This test shows where two traces
+  // `sim-command.e2e.test.ts` compares only the hashes of the traces, in every run. This test shows where two traces
   // differ.
-  it.runIf(isFull)(
-    "runs the same way each time, event by event",
-    async () => {
-      const traces: string[][] = [[], []];
-      const results = [];
-      for (const lines of traces) results.push(await runSeed(3, { trace: (line) => lines.push(line) }));
-      expect(results[0]?.failure).toBeUndefined();
-      expect(results[1]).toEqual(results[0]);
-      expect(traces[0]?.length).toBeGreaterThan(10_000);
-      // Compared as lines of text: the first difference names the first event that differs.
-      const different = traces[0]?.findIndex((line, i) => line !== traces[1]?.[i]);
-      expect(different).toBe(-1);
-      expect(traces[1]).toHaveLength(traces[0]?.length ?? 0);
-    },
-    120_000,
-  );
+  it.runIf(isFull)("runs the same way each time, event by event", async () => {
+    const traces: string[][] = [[], []];
+    const results = [];
+    for (const lines of traces) results.push(await runSeed(3, { trace: (line) => lines.push(line) }));
+    expect(results[0]?.failure).toBeUndefined();
+    expect(results[1]).toEqual(results[0]);
+    expect(traces[0]?.length).toBeGreaterThan(10_000);
+    // Compared as lines of text: the first difference names the first event that differs.
+    const different = traces[0]?.findIndex((line, i) => line !== traces[1]?.[i]);
+    expect(different).toBe(-1);
+    expect(traces[1]).toHaveLength(traces[0]?.length ?? 0);
+  });
 });

@@ -10,8 +10,6 @@ const TEXT = "x".repeat(64 * 1024);
 const ROWS = 300;
 /** Nodes check their free space once a second. With this pause, little arrives between two checks. */
 const PAUSE_MS = 50;
-/** In real time. The machine may be busy with other work. */
-const TIMEOUT_MS = 120_000;
 
 async function form(machine: NonNullable<SimClusterOptions["machine"]>) {
   const cluster = new SimCluster({
@@ -43,38 +41,30 @@ function appliedBy(cluster: SimCluster, position: number): string {
 const areLevel = (cluster: SimCluster) => () => appliedBy(cluster, 2) === appliedBy(cluster, 0);
 
 describe("a cluster with small disks", () => {
-  it(
-    "gives up the log that it keeps for a node that is away rather than refuse rows for good",
-    async () => {
-      const { cluster, insert } = await form(() => SMALL_DISK);
-      cluster.node(2).kill();
-      let row = 1;
-      const fill = async () => {
-        for (; row < ROWS; row++) await insert(row);
-      };
-      const failure = await cluster.runFor(
-        fill().then(() => undefined, asRingtideError),
-        600_000,
-      );
-      expect(failure?.code).toBe("DISK_FULL");
-      await cluster.run(60_000);
-      await cluster.runFor(insert(row), 30_000);
-      cluster.node(2).start();
-      await cluster.runUntil(areLevel(cluster), 60_000, "the node that was away has caught up");
-    },
-    TIMEOUT_MS,
-  );
+  it("gives up the log that it keeps for a node that is away rather than refuse rows for good", async () => {
+    const { cluster, insert } = await form(() => SMALL_DISK);
+    cluster.node(2).kill();
+    let row = 1;
+    const fill = async () => {
+      for (; row < ROWS; row++) await insert(row);
+    };
+    const failure = await cluster.runFor(
+      fill().then(() => undefined, asRingtideError),
+      600_000,
+    );
+    expect(failure?.code).toBe("DISK_FULL");
+    await cluster.run(60_000);
+    await cluster.runFor(insert(row), 30_000);
+    cluster.node(2).start();
+    await cluster.runUntil(areLevel(cluster), 60_000, "the node that was away has caught up");
+  });
 
-  it(
-    "closes files early for a follower whose disk is nearly full, so that it can cut its log",
-    async () => {
-      const { cluster, insert } = await form((position) => (position === 2 ? SMALL_DISK : {}));
-      const fill = async () => {
-        for (let row = 1; row < ROWS; row++) await insert(row);
-      };
-      await cluster.runFor(fill(), 600_000);
-      await cluster.runUntil(areLevel(cluster), 60_000, "the follower has all rows");
-    },
-    TIMEOUT_MS,
-  );
+  it("closes files early for a follower whose disk is nearly full, so that it can cut its log", async () => {
+    const { cluster, insert } = await form((position) => (position === 2 ? SMALL_DISK : {}));
+    const fill = async () => {
+      for (let row = 1; row < ROWS; row++) await insert(row);
+    };
+    await cluster.runFor(fill(), 600_000);
+    await cluster.runUntil(areLevel(cluster), 60_000, "the follower has all rows");
+  });
 });

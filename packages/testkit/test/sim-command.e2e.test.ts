@@ -3,8 +3,6 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 
 const MAIN = join(import.meta.dirname, "../src/sim/main.ts");
-/** A command line that is not refused may run for minutes. */
-const LIMIT_MS = 280_000;
 
 interface Run {
   readonly code: number;
@@ -14,7 +12,7 @@ interface Run {
 
 function sim(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Run> {
   return new Promise((resolve) => {
-    const options = { env: { ...process.env, ...env }, timeout: LIMIT_MS };
+    const options = { env: { ...process.env, ...env } };
     execFile(process.execPath, [MAIN, ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     );
@@ -44,7 +42,7 @@ describe("npm run sim", () => {
     const runs = await Promise.all([sim(["--seed", "3"]), sim(["--seed", "3"])]);
     expect(runs[0]).toMatchObject({ code: 0, stdout: expect.stringMatching(/ trace [0-9a-f]+\n$/) });
     expect(runs[1]).toEqual(runs[0]);
-  }, 300_000);
+  });
 
   it("judges a replay like a run of many seeds: an unhandled error fails the seed", async () => {
     const planted = `void Promise.reject(new Error("left alone"))`;
@@ -53,5 +51,5 @@ describe("npm run sim", () => {
     const failure = { seed: 3, invariant: "no unhandled error", message: expect.stringContaining("left alone") };
     expect(JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "")).toMatchObject({ seeds: 1, failures: [failure] });
     expect(code).toBe(1);
-  }, 300_000);
+  });
 });

@@ -44,7 +44,7 @@ async function withFiles(): Promise<SimCluster> {
   return cluster;
 }
 
-it("cleans the files of all groups that have split with room for one file", { timeout: 180_000 }, async () => {
+it("cleans the files of all groups that have split with room for one file", async () => {
   const cluster = await withFiles();
   for (const { disk } of cluster.nodes.map(({ machine }) => machine))
     disk.totalBytes = disk.usedBytes + LOW_WATER_BYTES + ROOM_BYTES;

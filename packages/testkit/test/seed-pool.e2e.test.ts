@@ -30,4 +30,4 @@ it("a worker that has not loaded the planted bug never becomes ready", async () 
   worker.on("message", (message) => messages.push(message));
   const code = await new Promise((resolve) => worker.on("exit", resolve));
   expect({ code, messages }).toEqual({ code: 3, messages: [] });
-}, 30_000);
+});

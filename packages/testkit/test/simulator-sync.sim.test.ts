@@ -1,0 +1,7 @@
+import { it } from "vitest";
+import { amount } from "../src/testing/index.ts";
+import { expectSeedsToPass } from "./support/simulator.ts";
+
+const SEEDS = amount(1, 200);
+
+it(`${SEEDS} seeds with two clusters bring every row from one to the other`, () => expectSeedsToPass(SEEDS, "--sync"));
