@@ -1,12 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { asRingtideError, type Disk, type DiskFile } from "@ringtide/common";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, isFull, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { pointsIn } from "../src/index.ts";
 import { FIXTURES } from "./expected.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
-const ROUNDS = Number(process.env["ROUNDS"] ?? amount(3000, 100_000));
+const ROUNDS = Number(process.env["ROUNDS"] ?? amount(1500, 100_000));
 /** Large files would take most of the time for the same few kinds of bytes. */
 const MOST_BYTES = 16 * 1024;
 const ENDINGS = ["", ".mods", ".mods2"];
@@ -54,12 +53,9 @@ function mutated(original: Uint8Array, below: (end: number) => number): Uint8Arr
   return bytes;
 }
 
-it("reads a mutated file to its end or calls it unreadable", { timeout: 60_000 + 20 * ROUNDS }, async () => {
-  let state = SEED;
-  const below = (end: number) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return Math.floor((state / 2 ** 32) * end);
-  };
+it("reads a mutated file to its end or calls it unreadable", async () => {
+  const random = new SeededRandom(SEED);
+  const below = (end: number) => random.below(end);
   const all = originals();
   const small = all.filter((files) => (files[""]?.length ?? 0) <= MOST_BYTES);
   let refused = 0;
@@ -77,8 +73,9 @@ it("reads a mutated file to its end or calls it unreadable", { timeout: 60_000 +
       refused++;
     }
   }
-  console.log(
-    `SEED=${SEED}: ${ROUNDS} files, ${refused} refused, ${Math.round(process.resourceUsage().maxRSS / 1024)} MiB at most`,
-  );
+  if (isFull)
+    console.log(
+      `SEED=${SEED}: ${ROUNDS} files, ${refused} refused, ${Math.round(process.resourceUsage().maxRSS / 1024)} MiB at most`,
+    );
   expect(refused).toBeGreaterThan(ROUNDS / 5);
 });

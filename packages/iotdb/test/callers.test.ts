@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import { nullLogger } from "@ringtide/common";
 import { createMetrics } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { iotdbDoor } from "../src/index.ts";
 
@@ -34,13 +34,13 @@ async function openDoor(maxConnections: number) {
 it("connections are counted, and those above the limit are told in metrics and log", async () => {
   const { port, lines, dial, metric } = await openDoor(2);
   const open = [await dial(), await dial()];
-  await vi.waitFor(async () => expect(await metric("connections")).toBe(2));
+  await expect.poll(() => metric("connections")).toBe(2);
   const closed = await dial();
   await once(closed, "close");
   expect(await metric("refused_total")).toBe(1);
   expect(lines).toEqual([expect.objectContaining({ code: "TOO_MANY_CONNECTIONS", port })]);
   for (const socket of open) socket.destroy();
-  await vi.waitFor(async () => expect(await metric("connections")).toBe(0));
+  await expect.poll(() => metric("connections")).toBe(0);
 });
 
 it("programs that speak something else are counted, and cannot fill the log", async () => {

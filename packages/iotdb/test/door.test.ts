@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { nullLogger, sleep } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
-import { freePort } from "@ringtide/testkit/testing";
+import { nullLogger } from "@ringtide/common";
+import { eventually, freePort, letTimePass } from "@ringtide/testkit/testing";
 import { Frames } from "@ringtide/thrift";
 import { expect, it } from "vitest";
 import { unformedNode } from "../../../test/support/doors.ts";
@@ -10,7 +9,8 @@ import { iotdbDoor } from "../src/index.ts";
 
 it("large answers leave nothing behind on their connection", async () => {
   const warnings: Error[] = [];
-  const note = (warning: Error) => warnings.push(warning);
+  // Other test files of this process may cause warnings of other kinds.
+  const note = (warning: Error) => warning.name === "MaxListenersExceededWarning" && warnings.push(warning);
   process.on("warning", note);
   const port = await freePort();
   const door = await iotdbDoor.open(unformedNode("iotdb", { port, maxConnections: 1 }));
@@ -32,9 +32,9 @@ it("large answers leave nothing behind on their connection", async () => {
   for (let round = 1; round <= 12; round++) {
     socket.pause();
     for (let i = 0; i < 100; i++) socket.write(call);
-    await sleep(systemClock, 50);
+    await letTimePass(50);
     socket.resume();
-    while (answers < 100 * round) await sleep(systemClock, 1);
+    await eventually("all calls are answered", () => answers >= 100 * round);
   }
   socket.destroy();
   await door.close(0);
@@ -43,7 +43,7 @@ it("large answers leave nothing behind on their connection", async () => {
 });
 
 it("a port that another program has closes the door, not the node", async () => {
-  const other = createServer().listen(0, "127.0.0.1");
+  const other = createServer().listen(await freePort(), "127.0.0.1");
   await new Promise((resolve) => other.once("listening", resolve));
   const { port } = other.address() as AddressInfo;
   const warnings: unknown[] = [];

@@ -1,28 +1,28 @@
 import { RingtideError, wrapDisk } from "@ringtide/common";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Sender } from "../src/index.ts";
-import { portsOf, useClusters } from "./support/clusters.ts";
+import { fasterClock, portsOf, useClusters } from "./support/clusters.ts";
 import { GROUP, Group } from "./support/group.ts";
-import { seededRandom } from "./support/random.ts";
+import { expectSameRows } from "./support/same-rows.ts";
 
 const start = useClusters();
 const { signal } = new AbortController();
 const DEVICE = "root.sg.d";
 
 /** Values that do not get small, so that rows take several chunks. */
-const noise = (random: ReturnType<typeof seededRandom>) => () => random(2 ** 32) / 7;
+const noise = (random: SeededRandom) => () => random.below(2 ** 32) / 7;
 
 it("sends no chunk again that was answered, whatever breaks", async () => {
-  const seed = Number(process.env["SENDER_SEED"] ?? Date.now() % 1e6);
-  const random = seededRandom(seed);
+  const random = new SeededRandom(SEED);
   const { edge, centre, settings } = await start();
   const answered = new Set<number>();
   centre.fault = ({ chunk }) => {
-    if (chunk === null) return random(100) < 5 ? "breaks before" : undefined;
-    expect(answered.has(chunk.checksum), `seed ${seed}`).toBe(false);
-    if (random(100) < 15) return "breaks before";
-    if (random(100) < 10) return "breaks after";
-    if (random(100) < 5) return { refuses: new RingtideError("OVERLOADED", "busy") };
+    if (chunk === null) return random.below(100) < 5 ? "breaks before" : undefined;
+    expect(answered.has(chunk.checksum), `SEED=${SEED}`).toBe(false);
+    if (random.below(100) < 15) return "breaks before";
+    if (random.below(100) < 10) return "breaks after";
+    if (random.below(100) < 5) return { refuses: new RingtideError("OVERLOADED", "busy") };
     answered.add(chunk.checksum);
     return undefined;
   };
@@ -31,10 +31,7 @@ it("sends no chunk again that was answered, whatever breaks", async () => {
     for (let device = 0; device < 6; device++)
       edge.group.write(`root.sg.d${device}`, round * 10_000, 20_000, noise(random));
     await sender.round(signal);
-    for (let device = 0; device < 6; device++)
-      expect(await centre.group.rows(`root.sg.d${device}`), `seed ${seed}`).toEqual(
-        await edge.group.rows(`root.sg.d${device}`),
-      );
+    for (let device = 0; device < 6; device++) await expectSameRows(centre.group, edge.group, `root.sg.d${device}`);
   }
   expect(answered.size).toBeGreaterThan(5);
   sender.close();
@@ -42,7 +39,7 @@ it("sends no chunk again that was answered, whatever breaks", async () => {
 
 it("goes on after a restart where sync.log says, also within a device", async () => {
   const { edge, centre, settings } = await start();
-  const random = seededRandom(1);
+  const random = new SeededRandom(1);
   for (let from = 0; from < 200_000; from += 50_000) edge.group.write(DEVICE, from, 50_000, noise(random));
   const isGone = new RingtideError("OVERLOADED", "busy");
   centre.fault = () => (centre.chunks.length >= 4 ? { refuses: isGone } : undefined);
@@ -54,7 +51,7 @@ it("goes on after a restart where sync.log says, also within a device", async ()
   const second = await Sender.open(portsOf(), settings);
   await second.round(signal);
   expect(new Set(centre.chunks.map(({ checksum }) => checksum)).size).toBe(centre.chunks.length);
-  expect(await centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
+  await expectSameRows(centre.group, edge.group, DEVICE);
   second.close();
 });
 
@@ -119,7 +116,7 @@ it("takes the next range when a sender beside another node has gone on", async (
   }
   edge.group.write(DEVICE, 40, 10);
   await here.round(signal);
-  expect(await centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
+  await expectSameRows(centre.group, edge.group, DEVICE);
   here.close();
   there.close();
 });
@@ -152,8 +149,7 @@ it("takes new links when the group splits while a range is sent", async () => {
   expect(await sender.round(signal)).toMatchObject({ ranges: 1 });
   sender.close();
   expect(edge.asked.filter((command) => command === "link")).toHaveLength(2);
-  for (let device = 0; device < 100; device++)
-    expect(await centre.group.rows(`${DEVICE}${device}`)).toEqual(await edge.group.rows(`${DEVICE}${device}`));
+  for (let device = 0; device < 100; device++) await expectSameRows(centre.group, edge.group, `${DEVICE}${device}`);
 });
 
 it("drops what waits for the link when the group splits meanwhile", async () => {
@@ -169,7 +165,7 @@ it("drops what waits for the link when the group splits meanwhile", async () => 
     linksOfFirst ||= links();
     return undefined;
   };
-  const sender = await Sender.open(portsOf(), { ...settings, maxFailures: 1000 });
+  const sender = await Sender.open(portsOf({ clock: fasterClock(200) }), { ...settings, maxFailures: 1000 });
   expect(await sender.round(signal)).toMatchObject({ ranges: 1 });
   sender.close();
   expect(linksOfFirst).toBe(2);

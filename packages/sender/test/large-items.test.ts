@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { Sender } from "../src/index.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
+import { expectSameRows } from "./support/same-rows.ts";
 
 const start = useClusters();
 const { signal } = new AbortController();
@@ -31,6 +32,6 @@ it.each(["the same", "other"])(
     expect(await second.round(signal)).toMatchObject({ rows: which === "other" ? ROWS - 1 : ROWS - taken, refused: 0 });
     await second.round(signal);
     second.close();
-    expect(await centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
+    await expectSameRows(centre.group, edge.group, DEVICE);
   },
 );

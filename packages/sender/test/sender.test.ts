@@ -2,9 +2,11 @@ import { getEventListeners, once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { type Connection, type Logger, nullLogger, PathPattern, RingtideError } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, vi } from "vitest";
 import { Sender, type SenderSettings } from "../src/index.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
+import { expectSameRows } from "./support/same-rows.ts";
 
 const start = useClusters();
 const { signal } = new AbortController();
@@ -27,7 +29,7 @@ it("brings rows, updates and deletions to the centre, round by round", async () 
   edge.group.write(DEVICE, 500, 1000, (time) => -time);
   edge.group.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 9n });
   await sender.round(signal);
-  expect(await centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
+  await expectSameRows(centre.group, edge.group, DEVICE);
   expect((await centre.group.rows(DEVICE)).length).toBe(1490);
   const closes = edge.group.closes;
   edge.group.write(DEVICE, 2000, 1);
@@ -212,30 +214,30 @@ it("says once that it cannot send, that it is paused, and that it sends again, h
   const sender = await Sender.open(portsOf({ logger }), { ...settings, periodMs: 200, maxFailures: 2 });
   const stop = new AbortController();
   const running = sender.run(stop.signal);
-  const arrived = async () => expect(await centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
+  const arrived = async () => expect.poll(() => centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
   edge.group.write(DEVICE, 0, 10);
-  await vi.waitFor(arrived, 20_000);
+  await arrived();
   let refusals = 0;
   centre.greet = () => {
     refusals++;
     throw new RingtideError("OVERLOADED", "busy");
   };
-  await vi.waitFor(() => {
+  await eventually("the centre has refused several attempts", () => {
     // The stream of a round that is under way needs no greeting.
     edge.group.write(DEVICE, 10, 10);
-    expect(refusals).toBeGreaterThan(6);
-  }, 20_000);
+    return refusals > 6;
+  });
   expect(edge.trouble).toBe("OVERLOADED");
   const pause = (isPaused: boolean) => {
     edge.feeds = edge.feeds.map((feed) => ({ ...feed, isPaused }));
   };
   pause(true);
   const asked = edge.asked.length;
-  await vi.waitFor(() => expect(edge.asked.length).toBeGreaterThan(asked + 10), 20_000);
+  await expect.poll(() => edge.asked.length).toBeGreaterThan(asked + 10);
   centre.greet = () => undefined;
   pause(false);
-  await vi.waitFor(arrived, 20_000);
-  await vi.waitFor(() => expect(lines).toHaveLength(3), 20_000);
+  await arrived();
+  await expect.poll(() => lines).toHaveLength(3);
   expect(lines).toEqual([
     "an attempt has failed, and others follow",
     "nothing is sent while the copy is paused",
@@ -255,7 +257,7 @@ it("leaves no trouble at its node when it is stopped", async () => {
   const sender = await Sender.open(portsOf(), settings);
   const stop = new AbortController();
   const running = sender.run(stop.signal);
-  await vi.waitFor(() => expect(edge.trouble).toBe("NO_PERMISSION"), 20_000);
+  await expect.poll(() => edge.trouble).toBe("NO_PERMISSION");
   stop.abort();
   await running;
   expect(edge.trouble).toBeUndefined();

@@ -10,7 +10,8 @@ import type { Readiness } from "../src/readiness.ts";
 
 it("stays closed with a warning while another program has the port, and can still be closed", async () => {
   const other = createServer();
-  await new Promise<void>((resolve) => other.listen(0, HOST, resolve));
+  const taken = await freePort();
+  await new Promise<void>((resolve) => other.listen(taken, HOST, resolve));
   const { port } = other.address() as AddressInfo;
   const warnings: unknown[] = [];
   const logger: Logger = { ...nullLogger, warn: (_, fields) => warnings.push(fields) };

@@ -1,4 +1,5 @@
 import { scryptSync } from "node:crypto";
+import { setImmediate } from "node:timers/promises";
 import { Access, type AccessCommand, type ClusterVersion, type MetaCommand, type Served } from "@ringtide/cluster";
 import type { Clock, Passwords } from "@ringtide/common";
 import { scryptPasswords, systemClock } from "@ringtide/common/node";
@@ -92,31 +93,37 @@ it("checks a right password once, however many clients log in with it", async ()
   expect(checks).toBe(1);
 });
 
-it("slows down guesses of one user at one machine only", async () => {
-  const queue = new LogInQueue(systemClock);
-  const wrong = async () => false;
-  for (let i = 0; i < 3; i++) await queue.check("10.0.0.9", "ann", wrong);
-  const since = performance.now();
-  await queue.check("10.0.0.1", "ann", async () => true);
-  await queue.check("10.0.0.9", "bob", async () => true);
-  expect(performance.now() - since).toBeLessThan(100);
-  await queue.check("10.0.0.9", "ann", wrong);
-  expect(performance.now() - since).toBeGreaterThan(200);
-});
-
-it("lets nobody wait for longer than nodetool does, however often he guesses", async () => {
+/** Its time passes only by timers, which fire at once. */
+function jumpingClock(): Clock {
   let nowMs = 0;
   const setTimer: Clock["setTimer"] = (delayMs, callback) => {
     nowMs += delayMs;
     queueMicrotask(callback);
     return { cancel: () => undefined };
   };
-  const queue = new LogInQueue({ ...systemClock, monotonicMs: () => nowMs, setTimer });
+  return { ...systemClock, monotonicMs: () => nowMs, setTimer };
+}
+
+it("slows down guesses of one user at one machine only", async () => {
+  const clock = jumpingClock();
+  const queue = new LogInQueue(clock);
+  const wrong = async () => false;
+  for (let i = 0; i < 3; i++) await queue.check("10.0.0.9", "ann", wrong);
+  await queue.check("10.0.0.1", "ann", async () => true);
+  await queue.check("10.0.0.9", "bob", async () => true);
+  expect(clock.monotonicMs()).toBe(0);
+  await queue.check("10.0.0.9", "ann", wrong);
+  expect(clock.monotonicMs()).toBeGreaterThan(200);
+});
+
+it("lets nobody wait for longer than nodetool does, however often he guesses", async () => {
+  const clock = jumpingClock();
+  const queue = new LogInQueue(clock);
   const waits: number[] = [];
   for (let i = 0; i < 12; i++) {
-    const since = nowMs;
+    const since = clock.monotonicMs();
     await queue.check("10.0.0.9", "ann", async () => false);
-    waits.push(nowMs - since);
+    waits.push(clock.monotonicMs() - since);
   }
   expect(waits).toEqual([0, 0, 0, 250, 500, 1000, 2000, 4000, 4000, 4000, 4000, 4000]);
 });
@@ -126,7 +133,7 @@ it("machines take turns, and a machine with too many log-ins is refused", async 
   const order: string[] = [];
   const slow = (machine: string) => async () => {
     order.push(machine);
-    await new Promise((resolve) => setTimeout(resolve, 1));
+    await setImmediate();
     return true;
   };
   const greedy = Array.from({ length: 80 }, (_, i) => queue.check("a", `u${i}`, slow("a")).catch(() => "refused"));

@@ -1,4 +1,5 @@
 import { systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import type { Principal } from "../src/access/principal.ts";
 import type { Rights } from "../src/access/rights.ts";
@@ -13,7 +14,7 @@ function openSessions(current: Set<string>) {
     clock: systemClock,
     defaultZone: "UTC",
     maxSessions: 10,
-    sessionTimeoutMs: 1000,
+    sessionTimeoutMs: HANG_LIMIT_MS,
     rights: { isCurrent: ({ name }: Principal) => current.has(name) } as unknown as Rights,
     limits: new UserLimits({ sessions: 1, statements: 0, bytes: 0 }),
   });

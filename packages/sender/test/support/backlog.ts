@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { aheadNumber } from "@ringtide/engine";
 import { expect } from "vitest";
 import { Sender } from "../../src/index.ts";
-import { portsOf, type useClusters } from "./clusters.ts";
+import { pacedPorts, type useClusters } from "./clusters.ts";
 import { GROUP } from "./group.ts";
 
 export const DEVICES = Array.from({ length: 12 }, (_, i) => `root.sg.d${i}`);
@@ -28,7 +28,7 @@ export async function passBacklog(
     return isOver ? BUSY : undefined;
   };
   const slow = { periodMs: 20, chunkBytes: 2000, maxBytesPerSecond: 5000 };
-  const sender = await Sender.open(portsOf(), { ...settings, ...slow, maxFailures: 1 });
+  const sender = await Sender.open(pacedPorts(), { ...settings, ...slow, maxFailures: 1 });
   await expect(sender.round(new AbortController().signal)).rejects.toMatchObject({ code: "OVERLOADED" });
   centre.fault = () => undefined;
   return sender;

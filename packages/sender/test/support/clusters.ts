@@ -1,4 +1,4 @@
-import { nullLogger } from "@ringtide/common";
+import { type Clock, nullLogger } from "@ringtide/common";
 import { createDisk, createMetrics, systemClock, systemRandom, zstdCompression } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
 import { afterEach } from "vitest";
@@ -6,12 +6,17 @@ import type { SenderPorts, SenderSettings } from "../../src/index.ts";
 import { CentreServer } from "./centre.ts";
 import { Edge } from "./edge.ts";
 
+/** Its timers fire so many times sooner. */
+export function fasterClock(times: number): Clock {
+  return { ...systemClock, setTimer: (delayMs, callback) => systemClock.setTimer(delayMs / times, callback) };
+}
+
 /** Real sockets and disks. Pauses between attempts are shorter than a second. */
 export function portsOf(changes: Partial<SenderPorts> = {}): SenderPorts {
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
   return {
     disk: createDisk(),
-    clock: { ...systemClock, setTimer: (delayMs, callback) => systemClock.setTimer(delayMs / 20, callback) },
+    clock: fasterClock(20),
     random: systemRandom,
     logger: nullLogger,
     compression: zstdCompression,
@@ -19,6 +24,27 @@ export function portsOf(changes: Partial<SenderPorts> = {}): SenderPorts {
     netToNode: () => net,
     ...changes,
   };
+}
+
+/** Above the pauses of the rate limit and the first retries, and below the timers that watch a transfer. */
+const LONGEST_SKIPPED_MS = 4000;
+
+/**
+ * For tests with a rate limit. Time passes only in the sender's pauses, which take almost no real time. So the bytes sent
+ * decide when a period is over, and the speed of the machine does not.
+ */
+export function pacedPorts(): SenderPorts {
+  const ports = portsOf();
+  let nowMs = 0;
+  const setTimer: Clock["setTimer"] = (delayMs, callback) => {
+    if (delayMs > LONGEST_SKIPPED_MS) return ports.clock.setTimer(delayMs, callback);
+    const dueMs = nowMs + delayMs;
+    return systemClock.setTimer(1, () => {
+      nowMs = Math.max(nowMs, dueMs);
+      callback();
+    });
+  };
+  return { ...ports, clock: { ...ports.clock, monotonicMs: () => nowMs, setTimer } };
 }
 
 /** Starts an edge and a centre. Both end after the test. */
