@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 import { EPOCH_MS, type SimCluster, type SimClusterOptions } from "../src/index.ts";
+import { amount } from "../src/testing/index.ts";
 
 const MINUTE_MS = 60_000;
 const counting = (name: string, resample = "", interval = "1s") =>
@@ -86,26 +87,28 @@ describe("continuous queries", () => {
   });
 
   it("catch up after a day in turn, or discard, and count what has expired", async () => {
+    const minutes = amount(4, 1);
+    const [interval, intervalMs, runs] = [`${minutes}m`, minutes * MINUTE_MS, 1440 / minutes];
     const at = await running();
     await at.sql(
-      counting("every", "", "1m"),
-      counting("other", "", "1m"),
-      counting("third", "", "1m"),
-      counting("newest", "TIMEOUT POLICY DISCARD", "1m"),
+      counting("every", "", interval),
+      counting("other", "", interval),
+      counting("third", "", interval),
+      counting("newest", "TIMEOUT POLICY DISCARD", interval),
       "INSERT INTO root.short.d(time, s) VALUES (now(), 1)",
-      `SET TTL TO root.short ${10 * MINUTE_MS}`,
-      counting("short", "", "1m").replace("root.a.d0", "root.short.d"),
+      `SET TTL TO root.short ${10 * intervalMs}`,
+      counting("short", "", interval).replace("root.a.d0", "root.short.d"),
     );
     await at.switchOff(24 * 60 * MINUTE_MS);
-    await at.cluster.run(1500);
+    await at.cluster.run(1500 / minutes);
     const early = (await at.show()).filter((row) => row["state"] === "behind").map((row) => Number(row["lag"]));
     expect(early).toHaveLength(3);
-    expect(Math.max(...early) - Math.min(...early)).toBeLessThan(10 * MINUTE_MS);
-    await at.cluster.run(50_000);
-    expect(await at.expectAll("every", MINUTE_MS)).toHaveLength(1440);
+    expect(Math.max(...early) - Math.min(...early)).toBeLessThan(10 * intervalMs);
+    await at.cluster.run(50_000 / minutes);
+    expect(await at.expectAll("every", intervalMs)).toHaveLength(runs);
     expect(await at.windows("newest")).toHaveLength(1);
     expect(await at.windows("short")).toHaveLength(10);
-    expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, 1439n, 0n, 1430n, 0n]);
+    expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, BigInt(runs - 1), 0n, BigInt(runs - 10), 0n]);
   });
 
   it("stand still while their target does not fit, say why, and go on by themselves", async () => {
@@ -179,7 +182,7 @@ describe("continuous queries", () => {
     await at.cluster.run(3000);
     const { device } = at.cluster.node(0).machine.disk;
     device.stall();
-    await at.cluster.run(1500);
+    await at.cluster.run(1500 / minutes);
     const listed = await at.rows("SHOW QUERY PROCESSLIST");
     expect(listed).toEqual([expect.stringContaining("CREATE CQ"), expect.stringContaining("CREATE CQ")]);
     await at.sql("KILL QUERY");
