@@ -76,7 +76,7 @@ export function queryScenarios(cluster: Cluster): void {
     expect(await filled("previous")).toEqual([4, 2, 2, 10]);
     expect(await filled("linear")).toEqual([4, 2, 6, 10]);
     expect(await filled("-1")).toEqual([4, 2, -1, 10]);
-    expect(await db.rows("SELECT v FROM root.fill.a WHERE time = 45 FILL(linear)")).toEqual([[45, 8]]);
+    expect(await db.rows("SELECT v FROM root.fill.a WHERE time = 36 FILL(linear)")).toEqual([[36, 6.8]]);
   });
 
   it("finds the last point of each series, also after it has changed", async () => {

@@ -9,7 +9,7 @@ import type { SecuredNode } from "../support/secured-node.ts";
 const DEVICES = ["a", "b", "c", "d"];
 
 export function syncScenarios(source: Cluster, target: SecuredNode): void {
-  it("sends rows, then only changes and deletions, and verifies both clusters", async () => {
+  it("sends rows, changes and deletions, and reports a row that differs at the target", async () => {
     const [from, to, home] = [await source.connect(), await target.loginAsRoot(), scratchDirectory()];
     const privileges = "INSERT_TIMESERIES, CREATE_TIMESERIES, DELETE_TIMESERIES, READ_TIMESERIES, SET_STORAGE_GROUP";
     await to.run("CREATE USER factory 'secret'", `GRANT USER factory PRIVILEGES ${privileges} ON root.far`);
@@ -38,7 +38,6 @@ export function syncScenarios(source: Cluster, target: SecuredNode): void {
     expect(await sync("--verify")).toMatchObject({ code: 0 });
     expect(await arrived()).toEqual(inEachDevice({ 1: 10, 3: 31, 4: 40 }));
 
-    // If the client sent old rows again, it would undo this change instead of reporting it.
     await to.run("INSERT INTO root.far.synced.b(time, s) VALUES (1, 11)");
     expect(await sync("--verify")).toMatchObject({ code: 1, out: expect.stringContaining("synced.b.s") });
   });
