@@ -164,6 +164,8 @@ export class RaftGroup {
     const admitted = this.#admission.admit(message);
     if (admitted === undefined) return;
     this.#core.step(admitted);
+    // A quiet group gets no further tick that would check it.
+    if (!this.#serving.serves && this.isQuiet) this.#checkServes();
     if (this.#core.hasReady()) this.#schedule();
   }
 
