@@ -5,6 +5,7 @@ export { fromJsonLines, toJsonLines } from "./history/json-lines.ts";
 export type { Operation, OperationKind } from "./history/operation.ts";
 export { HistoryRecorder, type PendingOperation } from "./history/recorder.ts";
 export type { DiskFailure, DiskLatency, DiskOperationName } from "./ports/disk/disk-device.ts";
+export { DiskImage } from "./ports/disk/disk-image.ts";
 export { DiskStore, type DiskStoreOptions, type FileFacts } from "./ports/disk/disk-store.ts";
 export { SimDisk } from "./ports/disk/sim-disk.ts";
 export { openSimKv } from "./ports/kv/sim-kv.ts";

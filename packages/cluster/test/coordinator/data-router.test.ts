@@ -2,6 +2,7 @@ import { Deadline, dataGroup, type RequestId, RingtideError } from "@ringtide/co
 import { systemClock } from "@ringtide/common/node";
 import { decodeWrite } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { DataRouter, type DataRouterParts } from "../../src/coordinator/data-router.ts";
 import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
@@ -42,7 +43,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
   let sent: { readonly request: RequestId | undefined; readonly epoch: number } | undefined;
   const coordinator: DataRouterParts["coordinator"] = {
     leaderOf: () => 1,
-    writeDeadline: () => new Deadline(systemClock, 1000),
+    writeDeadline: () => new Deadline(systemClock, HANG_LIMIT_MS),
     otherTable: async () => apply(metaState, { kind: "groupSplit", group: GROUP, index: 7 }),
     write: async (_, request, payload) => {
       if (metaState.epochOf(GROUP) === 7) {

@@ -1,5 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { readConfirmed } from "../../src/coordinator/read-confirmed.ts";
 import type { RaftGroup } from "../../src/group/raft-group.ts";
@@ -14,21 +15,27 @@ function start(status: { readonly leaderReady: boolean; readonly applied: number
     whenApplied: () => Promise.resolve(),
   } as unknown as RaftGroup;
   const { signal } = new AbortController();
-  const reading = readConfirmed({ raft, clock: systemClock, timeoutMs: 1000, signal }, async function* (ended) {
-    ended.addEventListener("abort", () => notes.push("aborted"));
-    try {
-      for (const message of [1, 2, 3]) {
-        notes.push(`made ${message}`);
-        yield Uint8Array.of(message);
+  const reading = readConfirmed(
+    { raft, clock: systemClock, timeoutMs: HANG_LIMIT_MS, signal },
+    async function* (ended) {
+      ended.addEventListener("abort", () => notes.push("aborted"));
+      try {
+        for (const message of [1, 2, 3]) {
+          notes.push(`made ${message}`);
+          yield Uint8Array.of(message);
+        }
+      } finally {
+        notes.push("ended");
       }
-    } finally {
-      notes.push("ended");
-    }
-  });
+    },
+  );
   return { notes, confirmation, reading };
 }
 
-const turns = () => new Promise((resolve) => setTimeout(resolve, 20));
+/** Lets more turns of the event loop pass than a read needs to begin or end. */
+async function turns(): Promise<void> {
+  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+}
 
 it("begins a read while the leader is confirmed, and hands it out afterwards", async () => {
   const { notes, confirmation, reading } = start({ leaderReady: true, applied: 7, commit: 7 });

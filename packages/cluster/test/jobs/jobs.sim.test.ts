@@ -1,9 +1,9 @@
 import type { ClusterNode, JobParts } from "@ringtide/cluster";
 import { type Disk, utf8Bytes, wrapDisk } from "@ringtide/common";
 import { expect, it } from "vitest";
-import { replicaOf } from "../support/nodes.ts";
+import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
-import { GROUP, insertRow, leaderOf } from "../support/written-rows.ts";
+import { insertRow, leaderOf } from "../support/written-rows.ts";
 
 const ALL = [1, 2, 3];
 const FILES = 8;
@@ -12,7 +12,7 @@ const TEXT = "x".repeat(4000);
 /** Three nodes with the same data files. A job that reads so slowly takes some seconds. */
 async function withFiles(diskOf?: (disk: Disk) => Disk) {
   const nodes = new VirtualNodes({ compactionFiles: 1000 });
-  await nodes.during(Promise.all(ALL.map((id) => nodes.start(id, id === 3 ? diskOf : undefined))));
+  await nodes.during(Promise.all(ALL.map((id) => nodes.start(id, { disk: id === 3 ? diskOf : undefined }))));
   const leads = ({ cluster }: ClusterNode) => cluster.replica(GROUP)?.raft.status().leaderReady === true;
   await nodes.until("the group has a leader", () => [...nodes.running.values()].some(leads));
   for (let time = 1n; time <= FILES; time++) {
@@ -193,7 +193,7 @@ it("says why the snapshot does not come that replaces a file which the others ha
     [1, 2].every((id) => replicaOf(node(id), GROUP).storage.files().length === 1),
   );
   freeBytes = Math.round(bytes / 4);
-  await nodes.during(nodes.start(3, diskOf));
+  await nodes.during(nodes.start(3, { disk: diskOf }));
   await nodes.during(node(1).cluster.jobs.begin(order));
   await nodes.pass(20_000);
   const waitsFor = expect.stringMatching(/^node \d has merged .* and its snapshot does not come through: .*bytes/);

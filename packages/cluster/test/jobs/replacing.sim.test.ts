@@ -2,8 +2,8 @@ import type { ClusterNode } from "@ringtide/cluster";
 import { encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { replicaOf } from "../support/nodes.ts";
-import { GROUP, insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
+import { GROUP, replicaOf } from "../support/nodes.ts";
+import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
 
 const ALL = [1, 2, 3];
 const FILES = 6;

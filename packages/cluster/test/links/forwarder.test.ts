@@ -1,5 +1,6 @@
 import type { Listener } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 import { RequestKind } from "../../src/base/request.ts";
 import { Forwarder } from "../../src/links/forwarder.ts";
@@ -24,7 +25,7 @@ it("refuses writes when too many bytes wait for a leader that does not read", as
   const payload = new Uint8Array(90_000);
   const proposal = { group: 16, kind: RequestKind.WRITE, session: 0, sequence: 0, payload };
   const codes: string[] = [];
-  for (let i = 0; i < 1000; i++) forwarder.send(proposal, 30_000).catch(({ code }) => codes.push(code));
+  for (let i = 0; i < 1000; i++) forwarder.send(proposal, HANG_LIMIT_MS).catch(({ code }) => codes.push(code));
   await expect.poll(() => codes.length).toBeGreaterThan(0);
   expect(new Set(codes)).toEqual(new Set(["OVERLOADED"]));
   expect(1000 - codes.length).toBeLessThan(800);

@@ -1,5 +1,6 @@
 import { hasCode, type Listener, type ServiceHandlers, utf8Bytes } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Applied, RequestKind } from "../../src/base/request.ts";
 import { Forwarder, serveForward } from "../../src/links/forwarder.ts";
@@ -61,10 +62,10 @@ describe("forwarding over a stream that carries garbage", () => {
         },
       },
     });
-    const error: unknown = await forwarder.send(PROPOSAL, 5000).catch((thrown: unknown) => thrown);
+    const error: unknown = await forwarder.send(PROPOSAL, HANG_LIMIT_MS).catch((thrown: unknown) => thrown);
     expect(hasCode(error, "NET_CLOSED") && error.spec.outcomeKnown).toBe(false);
     expect(error).toMatchObject({ code: "NET_CLOSED" });
-    expect(await forwarder.send(PROPOSAL, 5000)).toEqual({ index: 5, affected: 1 });
+    expect(await forwarder.send(PROPOSAL, HANG_LIMIT_MS)).toEqual({ index: 5, affected: 1 });
   });
 
   it("ends a stream that carries garbage, and proposes nothing", async () => {

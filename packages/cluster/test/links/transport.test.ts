@@ -4,12 +4,12 @@ import { createMetrics, systemClock } from "@ringtide/common/node";
 import { encodeMessage, RaftBatch } from "@ringtide/proto";
 import { EntryKind, type Message } from "@ringtide/raft";
 import { createNet } from "@ringtide/rpc";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Peers } from "../../src/health/peers.ts";
 import { toWire } from "../../src/links/raft-wire.ts";
 import { isForLaggard, Transport } from "../../src/links/transport.ts";
 import { netOnLoopback } from "../support/net.ts";
-import { eventually } from "../support/nodes.ts";
 
 const GROUP = 16;
 const PEER = 2;

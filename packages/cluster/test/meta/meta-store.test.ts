@@ -1,10 +1,11 @@
 import { type Kv, nullLogger } from "@ringtide/common";
 import { createDisk, openLevelKv } from "@ringtide/common/node";
 import { EntryKind } from "@ringtide/raft";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
 import { MetaStore } from "../../src/meta/meta-store.ts";
-import { temporaryDirectory } from "../support/nodes.ts";
+import { temporaryDirectory } from "../support/temporary-directory.ts";
 
 const address = { host: "127.0.0.1", metaPort: 1, dataPort: 3, clientPort: 5 };
 const formation = {
@@ -74,7 +75,7 @@ it("remembers across a crash that the cluster asks for passwords", async () => {
   });
   apply(store, 1, 2);
   store.checkpoint();
-  while (store.checkpointIndex < 3) await new Promise((resolve) => setTimeout(resolve, 1));
+  await eventually("the password is in a checkpoint", () => store.checkpointIndex >= 3);
   await stores.pop()?.close();
   expect((await open("closed")).state.access.isOpen).toBe(false);
 });

@@ -1,8 +1,8 @@
 import { dataGroup, type GroupNumber, nullLogger, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { PlanFollower } from "../../src/node/plan-follower.ts";
-import { eventually } from "../support/nodes.ts";
 
 const [LOST, GONE] = [dataGroup(1, 0), dataGroup(2, 0)] as const;
 
@@ -29,7 +29,7 @@ it("removes a replica that has moved away although another group has no leader t
   };
   const follower = new PlanFollower(parts as unknown as ConstructorParameters<typeof PlanFollower>[0]);
   follower.tick();
-  await eventually("the other replica is gone", () => !follower.held.includes(GONE), 2000);
+  await eventually("the other replica is gone", () => !follower.held.includes(GONE));
   expect(follower.held).toEqual([LOST]);
   await follower.close();
 });
@@ -56,14 +56,14 @@ it("opens a replica again whose removal has failed on the way when the group com
   };
   const follower = new PlanFollower(parts as unknown as ConstructorParameters<typeof PlanFollower>[0]);
   follower.tick();
-  await eventually("the replica is closed", () => !open.has(GONE), 2000);
+  await eventually("the replica is closed", () => !open.has(GONE));
   state.table.groups = [{ group: GONE }];
   state.appliedIndex = 2;
   const isOpenAfterTick = () => {
     follower.tick();
     return open.has(GONE);
   };
-  await eventually("the replica is open again", isOpenAfterTick, 2000);
+  await eventually("the replica is open again", isOpenAfterTick);
   expect(follower.held).toEqual([GONE]);
   await follower.close();
 });

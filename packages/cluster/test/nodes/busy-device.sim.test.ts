@@ -1,8 +1,9 @@
 import { encodeCommand, type LooseValue } from "@ringtide/engine";
 import { DataType } from "@ringtide/tsfile";
 import { beforeAll, expect, it } from "vitest";
+import { GROUP } from "../support/nodes.ts";
 import type { VirtualNodes } from "../support/virtual-nodes.ts";
-import { GROUP, insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
+import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
 
 /**
  * Rows that have to wait for earlier writes, while many writes are under way. A commit takes a few milliseconds of

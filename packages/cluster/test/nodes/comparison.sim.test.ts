@@ -1,31 +1,33 @@
 import type { ClusterNode } from "@ringtide/cluster";
 import { encodeCommand } from "@ringtide/engine";
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { replicaOf, writeCommand } from "../support/nodes.ts";
-import { GROUP, SmallLogs } from "../support/small-logs.ts";
-import { VirtualNodes } from "../support/virtual-nodes.ts";
+import { GROUP, replicaOf, writeCommand } from "../support/nodes.ts";
+import { formSmall, writeLarge } from "../support/small-logs.ts";
+import { simulate, VirtualNodes } from "../support/virtual-nodes.ts";
 
-async function standings(nodes: SmallLogs, id: number) {
+async function standings(nodes: VirtualNodes, id: number) {
   const compared = (await nodes.node(id).cluster.comparison.all((group) => group === GROUP, 30_000)).get(GROUP);
   return Array.from(compared?.replicas.values() ?? []);
 }
 
 const agrees = { is: "agrees", in: [], from: [1, 2, 3] };
 
-it("finds that replicas agree while writes, merges and changes of leader go on", async () => {
-  const nodes = await SmallLogs.start(3, { compactionFiles: 2 });
-  let isDone = false;
-  const writing = (async () => {
-    for (let time = 0; !isDone; time++) await nodes.write(1 + (time % 3), time);
-  })();
-  for (let round = 0; round < 6; round++) {
-    expect(await standings(nodes, 1 + (round % 3))).toEqual([agrees, agrees, agrees]);
-    const leader = [1, 2, 3].find((id) => nodes.replica(id).raft.status().role === "leader");
-    if (leader !== undefined) nodes.replica(leader).raft.transferLeadership(1 + (leader % 3));
-  }
-  isDone = true;
-  await writing;
-});
+it("finds that replicas agree while writes, merges and changes of leader go on", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3, { compactionFiles: 2 });
+    let isDone = false;
+    const writing = (async () => {
+      for (let time = 0; !isDone; time++) await writeLarge(nodes.node(1 + (time % 3)), time);
+    })();
+    for (let round = 0; round < amount(3, 6); round++) {
+      expect(await standings(nodes, 1 + (round % 3))).toEqual([agrees, agrees, agrees]);
+      const leader = [1, 2, 3].find((id) => nodes.replica(id).raft.status().role === "leader");
+      if (leader !== undefined) nodes.replica(leader).raft.transferLeadership(1 + (leader % 3));
+    }
+    isDone = true;
+    await writing;
+  }));
 
 function spoil(node: ClusterNode): void {
   const storage = node.cluster.replica(GROUP)?.storage;
@@ -37,18 +39,19 @@ function spoil(node: ClusterNode): void {
   };
 }
 
-it("finds the replica that differs, and cannot tell of a node that is down", async () => {
-  const nodes = await SmallLogs.start(3);
-  await nodes.write(1, 0);
-  await nodes.node(1).cluster.coordinator.flush(GROUP);
-  spoil(nodes.node(2));
-  await nodes.write(1, 1);
-  const found = await standings(nodes, 3);
-  expect(found[1]).toEqual({ is: "differs", in: ["files", "deletions", "records"], from: [1, 3] });
-  expect(found[0]).toMatchObject({ is: "agrees" });
-  await nodes.stop(3);
-  expect((await standings(nodes, 1)).map((one) => one.is)).toEqual(["differs", "differs", "unknown"]);
-});
+it("finds the replica that differs, and cannot tell of a node that is down", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    await writeLarge(nodes.node(1), 0);
+    await nodes.node(1).cluster.coordinator.flush(GROUP);
+    spoil(nodes.node(2));
+    await writeLarge(nodes.node(1), 1);
+    const found = await standings(nodes, 3);
+    expect(found[1]).toEqual({ is: "differs", in: ["files", "deletions", "records"], from: [1, 3] });
+    expect(found[0]).toMatchObject({ is: "agrees" });
+    await nodes.stop(3);
+    expect((await standings(nodes, 1)).map((one) => one.is)).toEqual(["differs", "differs", "unknown"]);
+  }));
 
 /** Three nodes with a series `speed`. */
 async function startThree() {
@@ -182,7 +185,7 @@ it("closes no file early to compare a busy group again and again", async () => {
     await nodes.during(writeCommand(node, GROUP, { kind: "insertRows", rows }));
     await nodes.pass(2000);
   };
-  for (let round = 1; round <= 4; round++) {
+  for (let round = 1; round <= amount(2, 4); round++) {
     await write();
     const compared = compare();
     for (let row = 1; row < 3; row++) await write();

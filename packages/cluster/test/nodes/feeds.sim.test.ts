@@ -21,9 +21,11 @@ class World {
   }
 
   async start(id: number): Promise<void> {
-    await this.nodes.start(id, (disk, clock) => {
-      this.#ports.set(id, { disk, clock });
-      return disk;
+    await this.nodes.start(id, {
+      disk: (disk, clock) => {
+        this.#ports.set(id, { disk, clock });
+        return disk;
+      },
     });
   }
 

@@ -2,8 +2,9 @@ import type { ClusterNode } from "@ringtide/cluster";
 import { type Clock, type Disk, sleep, wrapDisk, wrapFile } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { HungDisks } from "../../src/health/hung-disks.ts";
+import { GROUP } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
-import { GROUP, insertRow, leaderOf } from "../support/written-rows.ts";
+import { insertRow, leaderOf } from "../support/written-rows.ts";
 
 const LIMIT_MS = 500;
 
@@ -46,7 +47,7 @@ it.each([
       },
     });
   const nodes = new VirtualNodes({ diskStallLimitMs: limitMs });
-  await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id, slow))));
+  await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id, { disk: slow }))));
   const leads = ({ cluster }: ClusterNode) => cluster.replica(GROUP)?.raft.status().leaderReady;
   await nodes.until("the group has a leader", () => [...nodes.running.values()].some(leads));
   const leader = leaderOf(nodes);

@@ -3,9 +3,9 @@ import { asRingtideError, type RequestId } from "@ringtide/common";
 import { encodeCommand, type WrittenRow } from "@ringtide/engine";
 import { DataType, MAX_TIME, MIN_TIME, type PlainRow, plainRow, timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { replicaOf } from "../support/nodes.ts";
+import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
-import { GROUP, insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
+import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
 
 let lastSequence = 0;
 const nextRequest = (): RequestId => ({ session: 2 ** 40, sequence: ++lastSequence, acknowledged: 0, retry: false });

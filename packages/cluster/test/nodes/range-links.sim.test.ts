@@ -25,9 +25,11 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
   const room = { freeBytes: 1000 * MIB, totalBytes: 1000 * MIB };
   const ports = new Map<number, Ports>();
   const open = (id: number) =>
-    nodes.start(id, (disk, clock) => {
-      ports.set(id, { disk, clock });
-      return wrapDisk(disk, { space: async () => ({ ...room }) });
+    nodes.start(id, {
+      disk: (disk, clock) => {
+        ports.set(id, { disk, clock });
+        return wrapDisk(disk, { space: async () => ({ ...room }) });
+      },
     });
   await nodes.during(Promise.all(IDS.map(open)));
   const node = (id: number) => nodes.running.get(id) as ClusterNode;

@@ -1,9 +1,10 @@
 import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
 import { type Clock, type Disk, sleep, wrapDisk, wrapFile } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { replicaOf } from "../support/nodes.ts";
+import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
-import { GROUP, insertRow, leaderOf } from "../support/written-rows.ts";
+import { insertRow, leaderOf } from "../support/written-rows.ts";
 
 const MINUTE_MS = 60_000;
 const ROUND_MS = 10 * MINUTE_MS;
@@ -20,7 +21,7 @@ async function withFiles(
   diskOf?: (disk: Disk, clock: Clock) => Disk,
 ): Promise<VirtualNodes> {
   const nodes = new VirtualNodes({ ...SLOW_TICKS, scrubRoundMs: ROUND_MS, compactionFiles: 1000, ...changes });
-  await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id, id === ROTTEN ? diskOf : undefined))));
+  await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id, { disk: id === ROTTEN ? diskOf : undefined }))));
   const leads = ({ cluster }: ClusterNode) => cluster.replica(GROUP)?.raft.status().leaderReady === true;
   await nodes.until("the group has a leader", () => [...nodes.running.values()].some(leads));
   for (let time = 1n; time <= FILES; time++) {
@@ -82,10 +83,11 @@ it("reads each file once a round", async () => {
   const read = () => metric(nodes, "ringtide_scrub_read_bytes_total");
   await nodes.pass(ROUND_MS + LATE_MS);
   const before = await read();
-  await nodes.pass(3 * ROUND_MS);
+  const wanted = amount(1, 3);
+  await nodes.pass(wanted * ROUND_MS);
   const rounds = ((await read()) - before) / bytes;
   // A turn may be just before or after the end.
-  expect(Math.abs(rounds - 3)).toBeLessThan(1.5 / FILES);
+  expect(Math.abs(rounds - wanted)).toBeLessThan(1.5 / FILES);
 });
 
 it("goes on after a restart where it was", async () => {

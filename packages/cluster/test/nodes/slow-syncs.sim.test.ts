@@ -26,7 +26,7 @@ type DiskOf = (disk: Disk, clock: Clock) => Disk;
 
 async function startNodes(diskOf: DiskOf): Promise<VirtualNodes> {
   const nodes = new VirtualNodes({ diskStallLimitMs: 60_000 });
-  await nodes.during(Promise.all(IDS.map((id) => nodes.start(id, diskOf))));
+  await nodes.during(Promise.all(IDS.map((id) => nodes.start(id, { disk: diskOf }))));
   const { metaState } = first(nodes);
   await nodes.until("the newest version is in use", () => metaState.clusterVersion === NEWEST_CLUSTER_VERSION);
   return nodes;

@@ -84,7 +84,7 @@ function slow(file: DiskFile, path: string, clock: Clock, reads: string[]): Disk
 it("recovers a replica that needs longer than any time-out to read its files, and reads each file once", async () => {
   const { nodes, leader } = await withOneBehind();
   const reads: string[] = [];
-  const back = await nodes.during(nodes.start(AWAY, slowlyRead(reads)));
+  const back = await nodes.during(nodes.start(AWAY, { disk: slowlyRead(reads) }));
   const { commit } = replicaOf(leader, GROUP).raft.status();
   await nodes.until("it catches up", () => replicaOf(back, GROUP).raft.status().applied >= commit, HOUR_MS);
   expect(new Set(reads).size).toBe(FILES);
@@ -95,7 +95,7 @@ it("recovers a replica that needs longer than any time-out to read its files, an
 it("does not read files again for a second snapshot when the sender of the first has died", async () => {
   const { nodes, leader } = await withOneBehind();
   const reads: string[] = [];
-  const back = await nodes.during(nodes.start(AWAY, slowlyRead(reads)));
+  const back = await nodes.during(nodes.start(AWAY, { disk: slowlyRead(reads) }));
   const { commit } = replicaOf(leader, GROUP).raft.status();
   await nodes.until("it reads the last file", () => reads.length === FILES, HOUR_MS);
   nodes.kill(1);
@@ -107,7 +107,7 @@ it("does not read files again for a second snapshot when the sender of the first
 it("stops a node that is reading its files for a snapshot without waiting for the rest", async () => {
   const { nodes } = await withOneBehind();
   const reads: string[] = [];
-  const back = await nodes.during(nodes.start(AWAY, slowlyRead(reads)));
+  const back = await nodes.during(nodes.start(AWAY, { disk: slowlyRead(reads) }));
   await nodes.until("it reads", () => reads.length > 0);
   await nodes.during(back.close(), FILE_READ_MS + 10_000);
   expect(reads).toHaveLength(1);
@@ -121,7 +121,7 @@ it("removes the files of an unfinished snapshot when the replica no longer needs
       // Only of this group: another one may need a snapshot, too, and they come one after the other.
       removeDir: (path) => (path.endsWith(`/incoming/${GROUP}`) ? new Promise(() => undefined) : disk.removeDir(path)),
     });
-  const first = await nodes.during(nodes.start(AWAY, hangs));
+  const first = await nodes.during(nodes.start(AWAY, { disk: hangs }));
   const { commit } = replicaOf(leader, GROUP).raft.status();
   await nodes.until("it catches up", () => replicaOf(first, GROUP).raft.status().applied >= commit);
   nodes.kill(AWAY);

@@ -48,9 +48,11 @@ class World {
     const { nodes, space } = this;
     let clock: Clock | undefined;
     const start = (id: number) =>
-      nodes.start(id, (disk, own) => {
-        clock = own;
-        return wrapDisk(disk, { space: async () => space });
+      nodes.start(id, {
+        disk: (disk, own) => {
+          clock = own;
+          return wrapDisk(disk, { space: async () => space });
+        },
       });
     await this.during(Promise.all(IDS.map(start)));
     const all = Array.from(nodes.running.values());

@@ -1,6 +1,7 @@
 import { type Listener, nullLogger, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 
 const SERVICE = "test.Service";
 
@@ -11,6 +12,7 @@ export function netOnLoopback() {
   return {
     listen: (handlers: ServiceHandlers): Promise<Listener> =>
       net.listen({ host: "127.0.0.1", port: 0 }, { ...limits, handlers, maxConnections: 10 }),
-    connect: ({ address }: Listener) => net.connect(address, { ...limits, metadata: {}, connectTimeoutMs: 2000 }),
+    connect: ({ address }: Listener) =>
+      net.connect(address, { ...limits, metadata: {}, connectTimeoutMs: HANG_LIMIT_MS }),
   };
 }

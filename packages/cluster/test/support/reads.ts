@@ -1,10 +1,7 @@
 import type { ClusterNode, ClusterOptions, Served } from "@ringtide/cluster";
-import { Deadline } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
-import { writeCommand } from "./nodes.ts";
+import { type Clock, Deadline } from "@ringtide/common";
+import { GROUP, writeCommand } from "./nodes.ts";
 
-/** The group that node 1 heads in a new cluster. */
-export const GROUP = 16;
 const DEVICE = "root.a.d";
 
 /** The query fragment of these tests. Returns the last value of the only series, or nothing. */
@@ -25,6 +22,7 @@ export async function write(node: ClusterNode, time: number, group = GROUP): Pro
 
 /** The answer to a read through this node, and where it was served. */
 export async function read(
+  clock: Clock,
   node: ClusterNode,
   consistency: "strong" | "mid" | "weak",
   timeoutMs = 10_000,
@@ -34,7 +32,7 @@ export async function read(
   let value = "";
   const messages = node.cluster.coordinator.reader.read(group, new Uint8Array([1]), {
     consistency,
-    deadline: new Deadline(systemClock, timeoutMs),
+    deadline: new Deadline(clock, timeoutMs),
     signal: new AbortController().signal,
     epoch: 0,
     onServed: (place) => {

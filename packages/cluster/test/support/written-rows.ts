@@ -1,11 +1,8 @@
 import { type ClusterNode, type ClusterOptions, NEWEST_CLUSTER_VERSION, type RaftGroup } from "@ringtide/cluster";
 import type { LooseValue, WrittenRow } from "@ringtide/engine";
 import { encodeWrittenRows } from "@ringtide/engine";
+import { GROUP, newRequest } from "./nodes.ts";
 import { VirtualNodes } from "./virtual-nodes.ts";
-
-export const GROUP = 16;
-
-let lastSession = 0;
 
 /** Starts simulated nodes and waits until they have agreed on the newest cluster version and have a leader. */
 export async function startNodes(changes: Partial<ClusterOptions> = {}): Promise<VirtualNodes> {
@@ -38,7 +35,7 @@ export async function insertRow(
   time: bigint | undefined,
   values: Readonly<Record<string, LooseValue>>,
 ): Promise<void> {
-  const id = { session: ++lastSession, sequence: 1, acknowledged: 0, retry: false };
+  const id = newRequest();
   const row: WrittenRow = { device, time, measurements: Object.keys(values), values: Object.values(values) };
   await node.cluster.coordinator.write(GROUP, id, (retry) => encodeWrittenRows({ ...id, retry }, [row]));
 }

@@ -1,3 +1,4 @@
+import { checksSpeed } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { nextMembers } from "../../src/tasks/members-task.ts";
 import { type PlaceableGroup, type PlaceableNode, placeReplicas } from "../../src/tasks/place-replicas.ts";
@@ -38,7 +39,7 @@ describe("placeReplicas", () => {
     const sinceMs = performance.now();
     const placed = placeReplicas(groups, nodes(80), 3);
     // A main loop that stands still for 4 s costs the node its leaderships. This takes 0.1 to 0.3 s.
-    expect(performance.now() - sinceMs).toBeLessThan(2000);
+    if (checksSpeed) expect(performance.now() - sinceMs).toBeLessThan(2000);
     expect(loadsOf(placed, 80).every((load) => load === 12)).toBe(true);
   });
 

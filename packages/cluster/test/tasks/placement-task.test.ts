@@ -1,13 +1,13 @@
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { type Clock, dataGroup, nullLogger } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import type { NodeStatus } from "../../src/base/status.ts";
 import { ClusterPlan } from "../../src/meta/cluster-plan.ts";
 import type { PlanCommand } from "../../src/meta/plan-command.ts";
 import type { MetaState } from "../../src/meta/state.ts";
 import { PlacementTask } from "../../src/tasks/placement-task.ts";
-import { eventually } from "../support/nodes.ts";
 
 const addresses = (id: number) => ({ host: `10.0.0.${id}`, metaPort: 1, dataPort: 2, clientPort: 3 });
 

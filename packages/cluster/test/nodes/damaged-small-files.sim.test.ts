@@ -1,0 +1,80 @@
+import type { ClusterOptions } from "@ringtide/cluster";
+import { asRingtideError } from "@ringtide/common";
+import { expect, it } from "vitest";
+import { DAMAGES } from "../support/file-damages.ts";
+import { GROUP, writeCommand } from "../support/nodes.ts";
+import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
+
+const DAMAGED = 3;
+
+/**
+ * Every small file of a data directory, and what a start does when it is damaged. `content` is for a file that a young node
+ * has not got yet. Data files, log segments and the files of LevelDB have tests of their own.
+ */
+const FILES: readonly { readonly name: string; readonly content?: string; readonly refused?: readonly string[] }[] = [
+  { name: "identity.json", refused: ["flipped", "cut", "empty"] },
+  { name: "ages.json" },
+  { name: "ages-copy.json" },
+  { name: "scrub.json", content: '{"format":1,"doneMs":1700000000000}' },
+  { name: "job.json", content: '{"format":1,"job":{"id":"a","kind":"verify"},"state":"done","found":[]}' },
+  { name: "aside/marks.json", content: '[[16,{"is":"done","sinceMs":1700000000000}]]' },
+  { name: "log/cuts", refused: ["flipped", "cut", "empty"] },
+  // It has two slots.
+  { name: "log/hardstate", refused: ["empty"] },
+];
+
+/** Three nodes, the last of which is stopped. */
+async function stoppedNode(nodes: VirtualNodes) {
+  await nodes.form(3);
+  await nodes.stop(DAMAGED);
+  let time = 0n;
+  /** Starts the damaged node, and has it do its work. Returns the error that keeps it from that. */
+  const startDamaged = async (changes: Partial<ClusterOptions> = {}): Promise<string> => {
+    try {
+      await nodes.start(DAMAGED, { changes });
+    } catch (error) {
+      const { code, message } = asRingtideError(error);
+      return `${code}: ${message}`;
+    }
+    const node = nodes.node(DAMAGED);
+    await nodes.until("it serves", () => node.cluster.localStatus().replicas.every(({ serves }) => serves));
+    const values = [{ kind: "integer", value: 1n } as const];
+    const rows = [{ device: "root.a.d", time: time++, measurements: ["s"], values }];
+    await writeCommand(node, GROUP, { kind: "insertRows", rows });
+    await nodes.stop(DAMAGED);
+    return "works";
+  };
+  return { home: nodes.files(DAMAGED), startDamaged };
+}
+
+it("starts with any small file damaged, or names the file, what is wrong and the way out", () =>
+  simulate(async (nodes) => {
+    const { home, startDamaged } = await stoppedNode(nodes);
+    for (const { name, content, refused = [] } of FILES)
+      for (const [damage, make] of Object.entries(DAMAGES)) {
+        if (content !== undefined && !home.exists(name)) home.write(name, content);
+        const good = home.read(name);
+        home.write(name, make(good));
+        const outcome = await startDamaged();
+        if (refused.includes(damage)) {
+          expect(outcome).toMatch(
+            new RegExp(`^DISK_CORRUPT: ${home.path(name)}.* Put back a copy .* add-node\\.sh --replace`),
+          );
+          home.write(name, good);
+        } else expect(outcome, `${name}, ${damage}`).toBe("works");
+      }
+    expect(await startDamaged()).toBe("works");
+  }));
+
+it("names the way out when both files with the ages are damaged, and that way works", () =>
+  simulate(async (nodes) => {
+    const { home, startDamaged } = await stoppedNode(nodes);
+    const files = ["ages.json", "ages-copy.json"];
+    for (const name of files) home.write(name, "");
+    expect(await startDamaged()).toMatch(
+      /ages\.json is damaged: it is empty, .* delete both .* add-node\.sh --replace/,
+    );
+    for (const name of files) home.remove(name);
+    expect(await startDamaged()).toMatch(/^DATA_DIR_STALE/);
+    expect(await startDamaged({ join: { replace: true } })).toBe("works");
+  }));

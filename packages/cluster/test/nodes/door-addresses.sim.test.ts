@@ -1,0 +1,17 @@
+import { doorAddress, type NodeStatus } from "@ringtide/cluster";
+import { expect, it } from "vitest";
+import { simulate } from "../support/virtual-nodes.ts";
+
+const at = (port: number) => ({ host: "10.0.0.7", port });
+
+it("a node tells the others where its doors are, also as nodes of 0.2 read it", () =>
+  simulate(async (nodes) => {
+    const doors = { client: at(55560), iotdb: at(6667) };
+    await nodes.form(1, { doorAddresses: () => doors });
+    const sent = JSON.stringify(nodes.node(1).cluster.localStatus());
+    expect(sent).toContain(',"iotdb":{"host":"10.0.0.7","port":6667},');
+    const status = JSON.parse(sent) as NodeStatus;
+    expect([doorAddress(status, "client"), doorAddress(status, "http")]).toEqual([at(55560), undefined]);
+    const { doors: _, ...earlier } = status;
+    expect([doorAddress(earlier, "iotdb"), doorAddress(earlier, "client")]).toEqual([at(6667), undefined]);
+  }));

@@ -1,0 +1,101 @@
+import type { ClusterNode } from "@ringtide/cluster";
+import { hasCode, sealedJson } from "@ringtide/common";
+import { DiskImage } from "@ringtide/testkit";
+import { expect, it } from "vitest";
+import { read, readLast, write } from "../support/reads.ts";
+import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
+
+/** A copy of a node's disk, as a snapshot of its volume has it. */
+class Copy {
+  readonly #nodes: VirtualNodes;
+  readonly #id: number;
+  readonly #image: DiskImage;
+  readonly #age: number;
+
+  constructor(nodes: VirtualNodes, id: number) {
+    this.#nodes = nodes;
+    this.#id = id;
+    this.#image = new DiskImage(nodes.machine(id).disk);
+    this.#age = this.#json(id, "ages.json").age;
+  }
+
+  #json(id: number, name: string) {
+    return JSON.parse(this.#nodes.files(id).read(name).toString());
+  }
+
+  /** Resolves when the other nodes have heard of a later generation of the node than this copy has. */
+  untilOutdated(): Promise<void> {
+    const { nodeUuid } = this.#json(this.#id, "identity.json");
+    const others = [1, 2, 3].filter((id) => id !== this.#id);
+    return this.#nodes.until("the others have heard of a later generation", () =>
+      others.every((id) => this.#json(id, "ages.json").heard[nodeUuid] > this.#age),
+    );
+  }
+
+  putBack(): void {
+    this.#nodes.kill(this.#id);
+    this.#image.putBack(this.#nodes.machine(this.#id).disk);
+  }
+}
+
+const codeOf = (start: Promise<ClusterNode>): Promise<string> =>
+  start.then(
+    () => "started",
+    (error: unknown) => (hasCode(error, "DATA_DIR_STALE") ? error.code : String(error)),
+  );
+
+it("an older copy of a directory does not start, and comes back with --replace", () =>
+  simulate(async (nodes) => {
+    await nodes.form(3, { runFragment: readLast });
+    await write(nodes.node(1), 1);
+    await nodes.stop(3);
+    const copy = new Copy(nodes, 3);
+    await nodes.start(3);
+    await write(nodes.node(3), 2);
+    await copy.untilOutdated();
+    await nodes.stop(3);
+    copy.putBack();
+
+    expect(await codeOf(nodes.start(3))).toBe("DATA_DIR_STALE");
+    // The others can tell why the node is away.
+    expect([1, 2].map((id) => nodes.node(id).cluster.localStatus().olderCopies)).toEqual([[3], [3]]);
+    // The directory remembers it, so nobody has to be there to tell.
+    await nodes.stop(1, 2);
+    expect(await codeOf(nodes.start(3))).toBe("DATA_DIR_STALE");
+    await Promise.all([1, 2].map((id) => nodes.start(id)));
+
+    nodes.files(3).write("doubts.json", sealedJson({ since: [[16, 1]] }));
+    await nodes.start(3, { changes: { join: { replace: true } } });
+    expect(nodes.files(3).exists("doubts.json"), "they were about the replicas of the old node").toBe(false);
+    const { self } = nodes.node(3).cluster;
+    expect(self).toBe(4);
+    await nodes.until("the new node has the place of the old one", () =>
+      nodes.node(3).cluster.members.every(({ id }) => id !== 3),
+    );
+    expect(nodes.node(3).cluster.localStatus().olderCopies).toBeUndefined();
+    expect((await read(nodes.clock, nodes.node(3), "strong")).value).toBe("2");
+    await nodes.until("what the old node left is gone", () => !nodes.files(3).exists("replaced"));
+  }));
+
+it("a copy that was made while the node ran is refused, though the node has not started since", () =>
+  simulate(async (nodes) => {
+    await nodes.form(3, { runFragment: readLast, ageIntervalMs: 1000 });
+    await write(nodes.node(1), 1);
+    const copy = new Copy(nodes, 2);
+    await copy.untilOutdated();
+    await write(nodes.node(2), 2);
+    await nodes.stop(2);
+    copy.putBack();
+    expect(await codeOf(nodes.start(2))).toBe("DATA_DIR_STALE");
+  }));
+
+it("nodes that start all at once, again and again, are never taken for older copies", () =>
+  simulate(async (nodes) => {
+    await nodes.form(3, { runFragment: readLast });
+    for (let round = 1; round <= 3; round++) {
+      await nodes.stop(1, 2, 3);
+      await Promise.all([1, 2, 3].map((id) => nodes.start(id)));
+      await write(nodes.node(round), round);
+    }
+    expect((await read(nodes.clock, nodes.node(1), "strong")).value).toBe("3");
+  }));

@@ -1,0 +1,118 @@
+import type { ClusterNode } from "@ringtide/cluster";
+import { META_GROUP, utf8Bytes } from "@ringtide/common";
+import { expect, it } from "vitest";
+import { GROUP, newRequest } from "../support/nodes.ts";
+import { formSmall, range, timesAt, writeLarge } from "../support/small-logs.ts";
+import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
+
+/**
+ * Writes until every node has cut the log of the group before a checkpoint. With many storage groups, the log of the
+ * meta group is cut too.
+ */
+async function fill(nodes: VirtualNodes, rows: number, storageGroups = 1): Promise<void> {
+  for (let i = 0; i < storageGroups; i++)
+    await nodes
+      .node(1)
+      .cluster.coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path: `root.sg${i}` });
+  for (let time = 0; time < rows; time++) await writeLarge(nodes.node(1), time);
+  const isCut = (node: ClusterNode) =>
+    (storageGroups > 256 ? [GROUP, META_GROUP] : [GROUP]).every(
+      (group) => (node.cluster.replica(group)?.raft.status().firstIndex ?? 0) > 1,
+    );
+  await nodes.until("all nodes have cut their logs", () => Array.from(nodes.running.values()).every(isCut));
+}
+
+/** Waits until the node has everything that a leader knows to be committed. */
+async function hasAll(nodes: VirtualNodes, id: number): Promise<void> {
+  const leader = () => Array.from(nodes.running.keys()).find((each) => nodes.replica(each).raft.status().leaderReady);
+  await nodes.until("a leader is there", () => leader() !== undefined, 30_000);
+  const { commit } = nodes.replica(leader() ?? id).raft.status();
+  await nodes.until("the node has everything", () => nodes.replica(id).raft.status().applied >= commit);
+}
+
+/** Damages the node's key-value store. rotten-store.faults.test.ts does that to the files of LevelDB. */
+function rot(nodes: VirtualNodes, id: number): void {
+  nodes
+    .machine(id)
+    .disk.kvIn(nodes.files(id).path("kv"))
+    .damage(utf8Bytes(`group/${GROUP}/`));
+}
+
+it("rebuilds a damaged store from the other replicas, and then votes again", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    await fill(nodes, 60, 300);
+    await nodes.stop(3);
+    rot(nodes, 3);
+    for (let time = 60; time < 70; time++) await writeLarge(nodes.node(1), time);
+
+    await nodes.start(3);
+    await hasAll(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(70));
+    expect(nodes.hasInstalledSnapshot(3)).toBe(true);
+    expect(nodes.node(3).cluster.metaState.storageGroups).toHaveLength(300);
+    await nodes.until("the damaged store is removed", () => !nodes.files(3).exists("kv.damaged"));
+
+    await nodes.stop(2);
+    await writeLarge(nodes.node(1), 70);
+    await nodes.stop(1);
+    await nodes.start(2);
+    await writeLarge(nodes.node(3), 71);
+    await hasAll(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(72));
+  }));
+
+it("rebuilds two damaged stores of three from the third, without a leader", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    await fill(nodes, 60);
+    await nodes.stop(1, 2, 3);
+    rot(nodes, 1);
+    rot(nodes, 2);
+    await Promise.all([1, 2, 3].map((id) => nodes.start(id)));
+    await hasAll(nodes, 3);
+    await writeLarge(nodes.node(1), 60);
+    for (const id of [1, 2]) {
+      await hasAll(nodes, id);
+      expect(await timesAt(nodes.node(id))).toEqual(range(61));
+      expect(nodes.hasInstalledSnapshot(id)).toBe(true);
+    }
+  }));
+
+it("logs that it waits for the other nodes while they are away, and can be stopped", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    await fill(nodes, 60);
+    await nodes.stop(1, 2, 3);
+    rot(nodes, 3);
+    const waits = () => nodes.logged("waiting for other replicas");
+    const stopping = new AbortController();
+    const waiting = nodes.start(3, { signal: stopping.signal }).catch((error: unknown) => error);
+    await nodes.until("it says what it waits for", () => waits().length > 0);
+    expect(String(waits()[0]?.fields["reasons"])).toMatch(/data\(1,0\) from node 1: NET_UNREACHABLE/);
+    stopping.abort(new Error("enough"));
+    expect(String(await waiting)).toContain("enough");
+    await Promise.all([nodes.start(1), nodes.start(2), nodes.start(3)]);
+    await hasAll(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(60));
+    expect(nodes.hasInstalledSnapshot(3)).toBe(true);
+  }));
+
+it("treats a store that ends before the log begins as a damaged one", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    const store = nodes.machine(3).disk.kvIn(nodes.files(3).path("kv"));
+    await nodes.stop(3);
+    const old = store.entries();
+    await nodes.start(3);
+    await fill(nodes, 60);
+    await nodes.stop(3);
+    const bytesOf = (key: string) => Buffer.from(key, "latin1");
+    const deletes = store.entries().map(([key]) => ({ op: "delete", key: bytesOf(key) }) as const);
+    const puts = old.map(([key, value]) => ({ op: "put", key: bytesOf(key), value }) as const);
+    store.apply([...deletes, ...puts], true, nodes.world.nowMs);
+    await nodes.start(3);
+    await hasAll(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(60));
+    expect(nodes.hasInstalledSnapshot(3)).toBe(true);
+  }));
