@@ -1,8 +1,12 @@
 /**
- * What each version of the cluster brings: from that version on, all members know it. Version 1 is what the first
- * release knows. A node asks before it sends, or writes into a log, what is new.
+ * The cluster version that brings each feature: from that version on, all members know it. A node checks this before it
+ * sends something new or writes it to a log.
+ *
+ * Versions 1 to 3 are released, as 0.1.0 to 0.3.0, and get no more features: a released node would report the version
+ * without knowing them. Whatever is new between nodes or on disk comes with version 4. Its first feature also raises
+ * NEWEST_CLUSTER_VERSION in `cluster/src/base/version.ts`.
  */
-const FEATURES = {
+export const FEATURES = {
   /** Commands that change the members of the cluster, and where replicas should be. */
   plan: 2,
   /** Commands that change users and roles. */

@@ -1,10 +1,11 @@
 import { RingtideError } from "@ringtide/common";
 
 /**
- * What the members of a cluster may send each other and write into their logs. 1: what release 0.1.0 knows. 2: what
- * 0.2.0 knows, also rows that get their time from the leader, series below other series, and the newest write rules.
- * 3: what this release adds. The version rises once all members know the newer one. So nodes of two releases understand
- * each other and give the same answers.
+ * What the members of a cluster may send each other and write to their logs. The version rises once all members know
+ * the newer one, so nodes of two releases understand each other and give the same answers.
+ *
+ * Versions 1, 2 and 3 are released, as 0.1.0, 0.2.0 and 0.3.0, and never change. Whatever is new between nodes or on disk
+ * comes with version 4: add it here with its first feature in `common/src/features.ts`.
  */
 export type ClusterVersion = 1 | 2 | 3;
 

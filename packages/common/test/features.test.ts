@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import { FEATURES } from "../src/features.ts";
+
+/** The features of each released cluster version. A release adds its version here. */
+const RELEASED = {
+  1: "",
+  2: `
+    plan users writtenRows nestedSeries newestWriteRules agreedExpiry partialWildcards exactDepth namedColumns
+    numberedSeries calendarDays outerWindows`,
+  3: `
+    renewedCredentials hiddenSeries ttlBelow splitSlots anyName exactLines computedFilters lastPassing lastNames
+    witnessedReads newFills laterAggregates countedBlocks feeds sources stateDigests contentDigests replacedFiles
+    exports backups plainRows mode ttlOfPaths nodeQueries seriesProperties continuousQueries laterTypes templates`,
+};
+
+it.each(Object.entries(RELEASED))("cluster version %s is released, and keeps its features", (version, released) => {
+  const features = Object.entries(FEATURES).flatMap(([name, since]) => (since === Number(version) ? [name] : []));
+  const advice = "released nodes do not know a new feature: give it the next cluster version";
+  expect(new Set(features), advice).toEqual(new Set(released.match(/\w+/g)));
+});
