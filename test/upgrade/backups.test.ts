@@ -8,14 +8,16 @@ import { endTestCluster, rpcAddresses } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript, temporaryDirectory } from "../support/scripts.ts";
 import { sameAgain } from "./support/answers.ts";
-import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
-
-/** Backups as a release has made them, with the answers of their cluster. They are never made anew. */
-const BACKUPS = join(import.meta.dirname, "backups");
+import { BACKUPS, copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
 async function answersOf(state: Parameters<typeof rpcAddresses>[0], like: Parameters<typeof sameAgain>[1]) {
   const session = await connect({ addresses: rpcAddresses(state) });
   return sameAgain(session, like).finally(() => session.close());
+}
+
+/** Undefined for a cluster that was formed before 0.3.0. */
+function formedAtVersion(directory: string): number | undefined {
+  return JSON.parse(readFileSync(`${directory}/node-1/data/identity.json`, "utf8")).formation.formedAtVersion;
 }
 
 it.for(releasedDirectories().filter(({ name }) => name.includes("three-nodes")))(
@@ -24,15 +26,18 @@ it.for(releasedDirectories().filter(({ name }) => name.includes("three-nodes")))
     const store = temporaryDirectory();
     onTestFinished(() => rmSync(store, { recursive: true }));
     const asItWasMade = { nodes: undefined, replicas: undefined, basePort: undefined, flags: {} };
-    const upgraded = await startCluster({ directory: copyOf(released, await portsFor(MAX_NODES)), ...asItWasMade });
+    const directory = copyOf(released, await portsFor(MAX_NODES));
+    const formedAt = formedAtVersion(directory);
+    const upgraded = await startCluster({ directory, ...asItWasMade });
     onTestFinished(() => endTestCluster(upgraded));
     await succeeded(runScript("backup.sh", ["--to", store, "-h", rpcAddresses(upgraded).join(",")]));
     await endTestCluster(upgraded);
     const restored = await restoreCluster({ nodes: 1, words: ["--from", store], flags: upgraded.flags });
     onTestFinished(() => endTestCluster(restored));
     expect(await answersOf(restored, released.answers)).toEqual(released.answers);
-    const identity = readFileSync(`${restored.nodes[0]?.dataDirectory}/identity.json`, "utf8");
-    expect(identity, "clients of IoTDB name series as they did in the old cluster").not.toContain("formedAtVersion");
+    expect(formedAtVersion(restored.directory), "clients of IoTDB name series as they did in the old cluster").toBe(
+      formedAt,
+    );
   },
 );
 

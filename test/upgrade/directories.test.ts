@@ -1,6 +1,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { type LocalClusterState, startCluster, stopCluster } from "@ringtide/cli";
 import { type Session, tabletFromArrays } from "@ringtide/client";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { describe, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { caughtUp, endTestCluster, rpcAddresses } from "../support/cluster.ts";
@@ -9,16 +10,14 @@ import { allTypes } from "./dataset/odd.ts";
 import { checkRegular } from "./dataset/read.ts";
 import { type Answer, plain, sameAgain } from "./support/answers.ts";
 import { merged } from "./support/merged.ts";
+import { useStoredSchema } from "./support/stored-schema.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
-const RETRY_MS = 20_000;
 /** Times that no row of a released directory has. */
 const NEW_TIMES = Array.from({ length: 50 }, (_, i) => 5000 + i);
 const GROWING = ["root.made.d1", "root.tail.d3"];
 
 const all = releasedDirectories();
-/** All ports are chosen together, because the clusters run at the same time. They mostly wait. */
-const ports = await portsFor(all.length * MAX_NODES);
 
 /** Today's nodes on a released directory, with a session for each node that asks only this node. */
 class Opened {
@@ -35,7 +34,7 @@ class Opened {
     this.#state = await startCluster({ directory: this.#directory, ...asItWasMade });
     const addresses = rpcAddresses(this.#state);
     await caughtUp(addresses);
-    this.sessions = await Promise.all(addresses.map((address) => connectPinned(address, RETRY_MS)));
+    this.sessions = await Promise.all(addresses.map((address) => connectPinned(address, HANG_LIMIT_MS)));
   }
 
   async stop(): Promise<void> {
@@ -67,20 +66,25 @@ function withNewRows(answers: readonly Answer[]): Answer[] {
   });
 }
 
-it.for(all)("a copy of $name has none of the ports with which it was made", (released, { expect, onTestFinished }) => {
-  const directory = copyOf(released, ports);
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
-  const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
-  expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
-});
+it.for(all)(
+  "a copy of $name has none of the ports with which it was made",
+  async (released, { expect, onTestFinished }) => {
+    const ports = await portsFor(MAX_NODES);
+    const directory = copyOf(released, ports);
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
+    const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
+    expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
+  },
+);
 
+// The clusters mostly wait, so they run at the same time.
 describe.concurrent("the data directory", () => {
-  it.for(all.map((released, i) => ({ ...released, ports: ports.slice(i * MAX_NODES, (i + 1) * MAX_NODES) })))(
+  it.for(all)(
     "$name opens with every row, and goes on: writes, deletions, files, merges, restarts",
     async (released, { expect, onTestFinished }) => {
       const { name, answers } = released;
-      const directory = copyOf(released, released.ports);
+      const directory = copyOf(released, await portsFor(MAX_NODES));
       const opened = new Opened(directory);
       onTestFinished(() => opened.end());
       const hasRegular = answers.some(({ rows }) => rows.some(([first]) => first === "root.plant"));
@@ -100,6 +104,7 @@ describe.concurrent("the data directory", () => {
       const expected = withNewRows(answers);
       expect(await sameAgain(session, expected)).toEqual(expected);
 
+      if (answers.some(({ statement }) => statement === "SHOW SCHEMA TEMPLATES")) await useStoredSchema(session);
       await session.execute("DELETE FROM root.made.d1.* WHERE time >= 10 AND time < 90");
       await session.execute("DELETE TIMESERIES root.changed.d.kept");
       const changed = await sameAgain(session, answers);

@@ -4,6 +4,7 @@ import {
   chmodSync,
   chownSync,
   cpSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -13,7 +14,7 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { portsFor } from "../support/ports.ts";
 import { PROJECT, temporaryDirectory } from "../support/scripts.ts";
@@ -65,10 +66,10 @@ beforeAll(() => {
   execFileSync(process.execPath, [`${PROJECT}/scripts/distribution/client-package.ts`]);
   install(`${PROJECT}/.tsbuild/client-package`, clientPackage);
   if (user.uid !== undefined) chownSync(directory, user.uid, user.gid);
-}, 120_000);
+});
 
 afterAll(async () => {
-  await ringtide("local", "stop").catch(() => undefined);
+  if (existsSync(`${directory}/ringtide-local/cluster.json`)) await ringtide("local", "stop");
   rmSync(home, { recursive: true, force: true });
 });
 
@@ -80,6 +81,8 @@ describe("the installed command", () => {
       internal_data_port: ports?.data,
       cluster_rpc_port: ports?.rpc,
       seed_nodes: `127.0.0.1:${ports?.meta}:${ports?.data}:${ports?.rpc}`,
+      http_port: await freePort(),
+      rpc_port: ports?.iotdb,
       default_replica_num: 1,
     };
     const args = Object.entries(flags).flatMap(([key, value]) => [`--${key}`, `${value}`]);
@@ -89,14 +92,16 @@ describe("the installed command", () => {
       said += text;
     });
     const ended = once(node, "exit");
-    await eventually(`ready: ${said}`, async () => said.includes("ready: ") || node.exitCode !== null);
+    await eventually("the node is ready or has ended", () => said.includes("ready: ") || node.exitCode !== null);
     expect(said).toContain(`the shipped configuration holds, ${installed}/conf`);
     expect(await ringtide("stop")).toBe(`stopped node ${node.pid}\n`);
     expect(await ended).toEqual([0, null]);
   });
 
   it("starts a cluster that takes rows, merges its files in a thread and answers", async () => {
-    const report = await ringtide("local", "start", "--nodes", "1", "--set", "compaction_files=2", "--json");
+    const [ports] = await portsFor(1);
+    const size = ["--nodes", "1", "--base-port", `${ports?.meta}`];
+    const report = await ringtide("local", "start", ...size, "--set", "compaction_files=2", "--json");
     const { rpc, dataDirectory, sync } = JSON.parse(report.trimEnd().split("\n").at(-1) ?? "").nodes[0];
     const sql = (...statements: string[]) =>
       ringtide("sql", "-p", rpc.split(":")[1], "--format", "csv", ...statements.flatMap((text) => ["-e", text]));

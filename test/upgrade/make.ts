@@ -1,7 +1,7 @@
 /**
  * Makes `versions/COMMIT`: the node and the client library of that commit as bundles, its configuration, messages and
- * examples, what its users see, and directories that it has written. Takes some minutes. README.md says when to do
- * this.
+ * examples, what its users see, and directories that it has written. Also makes `backups/COMMIT`. Takes some minutes.
+ * README.md says when to do this.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { bundleClient, bundleNode } from "./make/bundle.ts";
 import { statementsOf, writeExamples } from "./make/examples.ts";
 import { writeDirectories } from "./make/write-directories.ts";
+import { writePipelines } from "./make/write-pipelines.ts";
 import { writeCompressed } from "./support/archive.ts";
 import { observe } from "./support/observe.ts";
 import { settingsOf } from "./support/settings.ts";
@@ -45,7 +46,8 @@ async function make(commit: string, installed: string | undefined): Promise<void
       statements: statementsOf(checkout),
     });
     writeFileSync(`${target}/observed.json`, `${JSON.stringify(observed, null, 2)}\n`);
-    await writeDirectories(checkout, temporary, target);
+    await writeDirectories(checkout, temporary, commit);
+    await writePipelines(checkout, temporary, `${target}/pipelines`);
   } finally {
     rmSync(temporary, { recursive: true, force: true });
   }

@@ -2,21 +2,25 @@
  * A case in which nodes of an earlier version and of today must behave alike while they run together. `$d` stands for a
  * device that only this case uses.
  *
- * Each node writes once. Then each node reads, from the leader and from its own replica. All answers must be the same.
+ * Nodes of both versions write it. Then each node reads, from the leader and from its own replica. All answers must be the
+ * same.
  */
 export interface MixedCase {
   readonly name: string;
   readonly write: readonly string[];
   readonly read: readonly string[];
-  /** Set for a case that works only when all members know something new. It runs when they do. */
-  readonly onceAllAreNew?: true;
-  /** The reason why today's nodes accept or refuse other writes. Each version is then compared only with itself. */
-  readonly writesCorrected?: string;
-  /**
-   * The reason why today's nodes give other answers for the same data. Each version's answers are then compared only
-   * with its own.
-   */
-  readonly answersCorrected?: string;
+  /** The release that all members need for this case. It is skipped while an earlier one is among them. */
+  readonly needs?: string;
+  /** Nodes accept or refuse other writes since then. Writes through an earlier release are compared only with each other. */
+  readonly writesCorrected?: Correction;
+  /** Nodes give other answers for the same data since then. An earlier release's answers are compared only with each other. */
+  readonly answersCorrected?: Correction;
+}
+
+export interface Correction {
+  /** The first release with today's behaviour. For a change that is not released yet, the number of the next one. */
+  readonly since: string;
+  readonly reason: string;
 }
 
 const SERIES = ["SELECT * FROM $d", "SHOW TIMESERIES $d"];
@@ -126,7 +130,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d(time, whole) VALUES (4, 271840880000000000000000)",
     ],
     read: SERIES,
-    writesCorrected: "the node that is asked takes a whole number beyond 64 bits",
+    writesCorrected: { since: "0.3.0", reason: "the node that is asked takes a whole number beyond 64 bits" },
   },
   {
     name: "times far away",
@@ -141,19 +145,19 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d.s(time, t, u) VALUES (1, 2, 3)",
     ],
     read: ["SELECT * FROM $d", "SELECT * FROM $d.s", "SHOW TIMESERIES $d"],
-    onceAllAreNew: true,
+    needs: "0.2.0",
   },
   {
     name: "a storage group without series among the nodes",
     write: ["SET STORAGE GROUP TO $g"],
     read: ["COUNT NODES $g LEVEL=1"],
-    answersCorrected: "it is counted, as SHOW CHILD NODES lists it",
+    answersCorrected: { since: "0.3.0", reason: "it is counted, as SHOW CHILD NODES lists it" },
   },
   {
     name: "last points with names of their own",
     write: ["INSERT INTO $d(time, s, t) VALUES (1, 1, 'one'), (2, 2, 'two')"],
     read: ["SELECT LAST s AS x, s AS y, t FROM $d", "SELECT LAST * FROM $d"],
-    answersCorrected: "the names are used",
+    answersCorrected: { since: "0.3.0", reason: "the names are used" },
   },
   {
     name: "last points of several groups, whose names sessions and nodes may keep",
@@ -174,7 +178,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
     name: "a time to live for the storage groups below a path",
     write: ["CREATE DATABASE $g.one", "CREATE DATABASE $g.two", "SET TTL TO $g 86400000", "UNSET TTL TO $g.two"],
     read: ["SHOW TTL ON $g"],
-    onceAllAreNew: true,
+    needs: "0.3.0",
   },
   {
     name: "times to live of devices, and settings of a storage group",
@@ -185,7 +189,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SET TTL TO $g.e.** INF",
     ],
     read: ["SELECT s FROM $g.**", "SHOW TTL ON $g", "SHOW DATABASES DETAILS $g"],
-    onceAllAreNew: true,
+    needs: "0.3.0",
   },
   {
     name: "names with quotes, backslashes and line breaks in them",
@@ -195,7 +199,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       `DELETE TIMESERIES $d."C:\\\\"`,
     ],
     read: ["SELECT * FROM $d", `SELECT "a""b" FROM $d`, "SHOW TIMESERIES $d"],
-    onceAllAreNew: true,
+    needs: "0.3.0",
   },
   {
     name: "columns and conditions that are computed",
@@ -212,7 +216,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a, b FROM $g.* WHERE a > b ALIGN BY DEVICE",
       "SELECT sum(a) FROM $g.* WHERE NOT a > b ALIGN BY DEVICE",
     ],
-    answersCorrected: "nodes of earlier versions refuse them",
+    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "aggregates that came later, and conditions on their values",
@@ -227,7 +231,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT extreme(a) FROM $g.* GROUP BY ([0, 8), 2ms) HAVING count(b) > 1 ALIGN BY DEVICE",
       "SELECT sum(a) FROM $d GROUP BY ([0, 8), 2ms) HAVING stddev(b) >= 0",
     ],
-    answersCorrected: "nodes of earlier versions refuse them",
+    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "clauses for the rows of a result",
@@ -242,7 +246,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT last_value(a) FROM $g.* GROUP BY ([4, 10), 2ms) FILL(previous) ALIGN BY DEVICE",
       "SELECT LAST * FROM $g.* ORDER BY value DESC LIMIT 2",
     ],
-    answersCorrected: "nodes of earlier versions refuse them",
+    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "points before a time",
@@ -252,7 +256,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a FROM $g.* WHERE time = 7 FILL(previous) ALIGN BY DEVICE",
       "SELECT a FROM $g.* WHERE time = 7 FILL(previousUntilLast)",
     ],
-    onceAllAreNew: true,
+    needs: "0.3.0",
   },
   {
     name: "SELECT INTO",
@@ -261,7 +265,7 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a * 2, t INTO ALIGNED $g.e(twice, t) FROM $d",
     ],
     read: ["SELECT * FROM $g.e", "SHOW TIMESERIES $g.e"],
-    onceAllAreNew: true,
+    needs: "0.3.0",
   },
   {
     name: "texts that read as times",
@@ -277,6 +281,23 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d(time, s, day, due, raw) VALUES (1, 'b', '2026-12-31', '2026-12-31T00:00:00Z', X'FF00'), (2, 'a', NULL, 5, X'')",
     ],
     read: [...SERIES, "SELECT LAST * FROM $d", "SELECT min_value(s), max_value(day) FROM $d WHERE raw != X'00'"],
-    onceAllAreNew: true,
+    needs: "0.3.0",
+  },
+  {
+    name: "aliases, tags and attributes",
+    write: [
+      "CREATE TIMESERIES $d.s(heat) WITH DATATYPE=DOUBLE TAGS(hall='7') ATTRIBUTES(maker='x')",
+      "CREATE ALIGNED TIMESERIES $g.e(s DOUBLE TAGS(hall='7'))",
+      "INSERT INTO $d(time, heat) VALUES (1, 20.5)",
+      "INSERT INTO $g.e(time, s) ALIGNED VALUES (1, 30)",
+      "ALTER TIMESERIES $g.e.s UPSERT ALIAS=heat TAGS(hall='8')",
+    ],
+    read: [
+      "SELECT heat FROM $g.*",
+      "SELECT sum(s) FROM $g.* GROUP BY TAGS(hall)",
+      "SHOW TIMESERIES DETAILS $g WHERE hall = '7'",
+      "SHOW DEVICES DETAILS $g",
+    ],
+    needs: "0.3.0",
   },
 ];

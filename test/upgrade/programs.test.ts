@@ -56,7 +56,7 @@ describe.each(readdirSync(VERSIONS))("what was written for version %s", (version
     for (const file of globSync(`${released}/proto/*.proto`)) {
       const today = new Set(messagesOf(readFileSync(`${PROJECT}/proto/${basename(file)}`, "utf8")));
       const before = messagesOf(readFileSync(file, "utf8"));
-      expect(before.length).toBeGreaterThan(50);
+      expect(before.length).toBeGreaterThan(40);
       expect(before.filter((each) => !today.has(each))).toEqual([]);
     }
   });

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { caughtUp } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
+import { isBefore } from "./support/releases.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
@@ -23,8 +24,7 @@ it.each(readdirSync(VERSIONS))(
     const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
     const ports = await portsFor(SEEDS);
-    const files = { released: programs.node, conf: programs.conf };
-    const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, files));
+    const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
     onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
     const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
     const addresses = nodes.map(({ address }) => address);
@@ -46,7 +46,8 @@ it.each(readdirSync(VERSIONS))(
 
     await tried.start("released");
     await caughtUp(addresses);
-    expect(tried.log).toContain("torn tail of the log cut");
+    // Only releases that do not write the filler themselves take it for a torn record.
+    expect(tried.log.includes("torn tail of the log cut")).toBe(isBefore(programs.release, "0.3.0"));
     expect(tried.log).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
     const reader = await connect({ addresses: [tried.address] });
     onTestFinished(() => reader.close());

@@ -1,6 +1,7 @@
 import type { Session, TabletInput } from "@ringtide/client";
 import { FILES, MERGED, type Step, TAIL } from "./odd.ts";
 import { DEVICES, ROWS, regularTablet } from "./regular.ts";
+import { SCHEMA_FILES, SCHEMA_MERGED, SCHEMA_TAIL } from "./schema.ts";
 
 /** What this needs of a client library of any version. */
 export interface Writing {
@@ -34,11 +35,11 @@ async function regular({ session, tabletFromArrays }: Writing, from: number, to:
 /** Writes the whole data set: first merged files, then unmerged ones, then rows that only the log has. */
 export async function writeDataset(writing: Writing, withRegular: boolean): Promise<void> {
   if (withRegular) await regular(writing, 0, MERGED_ROWS);
-  await steps(writing, MERGED);
+  await steps(writing, [...SCHEMA_MERGED, ...MERGED]);
   await writing.merged();
   if (withRegular) await regular(writing, MERGED_ROWS, FILE_ROWS);
-  await steps(writing, FILES);
+  await steps(writing, [...SCHEMA_FILES, ...FILES]);
   writing.restart();
   if (withRegular) await regular(writing, FILE_ROWS, ROWS);
-  await steps(writing, TAIL);
+  await steps(writing, [...SCHEMA_TAIL, ...TAIL]);
 }

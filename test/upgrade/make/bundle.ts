@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { rolldown } from "rolldown";
 
 const ENTRY = "\0entry";
@@ -35,6 +35,12 @@ async function bundle(
   return output[0].code;
 }
 
+/** The modules with functions that worker threads load by name. */
+function taskModules(checkout: string): string[] {
+  const sources = globSync(`${checkout}/packages/*/src/**/*.ts`).sort();
+  return sources.filter((path) => readFileSync(path, "utf8").includes("module: import.meta.url"));
+}
+
 /**
  * Bundles the program of a node, which takes the arguments of start-node.sh. Worker threads run the same file, and also
  * load their tasks from it.
@@ -45,7 +51,9 @@ export function bundleNode(checkout: string): Promise<string> {
   const entry = `
     import { isMainThread } from "node:worker_threads";
     import { runProgram } from "${checkout}/packages/server/src/program.ts";
-    export { compactFiles } from "${checkout}/packages/engine/src/writing/compact-task.ts";
+    ${taskModules(checkout)
+      .map((module) => `export * from "${module}";`)
+      .join("\n")}
     if (isMainThread) runProgram(process.argv.slice(2));
     else await import("${checkout}/packages/common/src/node/compute-worker.ts");
   `;

@@ -1,9 +1,12 @@
-import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { checkRegular, readOdd } from "../dataset/read.ts";
+import { SCHEMA_QUERIES } from "../dataset/schema.ts";
 import { writeDataset } from "../dataset/write.ts";
-import { packDirectory } from "../support/archive.ts";
+import { answerOf } from "../support/answers.ts";
 import { merged } from "../support/merged.ts";
+import { VERSIONS } from "../support/versions.ts";
+import { ReleasedCluster } from "./released-cluster.ts";
+import { writeBackup } from "./write-backup.ts";
 
 interface Kind {
   readonly name: string;
@@ -35,40 +38,41 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
+/** The kind of which the release also makes a backup. */
+const BACKED_UP = "three-nodes";
+
 /**
  * Lets a cluster of the checkout's version write the data set, once for each kind of directory. Packs what is then on
  * the disks.
  */
-export async function writeDirectories(checkout: string, temporary: string, target: string): Promise<void> {
+export async function writeDirectories(checkout: string, temporary: string, commit: string): Promise<void> {
   const { connect, tabletFromArrays } = await import(`${checkout}/packages/client/src/index.ts`);
   for (const kind of KINDS) {
-    const directory = `${temporary}/${kind.name}`;
-    const launch = (...args: string[]): string =>
-      execFileSync(`${checkout}/sbin/local-cluster.sh`, [...args, "--dir", directory], { encoding: "utf8" });
-    const started = launch(
-      "start",
-      "--nodes",
-      `${kind.nodes}`,
-      ...kind.settings.flatMap((setting) => ["--set", setting]),
-      "--json",
-    );
-    const { nodes } = JSON.parse(started.trimEnd().split("\n").at(-1) ?? "") as { nodes: { rpc: string }[] };
-    const numbers = nodes.map((_, i) => `${i + 1}`);
+    const target = `${VERSIONS}/${commit}/${kind.name}`;
+    const cluster = new ReleasedCluster(checkout, `${temporary}/${kind.name}`, kind.nodes, kind.settings);
     try {
-      const session = await connect({ addresses: nodes.map((node) => node.rpc) });
+      const session = await connect({ addresses: cluster.addresses });
       const restart = () => {
-        launch("stop");
-        launch("start");
+        cluster.launch("stop");
+        cluster.launch("start");
       };
-      await writeDataset({ session, tabletFromArrays, merged: () => merged(directory), restart }, kind.withRegular);
+      const writing = { session, tabletFromArrays, merged: () => merged(cluster.directory), restart };
+      await writeDataset(writing, kind.withRegular);
       if (kind.withRegular) await checkRegular(session);
       const answers = await readOdd(session, { consistency: "strong" });
-      writeFileSync(`${target}/${kind.name}.jsonl`, answers.map((answer) => `${JSON.stringify(answer)}\n`).join(""));
+      for (const query of SCHEMA_QUERIES) answers.push(await answerOf(session, query, { consistency: "strong" }));
+      writeFileSync(`${target}.jsonl`, answers.map((answer) => `${JSON.stringify(answer)}\n`).join(""));
       await session.close();
-      if (kind.end === "stop") launch("stop");
+      if (kind.end === "stop") cluster.launch("stop");
+      else cluster.kill();
+      cluster.pack(`${target}.tar.br`);
+      // After packing, because a backup flushes the rows that only the log is meant to have.
+      if (kind.name === BACKED_UP) {
+        cluster.launch("start");
+        writeBackup(cluster, commit, kind.name);
+      }
     } finally {
-      for (const number of numbers) launch("kill", number);
+      cluster.kill();
     }
-    packDirectory(directory, `${target}/${kind.name}.tar.br`, ["run", "node.log", "LOCK", "LOG", "LOG.old"]);
   }
 }

@@ -13,6 +13,7 @@ const LONG_TEXT = 200;
 
 export function plain(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
+  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString("hex")}`;
   if (typeof value === "number" && (!Number.isFinite(value) || Object.is(value, -0)))
     return Object.is(value, -0) ? "-0" : String(value);
   if (typeof value === "string" && value.length > LONG_TEXT)

@@ -20,7 +20,7 @@ export class Exporter {
   static async start(directory: string, nodes: readonly UpgradableNode[]): Promise<Exporter> {
     const programs = await ExportPrograms.of({ directory, nodes: nodes.map(({ address }) => ({ rpc: address })) });
     programs.collector(0, "--data_dirs", nodes.map(({ dataDirectory }) => dataDirectory).join());
-    programs.tool(1, { commit_interval_ms: "5000" });
+    programs.tool(1, { commit_interval_ms: "2000" });
     return new Exporter(programs, nodes[0] as UpgradableNode);
   }
 

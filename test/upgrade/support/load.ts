@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { amount } from "@ringtide/testkit/testing";
+import { amount, letTimePass } from "@ringtide/testkit/testing";
 import type { Client } from "./released-programs.ts";
 
 const ROWS = 20;
@@ -7,10 +7,8 @@ const ROWS = 20;
  * Pause between rows without a time, and between reads. Such rows get their time from a clock in ms, and cluster versions
  * before 2 may give two close rows the same time. The short test leaves the processors to the elections that it waits for.
  */
-const APART_MS = amount(20, 3);
+const APART_MS = amount(100, 3);
 const ATTEMPTS = 5;
-
-const wait = (ms: number) => new Promise((done) => setTimeout(done, ms));
 
 /**
  * Writes, again and again: tablets with the rows 1, 2, 3, …, every twentieth alone; a point with the number of the last row;
@@ -73,7 +71,7 @@ export class Load {
     await this.#write(now, () => this.#session.execute(now));
     this.rows += ROWS;
     this.rounds = round;
-    await wait(APART_MS);
+    await letTimePass(APART_MS);
   }
 
   /** Nodes of the first release end running queries when they stop, so such a query is repeated. */
@@ -84,7 +82,7 @@ export class Load {
         return row?.values.map(Number) ?? [];
       } catch (error) {
         if ((error as { code?: string }).code !== "NET_CLOSED" || attempt === ATTEMPTS) throw error;
-        await wait(APART_MS);
+        await letTimePass(APART_MS);
       }
     }
   }
@@ -105,7 +103,12 @@ export class Load {
     } catch (error) {
       this.refused.push(`a read: ${error}`);
     }
-    await wait(APART_MS);
+    await letTimePass(APART_MS);
+  }
+
+  /** Sends no more requests. For a test that has failed. */
+  abandon(): void {
+    this.#running = false;
   }
 
   /** Ends the load and compares every row. Adds rows that differ to `wrong`. */

@@ -1,18 +1,11 @@
 import { globSync } from "node:fs";
+import { dirname } from "node:path";
+import { eventually } from "@ringtide/testkit/testing";
 
-const MERGE_MS = 60_000;
-
-/**
- * Waits until every data group of a local cluster has at most one file. FULL MERGE answers when the work has only
- * begun.
- */
-export async function merged(directory: string): Promise<void> {
-  const deadline = performance.now() + MERGE_MS;
-  for (;;) {
+/** Waits until every data group of a local cluster has at most one file. FULL MERGE answers when the work has only begun. */
+export function merged(directory: string): Promise<void> {
+  return eventually(`each group in ${directory} has one file`, () => {
     const files = globSync(`${directory}/node-*/data/groups/*/*.tsfile`);
-    const groups = new Set(files.map((file) => file.slice(0, file.lastIndexOf("/"))));
-    if (files.length > 0 && files.length === groups.size) return;
-    if (performance.now() > deadline) throw new Error(`not merged within ${MERGE_MS} ms: ${files.join(" ")}`);
-    await new Promise((done) => setTimeout(done, 100));
-  }
+    return files.length > 0 && files.length === new Set(files.map((file) => dirname(file))).size;
+  });
 }

@@ -1,7 +1,9 @@
 import type { Session } from "@ringtide/client";
+import { isFull } from "@ringtide/testkit/testing";
 import { caughtUp } from "../../support/cluster.ts";
-import { MIXED_CASES, type MixedCase } from "../mixed-cases.ts";
+import { type Correction, MIXED_CASES, type MixedCase } from "../mixed-cases.ts";
 import { answerOf } from "./answers.ts";
+import { isBefore, type Release } from "./releases.ts";
 import type { UpgradableNode, Version } from "./upgradable-node.ts";
 
 interface Asked {
@@ -24,16 +26,18 @@ interface Seen {
 }
 
 /** Runs each case at every node. Returns all differences that are not allowed, and the number of compared answers. */
-export async function compareNodes(step: string, asked: readonly Asked[]) {
+export async function compareNodes(step: string, asked: readonly Asked[], release: Release) {
   const isMixed = asked.some(({ node }) => node.version === "released");
-  const cases = MIXED_CASES.filter(({ onceAllAreNew }) => !(onceAllAreNew && isMixed));
+  const cases = MIXED_CASES.filter(({ needs }) => !(isMixed && needs !== undefined && isBefore(release, needs)));
+  // At the short length, one node of each version writes. All nodes read.
+  const writers = isFull ? asked : Array.from(new Map(asked.map((at) => [at.node.version, at])).values());
   const written = await Promise.all(
-    cases.map((one, c) => Promise.all(asked.map((at, i) => write(one, at, `root.${step}${c}via${i}`)))),
+    cases.map((one, c) => Promise.all(writers.map((at, i) => write(one, at, `root.${step}${c}via${i}`)))),
   );
   await caughtUp(asked.map(({ node }) => node.address));
   const seen = await Promise.all(cases.map((one, c) => readEverywhere(one, written[c] ?? [], asked)));
   return {
-    differences: cases.flatMap((one, c) => differencesOf(one, seen[c] ?? [])),
+    differences: cases.flatMap((one, c) => differencesOf(one, seen[c] ?? [], release)),
     answers: cases.reduce((sum, { read }, c) => sum + read.length * (seen[c]?.length ?? 0), 0),
   };
 }
@@ -69,9 +73,11 @@ function codeOf(error: unknown): string {
   throw error;
 }
 
-function differencesOf({ name, writesCorrected, answersCorrected }: MixedCase, seen: readonly Seen[]): string[] {
+function differencesOf(one: MixedCase, seen: readonly Seen[], release: Release): string[] {
+  const { name, writesCorrected, answersCorrected } = one;
+  const lacks = (correction: Correction | undefined) => correction !== undefined && isBefore(release, correction.since);
   const alike = Map.groupBy(seen, ({ writer, reader }) =>
-    [writesCorrected === undefined ? "" : writer, answersCorrected === undefined ? "" : reader].join(" "),
+    [lacks(writesCorrected) ? writer : "", lacks(answersCorrected) ? reader : ""].join(" "),
   );
   return Array.from(alike.values()).flatMap((group) => {
     const texts = Map.groupBy(group, ({ text }) => text);

@@ -1,6 +1,8 @@
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
-import type { Session } from "@ringtide/client";
+import type { Session, StatusReport } from "@ringtide/client";
+import { eventually, freePort } from "@ringtide/testkit/testing";
+import { portsFor } from "../../support/ports.ts";
 import type { Client } from "./released-programs.ts";
 import { shapeOf } from "./shape.ts";
 
@@ -33,15 +35,11 @@ export interface Observing {
   readonly statements: readonly string[];
 }
 
-/** A program that runs longer than this fails. */
-const RUN_MS = 60_000;
-
 type Kind = "text" | "shape" | "code";
 
 function run(file: string, args: readonly string[], input = ""): Promise<{ code: number; out: string; err: string }> {
   return new Promise((resolve) => {
-    const limits = { maxBuffer: 16 * 1024 * 1024, timeout: RUN_MS, killSignal: "SIGKILL" } as const;
-    const child = execFile(file, args, limits, (error, out, err) =>
+    const child = execFile(file, args, { maxBuffer: 16 * 1024 * 1024 }, (error, out, err) =>
       resolve({ code: typeof error?.code === "number" ? error.code : error === null ? 0 : -1, out, err }),
     );
     child.stdin?.end(input);
@@ -54,16 +52,15 @@ const lastLine = (text: string): string => text.trimEnd().split("\n").at(-1) ?? 
  * The scripts that need a cluster, with the flags of the first version. Users may have any of these lines in their own
  * scripts.
  */
-function commands(port: string): Record<string, [Kind, string, string[], string?]> {
+function commands(port: string, closedPort: string): Record<string, [Kind, string, string[], string?]> {
   const sql = "INSERT INTO root.cli.d(time, s, t) VALUES (1, 1.5, 'a,b'), (2, NULL, 'ä')";
   const select = "SELECT s, t FROM root.cli.d";
   const cli = "start-cli.sh";
   return {
-    status: ["shape", "nodetool.sh", ["-p", port, "status", "--format", "json"]],
     ring: ["shape", "nodetool.sh", ["-h", "127.0.0.1", "-p", port, "--format", "json", "ring"]],
     "status as a table": ["code", "nodetool.sh", ["--host", "127.0.0.1", "--port", port, "status"]],
     "nodetool without a command": ["code", "nodetool.sh", ["-p", port]],
-    "nodetool without a node": ["code", "nodetool.sh", ["-p", "1", "status"]],
+    "nodetool without a node": ["code", "nodetool.sh", ["-p", closedPort, "status"]],
     csv: ["text", cli, ["-p", port, "--format", "csv", "-e", sql, "-e", select]],
     json: ["text", cli, ["-p", port, "--format", "json", "-e", `${sql}; ${select}`]],
     table: ["code", cli, ["-h", "127.0.0.1", "-p", port, "-e", "SHOW STORAGE GROUP"]],
@@ -87,7 +84,7 @@ function commands(port: string): Record<string, [Kind, string, string[], string?
     "an error in a file": ["text", cli, ["-p", port, "--format", "csv"], `nonsense;\n${sql}; ${select};`],
     "going on after it": ["text", cli, ["-p", port, "--format", "csv", "--continue"], `nonsense;\n${sql}; ${select};`],
     "an unknown flag": ["code", cli, ["-p", port, "--nothing"]],
-    "no node there": ["code", cli, ["-p", "1", "-e", select]],
+    "no node there": ["code", cli, ["-p", closedPort, "-e", select]],
     "a configuration that is missing": ["code", "start-node.sh", ["-c", "/nowhere"]],
     "a flag that is no key": ["code", "start-node.sh", ["--no_such_key", "1"]],
     "a value that is none": ["code", "start-node.sh", ["--tick_ms", "soon"]],
@@ -104,6 +101,7 @@ export async function observe(observing: Observing): Promise<Observed> {
     const shown = { text: () => out, shape: () => shapeOf(JSON.parse(out)), code: () => "" };
     if (code !== 0 && kind === "shape") throw new Error(`${file} ${args.join(" ")}: ${err}`);
     scripts[name] = { code, out: shown[kind]() };
+    return out;
   };
   const launch = async (...args: string[]): Promise<{ nodes: { rpc: string }[] }> => {
     const { code, out, err } = await run(`${home}/sbin/local-cluster.sh`, [...args, "--dir", cluster, "--json"]);
@@ -113,16 +111,27 @@ export async function observe(observing: Observing): Promise<Observed> {
     return report;
   };
 
-  const { nodes } = await launch("start", "--nodes", "3", ...settings.flatMap((setting) => ["--set", setting]));
+  /** A node that is slow to answer is shown without its details, so the shape is taken when `answering` nodes have them. */
+  const status = (name: string, port: string, answering: number) =>
+    eventually(`nodetool shows the versions of ${answering} nodes`, async () => {
+      const out = await script(name, ["shape", "nodetool.sh", ["-p", port, "status", "--format", "json"]]);
+      return (JSON.parse(out) as StatusReport).nodes.filter(({ version }) => version).length === answering;
+    });
+
+  const [first] = await portsFor(3);
+  const size = ["--nodes", "3", "--base-port", `${first?.meta}`];
+  const { nodes } = await launch("start", ...size, ...settings.flatMap((setting) => ["--set", setting]));
   try {
     const address = nodes[0]?.rpc ?? "";
     const port = address.slice(address.lastIndexOf(":") + 1);
-    await Promise.all(Object.entries(commands(port)).map(([name, command]) => script(name, command)));
+    const all = commands(port, `${await freePort()}`);
+    await Promise.all(Object.entries(all).map(([name, command]) => script(name, command)));
+    await status("status", port, 3);
     const printed: Record<string, string>[] = [];
     for (const directory of programs) printed.push(await printedBy(directory, address));
     const outcomes = await outcomesOf(await client.connect({ addresses: [address] }), statements);
     await launch("kill", "3");
-    await script("status without a node", ["shape", "nodetool.sh", ["-p", port, "status", "--format", "json"]]);
+    await status("status without a node", port, 2);
     await launch("restart", "3");
     await launch("stop");
     return { scripts, programs: printed, statements: outcomes };

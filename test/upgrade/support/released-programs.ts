@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { PROJECT } from "../../support/scripts.ts";
 import { readCompressed } from "./archive.ts";
+import { type Release, releaseOf } from "./releases.ts";
 import { VERSIONS } from "./versions.ts";
 
 export type Client = typeof import("@ringtide/client");
@@ -19,8 +20,10 @@ export class ReleasedPrograms {
   /** Takes the arguments of start-node.sh. */
   readonly node = `${this.directory}/node.js`;
   readonly conf: string;
+  readonly release: Release;
 
   constructor(version: string) {
+    this.release = releaseOf(version);
     this.conf = `${VERSIONS}/${version}/conf`;
     const client = `${this.directory}/node_modules/@ringtide/client`;
     mkdirSync(client, { recursive: true });

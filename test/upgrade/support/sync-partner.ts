@@ -10,7 +10,7 @@ const OWN = "root.partner";
 /** Clusters that send to each other need paths of their own. */
 const TARGET = "root.far";
 /** Each period closes files, which takes time from the other tests. */
-const PERIOD_SECONDS = amount(10, 2);
+const PERIOD_SECONDS = amount(3, 2);
 
 /** A cluster of today that sends its rows to one that is being upgraded, and gets rows of it, all the time. */
 export class SyncPartner {
@@ -40,7 +40,7 @@ export class SyncPartner {
     return new SyncPartner(state, node, theirs);
   }
 
-  /** While a member is older, nothing is sent, and both programs say why. */
+  /** While a member runs a release before 0.3.0, nothing is sent, and both programs say why. */
   async isRefused(): Promise<void> {
     for (const sender of this.#senders)
       await this.#until("the sender is refused", async () => sender.err.includes("have this version"));

@@ -1,15 +1,14 @@
 import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 
 const DEVICE = "root.tagged.d";
 const ALTER = `ALTER TIMESERIES ${DEVICE}.s UPSERT ALIAS=heat TAGS(hall=7)`;
-const PATIENCE_MS = 60_000;
 
 async function at<T>(address: string, use: (session: Session) => Promise<T>): Promise<T> {
-  const session = await connectPinned(address, PATIENCE_MS);
+  const session = await connectPinned(address, HANG_LIMIT_MS);
   try {
     return await use(session);
   } finally {
@@ -17,11 +16,17 @@ async function at<T>(address: string, use: (session: Session) => Promise<T>): Pr
   }
 }
 
-/** Ask a node of today while node 2 is older. What the older ones accept goes on. */
-export function tagsAreRefused(address: string): Promise<void> {
+/** Creates the series that the other functions use. Nodes of every release accept it. */
+export function createUntagged(address: string): Promise<void> {
   return at(address, async (session) => {
     await session.execute(`CREATE ALIGNED TIMESERIES ${DEVICE}(s DOUBLE MAX_POINT_NUMBER=2)`);
     await session.execute(`INSERT INTO ${DEVICE}(time, s) ALIGNED VALUES (1, 1)`);
+  });
+}
+
+/** Ask a node of today while node 2 runs a release before 0.3.0. */
+export function tagsAreRefused(address: string): Promise<void> {
+  return at(address, async (session) => {
     const searches = ["SHOW TIMESERIES WHERE hall = 7", `SELECT sum(s) FROM ${DEVICE} GROUP BY TAGS(hall)`];
     for (const sql of [ALTER, `CREATE TIMESERIES ${DEVICE}.t DOUBLE TAGS(hall=8)`, ...searches])
       await expect(session.execute(sql)).rejects.toMatchObject({
@@ -31,7 +36,7 @@ export function tagsAreRefused(address: string): Promise<void> {
   });
 }
 
-/** Once all nodes are new: the series from before gets its tag and alias, and each node writes and finds it by them. */
+/** Once all nodes know tags: the series from before gets its tag and alias, and each node writes and finds it by them. */
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
     await at(address, async (session) => {

@@ -1,13 +1,13 @@
 import { asRingtideError } from "@ringtide/common";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 
 const CREATE = "CREATE SCHEMA TEMPLATE upgraded (n INT32, t TEXT)";
-const PATIENCE_MS = 60_000;
 
 /** The first value of each row, or the error. */
 async function ask(address: string, sql: string): Promise<unknown> {
-  const session = await connectPinned(address, PATIENCE_MS);
+  const session = await connectPinned(address, HANG_LIMIT_MS);
   try {
     const rows = await (await session.execute(sql, { consistency: "strong" })).toArray();
     return rows.map(({ values }) => values[0]);
@@ -18,13 +18,13 @@ async function ask(address: string, sql: string): Promise<unknown> {
   }
 }
 
-/** Ask a node of today while node 2 is older. */
+/** Ask a node of today while node 2 runs a release before 0.3.0. */
 export async function templatesAreRefused(address: string): Promise<void> {
   expect(await ask(address, CREATE)).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
   expect(await ask(address, "SHOW SCHEMA TEMPLATES")).toEqual([]);
 }
 
-/** Once all nodes are new. */
+/** Once all nodes know templates. */
 export async function setTemplate(address: string): Promise<void> {
   for (const sql of [CREATE, "SET SCHEMA TEMPLATE upgraded TO root.fleet"]) expect(await ask(address, sql)).toEqual([]);
 }

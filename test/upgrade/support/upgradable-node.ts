@@ -4,18 +4,13 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { NODE_ENVIRONMENT, type NodePorts } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
 import { PROJECT } from "../../support/scripts.ts";
+import type { ReleasedPrograms } from "./released-programs.ts";
+import { isBefore } from "./releases.ts";
 
 /** The nodes that form the cluster. Later ones join it. */
 export const SEEDS = 3;
 
 export type Version = "released" | "today";
-
-export interface Programs {
-  /** The program of the earlier version. */
-  readonly released: string;
-  /** Configuration files of the earlier version, which an operator would keep. */
-  readonly conf: string;
-}
 
 /**
  * A node that runs the program of one version, and later that of another, in the same directory and with the same
@@ -23,28 +18,31 @@ export interface Programs {
  */
 export class UpgradableNode {
   readonly address: string;
-  /** Its door for clients of IoTDB. The released program has none. */
+  /** Its port for IoTDB clients, from 0.2.0 on. */
   readonly iotdb: string;
-  /** Its door for clusters that send their rows. The released program has none. */
+  /** Its port for sync clients, from 0.3.0 on. */
   readonly sync: string;
   readonly dataDirectory: string;
   version: Version = "released";
-  readonly #programs: Programs;
+  readonly #programs: ReleasedPrograms;
+  readonly #ports: NodePorts;
   readonly #flags: readonly string[];
   readonly #joins: boolean;
   readonly #log: string;
   #child: ChildProcess | undefined;
 
-  constructor(number: number, home: string, ports: readonly NodePorts[], programs: Programs) {
+  constructor(number: number, home: string, ports: readonly NodePorts[], programs: ReleasedPrograms) {
     const own = ports[number - 1] as NodePorts;
     this.address = `127.0.0.1:${own.rpc}`;
     this.iotdb = `127.0.0.1:${own.iotdb}`;
     this.sync = `127.0.0.1:${own.sync}`;
     this.dataDirectory = `${home}/node-${number}/data`;
     this.#programs = programs;
+    this.#ports = own;
     this.#joins = number > SEEDS;
     this.#log = `${home}/node-${number}.log`;
     this.#flags = Object.entries({
+      // An operator keeps the configuration files of the earlier version.
       c: programs.conf,
       home: `${home}/node-${number}`,
       internal_meta_port: own.meta,
@@ -65,11 +63,14 @@ export class UpgradableNode {
   /** Starts the node. Returns when it is ready. When it ends before that, fails and shows its log. */
   async start(version: Version): Promise<void> {
     this.version = version;
-    const program = version === "today" ? `${PROJECT}/packages/server/src/main.ts` : this.#programs.released;
+    const program = version === "today" ? `${PROJECT}/packages/server/src/main.ts` : this.#programs.node;
     const out = openSync(this.#log, "w");
-    // Earlier programs do not know these keys.
-    const sync = ["--is_sync_enable", "true", "--sync_server_port", this.sync.split(":")[1] ?? ""];
-    const args = [program, ...(this.#joins ? ["add"] : []), ...this.#flags, ...(version === "today" ? sync : [])];
+    const knowsKeysOf = (number: string) => version === "today" || !isBefore(this.#programs.release, number);
+    const laterFlags = [
+      ...(knowsKeysOf("0.2.0") ? ["--http_port", `${this.#ports.rpc + 1}`] : []),
+      ...(knowsKeysOf("0.3.0") ? ["--is_sync_enable", "true", "--sync_server_port", `${this.#ports.sync}`] : []),
+    ];
+    const args = [program, ...(this.#joins ? ["add"] : []), ...this.#flags, ...laterFlags];
     const child = spawn(process.execPath, ["--disable-warning=ExperimentalWarning", ...args], {
       stdio: ["ignore", out, out],
       env: { ...NODE_ENVIRONMENT, ...process.env },

@@ -16,7 +16,7 @@ async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<stri
   }
 }
 
-/** At a node of today, while node 2 is older. `root.iotdb` is a storage group. */
+/** At a node of today, while node 2 runs a release before 0.3.0. `root.iotdb` is a storage group. */
 export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
   for (const sql of [
     "SET SYSTEM TO READONLY",

@@ -2,10 +2,13 @@ import { globSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import type { LocalClusterState, NodePorts } from "@ringtide/cli";
+import { sealedJson } from "@ringtide/common";
 import type { Answer } from "./answers.ts";
 import { unpackDirectory } from "./archive.ts";
 
 export const VERSIONS = join(import.meta.dirname, "../versions");
+/** Backups as earlier versions have made them. They are never made again. */
+export const BACKUPS = join(import.meta.dirname, "../backups");
 
 /** The directory of a local cluster that an earlier version has written. */
 export interface ReleasedDirectory {
@@ -29,6 +32,8 @@ export function releasedDirectories(): ReleasedDirectory[] {
 }
 
 interface Identity {
+  /** From 0.3.0 on. */
+  readonly checksum?: number;
   readonly formation: { readonly members: { addresses: object }[] };
 }
 
@@ -36,7 +41,7 @@ interface Identity {
 export const MAX_NODES = 3;
 
 /** Unpacks a copy into a temporary directory, and changes the ports in all files that name them. Returns the path. */
-export function copyOf({ archive }: ReleasedDirectory, ports: readonly NodePorts[]): string {
+export function copyOf({ archive }: Pick<ReleasedDirectory, "archive">, ports: readonly NodePorts[]): string {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   unpackDirectory(archive, directory);
   const state = readJson<LocalClusterState>(`${directory}/cluster.json`);
@@ -57,12 +62,13 @@ export function copyOf({ archive }: ReleasedDirectory, ports: readonly NodePorts
   });
   writeJson(`${directory}/cluster.json`, { ...state, directory, nodes });
   for (const { dataDirectory } of nodes) {
-    const identity = readJson<Identity>(`${dataDirectory}/identity.json`);
+    const { checksum, ...identity } = readJson<Identity>(`${dataDirectory}/identity.json`);
     identity.formation.members.forEach((member, i) => {
       const { rpc, meta, data } = ports[i] as NodePorts;
       member.addresses = { ...member.addresses, metaPort: meta, dataPort: data, clientPort: rpc };
     });
-    writeJson(`${dataDirectory}/identity.json`, identity);
+    if (checksum === undefined) writeJson(`${dataDirectory}/identity.json`, identity);
+    else writeFileSync(`${dataDirectory}/identity.json`, sealedJson(identity));
   }
   return directory;
 }

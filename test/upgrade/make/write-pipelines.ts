@@ -1,0 +1,152 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { parseAddress, type Session } from "@ringtide/client";
+import { eventually, freePort } from "@ringtide/testkit/testing";
+import { columnOf } from "../../support/export/programs.ts";
+import {
+  ALL_ROWS,
+  AT_CENTRE,
+  DELETED_AT_CENTRE,
+  DELETED_ROWS,
+  DESTINATION,
+  DEVICES,
+  FIRST_ROWS,
+  lineRows,
+  type PipelineFacts,
+  STORAGE_GROUP,
+  syncFlags,
+  valueOfSecond,
+} from "../dataset/pipelines.ts";
+import { answerOf } from "../support/answers.ts";
+import type { Client } from "../support/released-programs.ts";
+import { ReleasedCluster } from "./released-cluster.ts";
+
+const SOURCE_SECONDS = 600;
+/** A node saves the progress of its continuous queries every 10 s. After this many runs, it is past the first one. */
+const SAVED_RUNS = 25;
+/** Slow enough to kill the sync client while it sends the backlog. */
+const SYNC_BYTES_PER_SECOND = 20_000;
+
+interface Site {
+  readonly checkout: string;
+  readonly cluster: ReleasedCluster;
+  readonly session: Session;
+}
+
+/** Runs a program of the release in the cluster's directory, and kills it when `work` is done. */
+async function whileRunning(site: Site, script: string, flags: readonly string[], work: () => Promise<void>) {
+  const child = spawn(`${site.checkout}/sbin/${script}`, flags, { cwd: site.cluster.directory, stdio: "inherit" });
+  const ended = once(child, "exit");
+  try {
+    await work();
+  } finally {
+    child.kill("SIGKILL");
+    await ended;
+  }
+}
+
+async function createContinuousQueries({ session }: Site): Promise<void> {
+  const firstMs = Math.floor(Date.now() / 1000) * 1000 - 10_000;
+  const times = Array.from({ length: SOURCE_SECONDS }, (_, i) => firstMs + i * 1000);
+  const columns = [{ name: "s", type: "DOUBLE" as const, values: times.map(valueOfSecond) }];
+  await session.insert({ device: "root.runs.source", times, columns });
+  await session.execute(
+    "CREATE CQ sums BEGIN SELECT sum(s) INTO root.runs.sums(s) FROM root.runs.source GROUP BY (1s) END",
+  );
+  await session.execute(
+    "CREATE CQ newest TIMEOUT POLICY DISCARD BEGIN SELECT count(s) INTO root.runs.newest(n) FROM root.runs.source GROUP BY (1s) END",
+  );
+}
+
+/** Returns the time of that window. */
+async function deleteFirstWindow({ session }: Site): Promise<number> {
+  const windows = async () => (await answerOf(session, "SELECT * FROM root.runs.sums")).rows;
+  await eventually("the continuous query has saved its progress", async () => (await windows()).length >= SAVED_RUNS);
+  const firstMs = Number((await windows())[0]?.[0]);
+  await session.execute(`DELETE FROM root.runs.sums.s WHERE time = ${firstMs}`);
+  return firstMs;
+}
+
+async function exportFirstRows(edge: Site): Promise<void> {
+  const { directory, addresses } = edge.cluster;
+  const collector = ["--home", directory, "--data_dirs", directory, "--endpoint", `127.0.0.1:${await freePort()}`];
+  const tool = [
+    ...["--home", directory, "--nodes", addresses.join(), "--server.port", `${await freePort()}`],
+    ...["--destinations", DESTINATION, "--commit_interval_ms", "500"],
+  ];
+  const rowsOf = async (table: string) => (await columnOf(`${directory}/lake`, table, "v")).length;
+  await whileRunning(edge, "start-data-collector.sh", collector, () =>
+    whileRunning(edge, "start-synctool.sh", tool, async () => {
+      const task = ["-t", `${STORAGE_GROUP}.**`, "-m", "2", "-d", DESTINATION];
+      edge.cluster.run("synctool-helper.sh", "-h", addresses.join(), "create", ...task);
+      await eventually(
+        "the table has all rows",
+        async () => (await rowsOf(STORAGE_GROUP)) === DEVICES.length * FIRST_ROWS,
+      );
+      await eventually("the table of series has the tag", async () => (await rowsOf(`series.${STORAGE_GROUP}`)) > 0);
+    }),
+  );
+}
+
+async function syncPartOfBacklog(edge: Site, centre: Site, flags: readonly string[]): Promise<void> {
+  const arrived = async () => {
+    const [counts = []] = (await answerOf(centre.session, `SELECT count(v) FROM ${AT_CENTRE}.*`)).rows;
+    return counts.reduce((sum: number, count) => sum + Number(count), 0);
+  };
+  const logs = () => globSync(`${edge.cluster.directory}/node-1/data/sync-client/*/sync.log`);
+  await whileRunning(
+    edge,
+    "start-sync-client.sh",
+    [...flags, "--max_bytes_per_second", `${SYNC_BYTES_PER_SECOND}`],
+    () =>
+      eventually("the sync client has saved a position within the backlog", async () => {
+        const hasArrived = (await arrived()) > DEVICES.length * FIRST_ROWS;
+        return hasArrived && logs().some((log) => readFileSync(log, "utf8").includes("place"));
+      }),
+  );
+  if ((await arrived()) > (DEVICES.length - 1) * ALL_ROWS) throw new Error("the sync client was killed too late");
+}
+
+async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "stoppedMs">> {
+  const { directory, addresses } = edge.cluster;
+  const flags = syncFlags(directory, parseAddress(centre.cluster.nodes[0]?.sync ?? "").port);
+  await createContinuousQueries(edge);
+  await edge.session.execute(`CREATE TIMESERIES ${STORAGE_GROUP}.m0.v WITH DATATYPE=DOUBLE TAGS(hall='7')`);
+  await edge.session.insert(DEVICES.map((device) => lineRows(device, 0, FIRST_ROWS)));
+  edge.cluster.run("start-sync-client.sh", ...flags, "--once");
+  await centre.session.execute(`DELETE FROM ${AT_CENTRE}.*.* WHERE time = ${DELETED_AT_CENTRE}`);
+  await exportFirstRows(edge);
+  edge.cluster.run("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
+  // These leave digests in the log, and the state of a job.
+  for (const depth of ["--advanced", "--deep"])
+    edge.cluster.run("nodetool.sh", "-h", addresses.join(), "verify", depth);
+
+  await edge.session.insert(DEVICES.map((device) => lineRows(device, FIRST_ROWS, ALL_ROWS)));
+  await edge.session.execute(`DELETE FROM ${STORAGE_GROUP}.m1.* WHERE time >= 10 AND time < ${10 + DELETED_ROWS}`);
+  await syncPartOfBacklog(edge, centre, flags);
+  await centre.session.execute("SET SYSTEM TO READONLY");
+  const [syncClient = ""] = readdirSync(`${directory}/node-1/data/sync-client`);
+  return { syncClient, deletedWindowMs: await deleteFirstWindow(edge) };
+}
+
+/** Has the release run continuous queries, sync, an export and a backup. Kills all its programs, and packs both clusters. */
+export async function writePipelines(checkout: string, temporary: string, target: string): Promise<void> {
+  const { connect } = (await import(`${checkout}/packages/client/src/index.ts`)) as Client;
+  const clusters = new Map<string, ReleasedCluster>();
+  const start = async (name: string): Promise<Site> => {
+    const cluster = new ReleasedCluster(checkout, `${temporary}/${name}`, 1, [`cluster_name=${name}`]);
+    clusters.set(name, cluster);
+    return { checkout, cluster, session: await connect({ addresses: cluster.addresses }) };
+  };
+  let facts: Omit<PipelineFacts, "stoppedMs">;
+  try {
+    const [edge, centre] = [await start("edge"), await start("centre")];
+    facts = await write(edge, centre).finally(() => Promise.all([edge.session.close(), centre.session.close()]));
+  } finally {
+    for (const cluster of clusters.values()) cluster.kill();
+  }
+  mkdirSync(target, { recursive: true });
+  writeFileSync(`${target}/facts.json`, `${JSON.stringify({ ...facts, stoppedMs: Date.now() }, null, 2)}\n`);
+  for (const [name, cluster] of clusters) cluster.pack(`${target}/${name}.tar.br`);
+}

@@ -1,0 +1,177 @@
+import { globSync, readFileSync, renameSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { addressOf, type LocalClusterState, type LocalNode, startCluster } from "@ringtide/cli";
+import { connect, operate, type Session, type SyncReport } from "@ringtide/client";
+import { holdingClock } from "@ringtide/common/node";
+import { DeltaTable } from "@ringtide/delta";
+import { openStore } from "@ringtide/object-store";
+import { eventually } from "@ringtide/testkit/testing";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { restoreCluster, succeeded } from "../support/backups.ts";
+import { endTestCluster, rpcAddresses } from "../support/cluster.ts";
+import { columnOf, ExportPrograms, STORE_PORTS } from "../support/export/programs.ts";
+import { portsFor } from "../support/ports.ts";
+import { runScript } from "../support/scripts.ts";
+import {
+  ALL_ROWS,
+  AT_CENTRE,
+  DELETED_AT_CENTRE,
+  DELETED_ROWS,
+  DESTINATION,
+  DEVICES,
+  FIRST_ROWS,
+  lineRows,
+  type PipelineFacts,
+  readLine,
+  STORAGE_GROUP,
+  syncFlags,
+  valueOfSecond,
+} from "./dataset/pipelines.ts";
+import { answerOf, firstColumn } from "./support/answers.ts";
+import { copyOf, VERSIONS } from "./support/versions.ts";
+
+const WITH_PIPELINES = globSync(`${VERSIONS}/*/pipelines`).map((path) => basename(dirname(path)));
+
+interface Site {
+  readonly state: LocalClusterState;
+  readonly node: LocalNode;
+  readonly session: Session;
+}
+
+/** The feeds of which a table has recorded positions. A task that starts over gets a new feed. */
+async function feedsOf(lake: string): Promise<Set<string>> {
+  const store = await openStore(lake, { ...STORE_PORTS, environment: {} });
+  const { state } = await DeltaTable.open({ store, folder: STORAGE_GROUP, clock: holdingClock });
+  return new Set(state.transactions.keys().flatMap((appId) => /^ringtide:\d+:/.exec(appId) ?? []));
+}
+
+const syncReportOf = ({ node }: Site) => operate<SyncReport>(addressOf(node.rpc), { do: "sync" });
+const ascending = (values: readonly unknown[]) => Float64Array.from(values, Number).sort();
+
+describe.each(WITH_PIPELINES)("the work that version %s was doing when it was killed", (version) => {
+  const released = `${VERSIONS}/${version}/pipelines`;
+  const facts = JSON.parse(readFileSync(`${released}/facts.json`, "utf8")) as PipelineFacts;
+  const opened: Site[] = [];
+  let edge: Site;
+  let centre: Site;
+
+  async function open(name: string): Promise<Site> {
+    const directory = copyOf({ archive: `${released}/${name}.tar.br` }, await portsFor(1));
+    const state = await startCluster({
+      directory,
+      nodes: undefined,
+      replicas: undefined,
+      basePort: undefined,
+      flags: {},
+    });
+    const site = {
+      state,
+      node: state.nodes[0] as LocalNode,
+      session: await connect({ addresses: rpcAddresses(state) }),
+    };
+    opened.push(site);
+    return site;
+  }
+
+  beforeAll(async () => {
+    [edge, centre] = [await open("edge"), await open("centre")];
+    expect(await readLine(edge.session, STORAGE_GROUP)).toHaveLength(DEVICES.length * ALL_ROWS - DELETED_ROWS);
+  });
+
+  afterAll(async () => {
+    for (const { session, state } of opened) {
+      await session.close();
+      await endTestCluster(state);
+    }
+  });
+
+  it("goes on: continuous queries resume at their saved position, and skip no window", async () => {
+    // Otherwise `sums` would keep the node busy with every second since the release.
+    onTestFinished(async () => void (await edge.session.execute("DROP CQ sums")));
+    const startedMs = Date.now();
+    const rowsOf = async (target: string) => (await answerOf(edge.session, `SELECT * FROM root.runs.${target}`)).rows;
+    const reaches = (target: string, timeMs: number) =>
+      eventually(`${target} reaches ${timeMs}`, async () => Number((await rowsOf(target)).at(-1)?.[0]) >= timeMs);
+
+    await reaches("sums", facts.stoppedMs + 10_000);
+    const sums = await rowsOf("sums");
+    const windows = sums.map((_, i) => facts.deletedWindowMs + (i + 1) * 1000);
+    expect(sums).toEqual(windows.map((timeMs) => [timeMs, valueOfSecond(timeMs)]));
+    await reaches("newest", startedMs);
+  });
+
+  it("goes on: sync sends the rest of the backlog and new rows, each once", async () => {
+    const write = `INSERT INTO ${AT_CENTRE}.m0(time, v) VALUES (-1, 1)`;
+    await expect(centre.session.execute(write)).rejects.toMatchObject({ code: "READ_ONLY" });
+    await centre.session.execute("SET SYSTEM TO WRITABLE");
+    const { port } = addressOf(centre.node.sync ?? "");
+    const clients = `${edge.node.dataDirectory}/sync-client`;
+    renameSync(`${clients}/${facts.syncClient}`, `${clients}/127.0.0.1-${port}`);
+    const identities = async () => ({
+      targets: (await syncReportOf(edge)).copies.filter(({ settings }) => settings.kind === "sync").map(({ id }) => id),
+      sources: (await syncReportOf(centre)).sources.map(({ id }) => id),
+    });
+    const before = await identities();
+    expect(before).toEqual({ targets: [expect.any(String)], sources: [expect.any(String)] });
+
+    /** Runs one round, and returns how many rows the centre lacked. */
+    const round = async (): Promise<number> => {
+      const expected = (await readLine(edge.session, STORAGE_GROUP)).filter(({ time }) => time !== DELETED_AT_CENTRE);
+      const present = new Set((await readLine(centre.session, AT_CENTRE)).map(({ value }) => value));
+      const missing = expected.filter(({ value }) => !present.has(value)).length;
+      const flags = [...syncFlags(edge.state.directory, port), "--once"];
+      const { err } = await succeeded(runScript("start-sync-client.sh", flags));
+      expect(err).toContain(` ${missing.toLocaleString("en")} rows`);
+      expect(err).not.toContain("warning");
+      const arrived = await readLine(centre.session, AT_CENTRE);
+      expect(arrived).toHaveLength(expected.length);
+      expect(arrived.find((row, i) => !isDeepStrictEqual(row, expected[i]))).toBeUndefined();
+      return missing;
+    };
+    expect(await round()).toBeGreaterThan(0);
+    await edge.session.insert(DEVICES.map((device) => lineRows(device, ALL_ROWS, ALL_ROWS + 5)));
+    expect(await round()).toBe(5 * DEVICES.length);
+    expect(await identities()).toEqual(before);
+    expect(firstColumn(await answerOf(centre.session, "SHOW TIMESERIES WHERE hall = '7'"))).toEqual([
+      `${AT_CENTRE}.m0.v`,
+    ]);
+  });
+
+  it("goes on: the export continues the tables of the release", async () => {
+    const programs = await ExportPrograms.of(edge.state);
+    onTestFinished(() => programs.end());
+    const feeds = await feedsOf(programs.lake);
+    expect(feeds.size).toBe(1);
+    await edge.session.execute(`ALTER TIMESERIES ${STORAGE_GROUP}.m0.v ADD TAGS unit='rpm'`);
+    await edge.session.insert(lineRows(0, 2 * ALL_ROWS, 2 * ALL_ROWS + 5));
+    const expected = ascending((await readLine(edge.session, STORAGE_GROUP)).map(({ value }) => value));
+
+    programs.collector(0, "--data_dirs", edge.node.dataDirectory);
+    programs.tool(1, { destinations: DESTINATION }, { cwd: edge.state.directory });
+    const exported = () => columnOf(programs.lake, STORAGE_GROUP, "v");
+    await eventually("the table has the newest row", async () => (await exported()).includes(expected.at(-1)));
+    await eventually(
+      "the table has as many rows as the cluster",
+      async () => (await exported()).length === expected.length,
+    );
+    expect(ascending(await exported())).toEqual(expected);
+    const series = () => columnOf(programs.lake, `series.${STORAGE_GROUP}`, "v");
+    await eventually("the table of series has the new tag", async () => (await series()).join().includes("rpm"));
+    const tagged = (await series()).filter((text) => text !== null).map((text) => JSON.parse(String(text)).tags);
+    expect(tagged).toEqual([{ hall: "7", unit: "rpm" }]);
+    expect(await feedsOf(programs.lake)).toEqual(feeds);
+  });
+
+  it("goes on: a backup is added to the store of the release, whose own backup restores its continuous queries", async () => {
+    const store = `${edge.state.directory}/backups`;
+    await succeeded(runScript("backup.sh", ["--to", store, "-h", edge.node.rpc]));
+    await succeeded(runScript("backup.sh", ["verify", "--deep", "--from", store]));
+    const restored = await restoreCluster({ nodes: 1, words: ["--from", store, "--backup", "1"] });
+    onTestFinished(() => endTestCluster(restored));
+    const session = await connect({ addresses: rpcAddresses(restored) });
+    onTestFinished(() => session.close());
+    expect(firstColumn(await answerOf(session, "SHOW CONTINUOUS QUERIES")).sort()).toEqual(["newest", "sums"]);
+    expect(await readLine(session, STORAGE_GROUP)).toHaveLength(DEVICES.length * FIRST_ROWS);
+  });
+});

@@ -1,0 +1,126 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import * as today from "@ringtide/client";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { expect } from "vitest";
+import { connectPinned } from "../../robustness/support/pinned-session.ts";
+import { caughtUp, statusOf } from "../../support/cluster.ts";
+import { portsFor } from "../../support/ports.ts";
+import { type Finished, runScript } from "../../support/scripts.ts";
+import { Load } from "../support/load.ts";
+import { compareNodes } from "../support/mixed-state.ts";
+import { ReleasedPrograms } from "../support/released-programs.ts";
+import type { Release } from "../support/releases.ts";
+import { SEEDS, UpgradableNode, type Version } from "../support/upgradable-node.ts";
+
+/** Three nodes of a release, under load from its client library and from today's. */
+export class MixedCluster {
+  readonly release: Release;
+  readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
+  /** The members. */
+  readonly nodes: UpgradableNode[] = [];
+  readonly loads: Load[] = [];
+  readonly #programs: ReleasedPrograms;
+  readonly #report: string[] = [];
+  readonly #beginMs = performance.now();
+  #joining: UpgradableNode | undefined;
+
+  constructor(version: string) {
+    this.#programs = new ReleasedPrograms(version);
+    this.release = this.#programs.release;
+  }
+
+  async end(): Promise<void> {
+    for (const load of this.loads) load.abandon();
+    await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
+    rmSync(this.home, { recursive: true, force: true });
+    this.#programs.remove();
+    console.log(this.#report.join("\n"));
+  }
+
+  /** The requests of the loads that were refused so far, and the wrong answers. */
+  get failures(): string[] {
+    return this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]);
+  }
+
+  get addresses(): string[] {
+    return this.nodes.map(({ address }) => address);
+  }
+
+  async start(): Promise<[UpgradableNode, UpgradableNode, UpgradableNode]> {
+    const ports = await portsFor(SEEDS + 1);
+    this.nodes.push(...ports.map((_, i) => new UpgradableNode(i + 1, this.home, ports, this.#programs)));
+    this.#joining = this.nodes.pop();
+    await Promise.all(this.nodes.map((node) => node.start("released")));
+    this.loads.push(
+      await Load.start("old_client", await this.#programs.client(), this.addresses),
+      await Load.start("new_client", today, this.addresses.toReversed()),
+    );
+    return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
+  }
+
+  /** Adds a step to the report that the test prints. */
+  say(what: string): void {
+    const rows = this.loads.reduce((sum, load) => sum + load.rows, 0);
+    const seconds = ((performance.now() - this.#beginMs) / 1000).toFixed(1);
+    this.#report.push(`${seconds.padStart(5)} s  ${what}; ${rows} rows so far`);
+  }
+
+  async replace(node: UpgradableNode, by: Version): Promise<void> {
+    await caughtUp(this.addresses);
+    expect(await node.stop()).toBe(0);
+    await node.start(by);
+    await caughtUp(this.addresses);
+    const program = by === "today" ? "today" : this.release.number;
+    this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
+  }
+
+  /** Runs the mixed cases at every member. */
+  async compare(step: string): Promise<void> {
+    const asked = await Promise.all(
+      this.nodes.map(async (node) => ({ node, session: await connectPinned(node.address, HANG_LIMIT_MS) })),
+    );
+    const { differences, answers } = await compareNodes(step, asked, this.release);
+    await Promise.all(asked.map(({ session }) => session.close()));
+    expect(differences.join("\n\n")).toBe("");
+    this.say(`${answers} answers are the same at ${this.nodes.map((node) => node.version).join(", ")}`);
+  }
+
+  /** It polls, because a node that takes long to answer is shown without a version. */
+  showsVersions(asked: UpgradableNode, versions: readonly unknown[]): Promise<void> {
+    return eventually(`node ${this.nodes.indexOf(asked) + 1} shows the versions ${versions.join()}`, async () => {
+      const shown = (await statusOf([asked.address])).nodes.map((node) => node.version);
+      return isDeepStrictEqual(shown, versions);
+    });
+  }
+
+  backUp(at: UpgradableNode): Promise<Finished> {
+    return runScript("backup.sh", ["--to", join(this.home, "backups"), "-h", at.address]);
+  }
+
+  /** Adds a fourth node, with today's program. */
+  async join(): Promise<UpgradableNode> {
+    const joining = this.#joining as UpgradableNode;
+    this.nodes.push(joining);
+    await joining.start("today");
+    await eventually("the groups have split, and replicas have moved to the node that joined", async () => {
+      const { groups } = await statusOf([joining.address]);
+      const [, ...own] = groups.filter(({ replicas }) => replicas.some(({ node, serves }) => node === 4 && serves));
+      return own.length * SEEDS >= groups.length;
+    });
+    this.say("a node has joined");
+    return joining;
+  }
+
+  /** Also compares every row that they have written. */
+  async stopLoads(): Promise<void> {
+    for (const load of this.loads) await load.stop();
+    for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of this.loads)
+      this.#report.push(
+        `${name}: ${rows + 2 * rounds} rows, ${refused.length} refused; ${reads} reads, ${wrong.length} wrong answers; ` +
+          `longest wait for a write ${Math.round(longestPauseMs)} ms`,
+      );
+  }
+}

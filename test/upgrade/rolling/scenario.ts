@@ -1,0 +1,156 @@
+import { operate, parseAddress } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { VERSION } from "@ringtide/common";
+import { eventually, isFull } from "@ringtide/testkit/testing";
+import { expect, onTestFinished } from "vitest";
+import { caughtUp } from "../../support/cluster.ts";
+import { CountingQuery } from "../../support/counting-query.ts";
+import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from "../support/asking.ts";
+import { Exporter } from "../support/exporter.ts";
+import { isBefore } from "../support/releases.ts";
+import { SyncPartner } from "../support/sync-partner.ts";
+import { createUntagged, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
+import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
+import type { UpgradableNode } from "../support/upgradable-node.ts";
+import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
+import type { MixedCluster } from "./mixed-cluster.ts";
+
+/** What a cluster answers while only some of its nodes are replaced. */
+interface WhileMixed {
+  /** The version that the release's nodes report of themselves, and that they show of others. */
+  readonly reports: { readonly itself: string | null; readonly others: string | undefined };
+  /** The status that an IoTDB client gets for a path with a wildcard. */
+  readonly wildcard: number;
+  /** The error that a new user gets, if any. */
+  readonly user: string;
+}
+
+/** The cluster, and the programs that run beside it once its first node is replaced. */
+interface Site {
+  readonly cluster: MixedCluster;
+  readonly first: UpgradableNode;
+  readonly second: UpgradableNode;
+  readonly partner: SyncPartner;
+  readonly exporter: Exporter;
+}
+
+/** While the second node runs a release before 0.3.0, what came with cluster version 3 is refused. */
+async function refusesVersion3({ cluster, first, second, partner, exporter }: Site, hasUsers: boolean): Promise<void> {
+  expect(await verifiedFrom(first), "old nodes do not know what that is").toEqual(["done", "unknown", "unknown"]);
+  expect(await comparedFrom(first)).toBe("not compared");
+  // Old replicas do not know how to leave out what a user may not see.
+  if (hasUsers) expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
+  await refusesNewUpkeep(first);
+  await expect(CountingQuery.create([first.address])).rejects.toThrow(
+    /^continuous queries can be created once .*node 2 (runs 0\.[12]\.0|does not answer)/,
+  );
+  const refused = operate(parseAddress(first.address), { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false });
+  await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
+  await tagsAreRefused(first.address);
+  await templatesAreRefused(first.address);
+  await partner.isRefused();
+  expect((await exporter.create()).err).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
+  for (const at of [first, second])
+    expect((await cluster.backUp(at)).err).toBe("UNSUPPORTED: backups can be made once all nodes have this version\n");
+  cluster.say("what needs cluster version 3 is refused");
+}
+
+function replicasAgree(at: UpgradableNode, when: string): Promise<void> {
+  return eventually(`all replicas agree ${when}`, async () => (await comparedFrom(at)) === "agrees");
+}
+
+/** Verification, users, sync and backups work. `user` is one that `readAsUser` has created. */
+async function operates({ cluster, first, second, partner }: Site, user: string): Promise<void> {
+  expect(await verifiedFrom(second)).toEqual(["done", "done", "done"]);
+  await replicasAgree(second, "on what they had before the upgrade");
+  expect(await groupsFor(user, first)).toBe("root.iotdb");
+  await partner.hasAll([`root.iotdb.${user}`, ...cluster.loads.map(({ name }) => `root.load.${name}`)]);
+  expect(await cluster.backUp(second)).toMatchObject({ code: 0 });
+  cluster.say("the replicas agree, sync works in both directions, and a backup is made");
+}
+
+/** Begins to use what came with cluster version 3. The export and the continuous query then keep running. */
+async function startsVersion3({ cluster, second, exporter }: Site): Promise<CountingQuery> {
+  await tagsWork(cluster.addresses);
+  await setTemplate(second.address);
+  await templateWorks("first", cluster.addresses);
+  expect(await exporter.create()).toMatchObject({ code: 0 });
+  await exporter.follows(1);
+  const counting = await CountingQuery.create(cluster.addresses);
+  cluster.say("tags, a template, an export and a continuous query work");
+  return counting;
+}
+
+/** For a release without exports and continuous queries: shows that they survive restarts of today's nodes. */
+async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
+  const { cluster } = site;
+  const counting = await startsVersion3(site);
+  const runner = cluster.nodes[(await counting.node()) - 1] as UpgradableNode;
+  for (const node of isFull ? cluster.nodes : [runner]) await cluster.replace(node, "today");
+  return counting;
+}
+
+/** Starts the cluster, and replaces its nodes one by one. */
+export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed): Promise<void> {
+  const { release, nodes } = cluster;
+  const [first, second, third] = await cluster.start();
+
+  await cluster.replace(first, "today");
+  const { itself, others } = whileMixed.reports;
+  await cluster.showsVersions(first, [VERSION, itself, itself]);
+  await cluster.showsVersions(second, [others && VERSION, others, others]);
+  await cluster.compare("one");
+  expect(await askAsIotdb(first, "early")).toBe(whileMixed.wildcard);
+  expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
+  await createUntagged(first.address);
+  const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
+  onTestFinished(() => partner.end());
+  const exporter = await Exporter.start(cluster.home, nodes);
+  onTestFinished(() => exporter.end());
+  const site = { cluster, first, second, partner, exporter };
+  let counting: CountingQuery | undefined;
+  if (isBefore(release, "0.3.0")) await refusesVersion3(site, whileMixed.user === "");
+  else {
+    counting = await startsVersion3(site);
+    await operates(site, "early");
+  }
+
+  await cluster.replace(third, "released");
+  await cluster.replace(second, "today");
+  await cluster.compare("two");
+  await cluster.replace(third, "today");
+  if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
+    await eventually("the cluster uses what is new", () =>
+      nodes.some((node) => node.log.includes("newer version of the cluster")),
+    );
+  await caughtUp(cluster.addresses);
+  await cluster.compare("all");
+  expect(await askAsIotdb(third, "late")).toBe(200);
+  // Programs that name no user go on: the old client writes until the end.
+  expect(await readAsUser("late", third, second)).toBe("");
+  await operates(site, "late");
+  await partner.end();
+  counting ??= await startsVersion3AndRestarts(site);
+  await exporter.follows(2);
+  await exporter.end();
+  await counting.catchesUp();
+  await counting.drop();
+  cluster.say("the export and the continuous query have gone on through restarts");
+  expect(cluster.failures).toEqual([]);
+}
+
+/** Follows `replaceNodes`, whose load is still running. */
+export async function addNode(cluster: MixedCluster): Promise<void> {
+  const { nodes } = cluster;
+  expect(nodes.map(({ version }) => version)).toEqual(["today", "today", "today"]);
+  const [first, second] = nodes as [UpgradableNode, UpgradableNode];
+  const joining = await cluster.join();
+  await cluster.compare("joined");
+  await tagsAreFound(cluster.addresses);
+  await templateWorks("joined", cluster.addresses);
+  await replicasAgree(second, "after splits and moves");
+  await cluster.stopLoads();
+  expect(cluster.failures).toEqual([]);
+  await becomesReadOnly(first, joining);
+  for (const node of nodes) expect(node.log).not.toContain("replicas differ");
+}

@@ -1,0 +1,74 @@
+import { connect, type JobReport, operate, parseAddress, type VerifyReport } from "@ringtide/client";
+import { asRingtideError } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
+import { expect } from "vitest";
+import { IotdbClient } from "../../support/iotdb-client.ts";
+import type { UpgradableNode } from "./upgradable-node.ts";
+
+/** The status of a path with a wildcard, which means one level here. Other statements must work in any case. */
+export async function askAsIotdb(node: UpgradableNode, device: string): Promise<number> {
+  const client = await IotdbClient.connect(node.iotdb, "V_0_13");
+  const statusOfStatement = async (sql: string) => (await client.execute(sql)).status;
+  expect(await statusOfStatement(`INSERT INTO root.iotdb.${device}(time, s) VALUES (1, 2.5)`)).toMatchObject({
+    code: 200,
+  });
+  const { rows } = await client.execute(`SELECT s FROM root.iotdb.${device}`);
+  expect(rows?.times.length).toBe(8);
+  const { code } = await statusOfStatement("SELECT s FROM root.iotdb.*");
+  client.close();
+  return code;
+}
+
+/** Creates a user who may read, and reads as him at another node. Returns the code of an error, or "". */
+export async function readAsUser(user: string, at: UpgradableNode, other: UpgradableNode): Promise<string> {
+  const root = await connect({ addresses: [at.address] });
+  try {
+    await root.execute(`CREATE USER ${user} 'secret'`);
+    await root.execute(`GRANT USER ${user} PRIVILEGES READ_TIMESERIES ON root.iotdb`);
+    const reader = await connect({ addresses: [other.address], user, password: "secret" });
+    await (await reader.execute("SELECT * FROM root.iotdb.**")).toArray();
+    await reader.close();
+    return "";
+  } catch (error) {
+    return asRingtideError(error).code;
+  } finally {
+    await root.close();
+  }
+}
+
+/** The storage groups that a node shows to a user of `readAsUser`, or the code of an error. */
+export async function groupsFor(user: string, at: UpgradableNode): Promise<string> {
+  const reader = await connect({ addresses: [at.address], user, password: "secret" });
+  try {
+    const rows = await (await reader.execute("SHOW DATABASES")).toArray();
+    return rows.map(({ values }) => String(values[0])).join();
+  } catch (error) {
+    return asRingtideError(error).code;
+  } finally {
+    await reader.close();
+  }
+}
+
+/** What becomes of each node's part when everything is verified on order. */
+export async function verifiedFrom({ address }: UpgradableNode): Promise<readonly string[]> {
+  const at = parseAddress(address);
+  await operate(at, { do: "beginJob", kind: "verify" });
+  let report: JobReport | undefined;
+  await eventually("the verification ends", async () => {
+    report = await operate<JobReport>(at, { do: "job" });
+    return report.state === "done";
+  });
+  expect(report?.damages).toEqual([]);
+  return report?.nodes.map(({ state }) => state) ?? [];
+}
+
+/** Compares all that the replicas have, while the load goes on. Returns the results that there are. */
+export async function comparedFrom({ address }: UpgradableNode): Promise<string> {
+  const order = { do: "verify", isAdvanced: true } as const;
+  const { groups } = await operate<VerifyReport>(parseAddress(address), order);
+  const results = groups.flatMap(({ comparedAt, replicas }) =>
+    replicas.map(({ state }) => (comparedAt === undefined ? "not compared" : state)),
+  );
+  expect(results, JSON.stringify(groups)).not.toContain("differs");
+  return Array.from(new Set(results)).join();
+}

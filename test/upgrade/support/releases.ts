@@ -1,0 +1,25 @@
+import type { ClusterVersion } from "@ringtide/cluster";
+
+export interface Release {
+  readonly number: string;
+  /** The newest cluster version that its nodes know. */
+  readonly clusterVersion: ClusterVersion;
+}
+
+/** By commit, which is the name of its directory in `versions/`. */
+const RELEASES: Readonly<Record<string, Release>> = {
+  "7a5a97a": { number: "0.1.0", clusterVersion: 1 },
+  c8c11993: { number: "0.2.0", clusterVersion: 2 },
+  "7e4ced9c": { number: "0.3.0", clusterVersion: 3 },
+};
+
+export function releaseOf(commit: string): Release {
+  const release = RELEASES[commit];
+  if (release === undefined) throw new Error(`add ${commit} to RELEASES in ${import.meta.filename}`);
+  return release;
+}
+
+/** True when `release` came before the release `number`, which need not exist yet. */
+export function isBefore(release: Release, number: string): boolean {
+  return release.number.localeCompare(number, "en", { numeric: true }) < 0;
+}
