@@ -34,7 +34,7 @@ describe("appending", () => {
     hold = true;
     let acknowledged = false;
     const append = log.append(16, { entries: entries(1, 3) }).then(() => (acknowledged = true));
-    await syncing.promise;
+    await Promise.race([syncing.promise, append]);
     await clock.pass(30);
     expect(acknowledged).toBe(false);
     expect(log.group(16)).toMatchObject({ lastIndex: 3, durableIndex: 0 });

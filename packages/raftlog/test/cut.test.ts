@@ -50,7 +50,7 @@ describe("cutting", () => {
     hold = true;
     const append = log.append(16, { entries: entries(2, 9) });
     const cut = log.cut(16, 8);
-    await syncing.promise;
+    await Promise.race([syncing.promise, append]);
     await letTimePass(30); // a truncation that does not wait for the sync would be written meanwhile
     expect((await filesOf(directory)).get("cuts")).toEqual(before);
     expect(log.group(16)?.firstIndex).toBe(1);
