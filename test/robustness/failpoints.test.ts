@@ -34,7 +34,7 @@ const SELECTION = {
   snapshot: ["kv.install.write.after snapshot"],
   repair: ["install.link.after repair"],
 } as const satisfies Record<string, readonly string[]>;
-/** The failpoints under load for which `npm test` has time. `npm run test:full` has the others, snapshots and repairs. */
+/** The failpoints under load that a short run covers. TESTS=full adds the others, snapshots and repairs. */
 const SHORT: readonly string[] = [
   "log.segment.write.partial load",
   "log.segment.sync.before start",
