@@ -35,8 +35,8 @@ it("pauses one feed and resumes it", () => {
 it("ends the feeds that send ahead together with the one that they belong to", () => {
   const feeds = new Feeds();
   for (const [id, name] of ["a", "b"].entries()) feeds.execute({ kind: "createFeed", id: id + 1, name, settings });
-  for (const of of ["1", "2"])
-    feeds.execute({ kind: "createFeed", id: 7, name: `${of}-ahead-16`, settings: { kind: "ahead", of } });
+  for (const id of ["1", "2"])
+    feeds.execute({ kind: "createFeed", id: 7, name: `${id}-ahead-16`, settings: { kind: "ahead", of: id } });
   feeds.execute({ kind: "dropFeed", name: "a" });
   expect(feeds.list.map(({ name }) => name)).toEqual(["b", "2-ahead-16"]);
 });
