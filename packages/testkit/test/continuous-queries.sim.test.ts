@@ -182,7 +182,7 @@ describe("continuous queries", () => {
     await at.cluster.run(3000);
     const { device } = at.cluster.node(0).machine.disk;
     device.stall();
-    await at.cluster.run(1500 / minutes);
+    await at.cluster.run(1500);
     const listed = await at.rows("SHOW QUERY PROCESSLIST");
     expect(listed).toEqual([expect.stringContaining("CREATE CQ"), expect.stringContaining("CREATE CQ")]);
     await at.sql("KILL QUERY");
