@@ -45,7 +45,7 @@ const PUBLISHED: Readonly<Record<string, Published>> = {
   ...Object.fromEntries(
     Object.entries(CLIENTS).flatMap(([clients, text]): [string, Published][] => {
       const places = (...names: string[]) => names.map((name) => `single rows clients${clients} ${name}`);
-      const by = "`bench:rows`";
+      const by = "`bench -- rows`";
       return [
         [`single rows/s, ${text}`, { by, places: places("perSecond") }],
         [`single row p50 / p99, ms, ${text}`, { by, places: places("p50Ms", "p99Ms") }],

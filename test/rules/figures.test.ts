@@ -15,7 +15,7 @@ it("the README has the current figures, as npm run docs:figures writes them", ()
 describe("the table of current figures", () => {
   it("has what the sections say, where it does not come from npm run bench", () => {
     const sources: Readonly<Record<string, string>> = {
-      "`robustness:kill`": "After kill -9 of a node",
+      "`robustness -- kill`": "After kill -9 of a node",
       "`bench:peers`": "Beside other databases",
       "[turns](#beside-apache-iotdb-201-beta)": "Beside Apache IoTDB 2.0.1-beta",
     };
@@ -48,7 +48,7 @@ describe("the table of current figures", () => {
       ["ingest, M points/s", "9.28 to 12.3", "`bench:ingest`", "2031-01-02"],
       ["data files, bytes a point", "1.24", "`bench:ingest`", "2031-01-02"],
       ["memory of a node after 10.9 M points / at the end, MB", "182 to 205 / 680", "`bench:ingest`", "2031-01-02"],
-      ["single rows/s, 256 clients", "11,870", "`bench:rows`", "2031-01-02"],
+      ["single rows/s, 256 clients", "11,870", "`bench -- rows`", "2031-01-02"],
       ["query avg1000, ms", "6.51 / 7.1 to 11 / 26.4", "`bench:query`", "2031-01-02"],
     ]);
     expect(after.filter((row) => !isNew(row))).toEqual(before.filter((_, i) => !isNew(after[i] ?? { version: "" })));
