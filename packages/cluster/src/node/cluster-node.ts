@@ -1,9 +1,9 @@
 import {
-  type Clock,
   type Disk,
   hasCode,
   META_GROUP,
   makeDirectory,
+  type NodeId,
   RingtideError,
   sleep,
   syncOften,
@@ -36,6 +36,8 @@ import { checkPlace } from "./whereabouts.ts";
 
 const VERSION_POLL_MS = 20;
 const VERSION_AGREED_WITHIN_MS = 5000;
+/** Applies when all members have reported a newer version, so that only a slow election or disk delays the agreement. */
+const VERSION_COMMITTED_WITHIN_MS = 30_000;
 
 /** A node of the cluster, from its data directory to its internal ports. */
 export class ClusterNode {
@@ -119,7 +121,7 @@ export class ClusterNode {
       });
       doors.run(cluster);
       cluster.start();
-      if (found.formation === undefined) await versionAgreed(cluster.metaState, options.ports.clock, signal);
+      if (found.formation === undefined) await versionAgreed(cluster, options, signal);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
       logger.info("node runs", {
         node: member.id,
@@ -217,10 +219,16 @@ function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Id
  * Waits until the members of a new cluster have agreed on what all of them know. A client that came a moment earlier
  * would be told to update the nodes. A cluster with a node of the first release never gets there, hence the limit.
  */
-async function versionAgreed(state: RunningCluster["metaState"], clock: Clock, signal: AbortSignal): Promise<void> {
-  const deadline = clock.monotonicMs() + VERSION_AGREED_WITHIN_MS;
-  while (state.clusterVersion === 1 && clock.monotonicMs() < deadline && !signal.aborted)
+async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, signal: AbortSignal): Promise<void> {
+  const { clock } = options.ports;
+  const startMs = clock.monotonicMs();
+  const knowsNewer = (id: NodeId) =>
+    ((id === cluster.self ? options : cluster.peers.proofOf(id))?.clusterVersion ?? 1) > 1;
+  while (cluster.metaState.clusterVersion === 1 && !signal.aborted) {
+    const isDue = cluster.members.every(({ id }) => knowsNewer(id));
+    if (clock.monotonicMs() - startMs >= (isDue ? VERSION_COMMITTED_WITHIN_MS : VERSION_AGREED_WITHIN_MS)) return;
     await sleep(clock, VERSION_POLL_MS);
+  }
 }
 
 /** The identity of a member. A node with an empty data directory first has to become one. */
