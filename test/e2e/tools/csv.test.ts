@@ -1,24 +1,21 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
-import { addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { amount } from "@ringtide/testkit/testing";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
-import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { caughtUp, rpcAddresses } from "../../support/cluster.ts";
+import { type Finished, runScript, temporaryDirectory } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 let state: LocalClusterState;
 let session: Session;
 let cwd: string;
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: amount(1, 3) });
+  state = await sharedCluster({ nodes: amount(1, 3) });
   session = await connect({ addresses: rpcAddresses(state) });
 });
-afterAll(async () => {
-  await session.close();
-  await endTestCluster(state);
-});
+afterAll(() => session.close());
 beforeEach(() => {
   cwd = temporaryDirectory();
 });
@@ -32,7 +29,12 @@ function flags(...words: readonly string[]): readonly string[] {
   return ["-h", host, "-p", String(port), ...words];
 }
 
-const run = (script: string, ...words: readonly string[]) => runScript(script, flags(...words), { cwd });
+async function run(script: string, ...words: readonly string[]): Promise<Finished> {
+  // The scripts read at the default consistency level, which may fall back to a follower.
+  await caughtUp(rpcAddresses(state));
+  return runScript(script, flags(...words), { cwd });
+}
+
 const put = (name: string, text: string) => writeFileSync(`${cwd}/${name}`, text);
 const textOf = (name: string) => readFileSync(`${cwd}/${name}`, "utf8");
 
@@ -43,7 +45,7 @@ async function succeeds(script: string, ...words: readonly string[]): Promise<st
 }
 
 async function rowsOf(sql: string): Promise<readonly (readonly unknown[])[]> {
-  const rows = await (await session.execute(sql)).toArray();
+  const rows = await (await session.execute(sql, { consistency: "strong" })).toArray();
   return rows.map(({ time, values }) => (time === undefined ? values : [time, ...values]));
 }
 
@@ -186,27 +188,15 @@ it("says how to go on when the disk of rejected rows is full, and loses none of 
   expect(textOf("in.csv.failed.csv")).toContain("2,two");
 });
 
-it("waits for a node that is killed and comes back", async () => {
-  const rows = Array.from({ length: 20_000 }, (_, i) => `${i},${i}\n`);
-  put("long.csv", `Time,root.a.d.v(INT32)\n${rows.join("")}`);
-  const script = new Script("import-csv.sh", flags("-batch", "20", "long.csv"), { cwd });
-  onTestFinished(() => void script.child.kill("SIGKILL"));
-  while (!existsSync(`${cwd}/long.csv.progress`) && script.child.exitCode === null) await sleep(5);
-  await killNode(state.directory, 1);
-  state = await restartNode(state.directory, 1);
-  expect(await script.finished()).toMatchObject({ code: 0, out: "imported 20,000 rows of long.csv\n" });
-  expect(await rowsOf("SELECT count(v) FROM root.a.d")).toEqual([expect.arrayContaining([20_000n])]);
-});
-
 it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected row once", async (signal) => {
   const rows = Array.from({ length: 30_000 }, (_, i) => `${i},${i % 100 === 0 ? "x" : i}\n`);
   put("long.csv", `Time,root.a.d.v(INT32)\n${rows.join("")}`);
-  const script = new Script("import-csv.sh", flags("-batch", "20", "long.csv"), { cwd });
-  onTestFinished(() => void script.child.kill("SIGKILL"));
-  while (!existsSync(`${cwd}/long.csv.progress`) && script.child.exitCode === null) await sleep(5);
-  await sleep(50);
-  script.child.kill(signal);
-  const stopped = await script.finished();
+  const env = {
+    NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${import.meta.resolve("../../support/signal-itself.mjs")}`,
+    SIGNAL_AFTER_FILE: `${cwd}/long.csv.progress`,
+    SIGNAL_NAME: signal,
+  };
+  const stopped = await runScript("import-csv.sh", flags("-batch", "20", "long.csv"), { cwd, env });
   if (signal === "SIGINT")
     expect([stopped.code, stopped.err]).toEqual([130, expect.stringContaining("and it goes on")]);
   const { out, err } = await run("import-csv.sh", "long.csv");

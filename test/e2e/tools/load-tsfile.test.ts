@@ -1,28 +1,26 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
-import { amount, eventually } from "@ringtide/testkit/testing";
+import { amount, eventually, letTimePass } from "@ringtide/testkit/testing";
 import { blobText, parseDate } from "@ringtide/tsfile";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
 import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 const WRITERS = `${FIXTURES}/writers`;
 const SERVERS = `${FIXTURES}/servers`;
+const STRONG = { consistency: "strong" } as const;
 let state: LocalClusterState;
 let session: Session;
 let cwd: string;
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: amount(1, 3) });
+  state = await sharedCluster({ nodes: amount(1, 3) });
   session = await connect({ addresses: rpcAddresses(state) });
 });
-afterAll(async () => {
-  await session.close();
-  await endTestCluster(state);
-});
+afterAll(() => session.close());
 beforeEach(() => {
   cwd = temporaryDirectory();
 });
@@ -39,13 +37,13 @@ function flags(...words: readonly string[]): readonly string[] {
 const load = (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd });
 
 async function column(statement: string, place = 0): Promise<readonly string[]> {
-  return (await (await session.execute(statement)).toArray()).map(({ values }) => String(values[place]));
+  return (await (await session.execute(statement, STRONG)).toArray()).map(({ values }) => String(values[place]));
 }
 
 /** All points of the cluster. */
 async function stored(): Promise<Series> {
   const series: Series = new Map();
-  const result = await session.execute("SELECT ** FROM root");
+  const result = await session.execute("SELECT ** FROM root", STRONG);
   for await (const { time, values } of result)
     for (const [i, value] of values.entries()) {
       const { name: path = "", type } = result.columns[i] ?? {};
@@ -77,7 +75,7 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
 it("brings the types, aliases, tags and attributes of a data folder, and which devices are aligned", async () => {
   const { out } = await load(`${SERVERS}/2.0.1-beta-properties/data`);
   expect(out).toContain("aliases, tags or attributes of 4 series");
-  const rows = await (await session.execute("SHOW TIMESERIES root.plant")).toArray();
+  const rows = await (await session.execute("SHOW TIMESERIES root.plant", STRONG)).toArray();
   expect(
     rows.map(({ values: [path, alias, , type, , , tags, attributes] }) => [path, alias, type, tags, attributes]),
   ).toEqual([
@@ -177,7 +175,7 @@ it("goes on after kill -9, and not beyond a file that has failed", async () => {
   await eventually("it has begun", async () => script.err.includes("31 files"));
   // Progress is noted every two seconds.
   script.child.kill("SIGSTOP");
-  await sleep(2100);
+  await letTimePass(2100);
   script.child.kill("SIGCONT");
   await eventually("it has noted its progress", async () => existsSync(`${cwd}/load-tsfile.json`));
   await script.end();

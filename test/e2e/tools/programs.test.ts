@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { NodePorts } from "@ringtide/cli";
 import type { RingReport, StatusReport } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { portsFor } from "../../support/ports.ts";
 import { isAlive, PROJECT, runScript, Script, type ScriptOptions, temporaryDirectory } from "../../support/scripts.ts";
@@ -72,10 +72,11 @@ function startNode(home: string, flags: readonly string[]): Script {
   return start("start-node.sh", ["-c", "etc", ...flags], { cwd: home });
 }
 
-const isReady = (node: Script) => eventually(`ready: ${node.err}`, () => Promise.resolve(node.err.includes("ready: ")));
+const isReady = (node: Script) => eventually(`ready: ${node.err}`, () => node.err.includes("ready: "));
 
 async function sql(port: number, statement: string): Promise<string> {
-  const { code, out, err } = await runScript("start-cli.sh", ["-p", `${port}`, "--format", "csv", "-e", statement]);
+  const args = ["-p", `${port}`, "--format", "csv", "--consistency", "strong", "-e", statement];
+  const { code, out, err } = await runScript("start-cli.sh", args);
   expect(code, err).toBe(0);
   return out;
 }
@@ -117,9 +118,7 @@ describe("start-node.sh and stop-node.sh", () => {
     const other = startNode(otherHome, nodeFlags(three));
     await isReady(ready);
     await isReady(other);
-    await eventually("the run file of the waiting node", () => Promise.resolve(runFiles(home).length === 2), {
-      limitMs: 10_000,
-    });
+    await eventually("the run file of the waiting node", () => runFiles(home).length === 2);
     // The run file of a node that was killed. Its pid belongs to another program now.
     writeFileSync(`${home}/run/node-1.json`, `{"pid":${process.pid},"metaPort":1,"processStart":"1"}\n`);
     // The same, but the pid now belongs to a node of another directory.
@@ -201,7 +200,14 @@ describe("local-cluster.sh and nodetool.sh", () => {
 
   it("show the cluster's status and ring, for people and for programs", async () => {
     const ask = (...args: string[]) => runScript("nodetool.sh", ["-h", "127.0.0.1", "-p", port(2), ...args]);
-    const status = JSON.parse((await ask("status", "--format", "json")).out) as StatusReport;
+    // A status shows a node as down when it takes over a second to answer.
+    const askStatus = async () => JSON.parse((await ask("status", "--format", "json")).out) as StatusReport;
+    let status = await askStatus();
+    await eventually("all replicas serve", async () => {
+      if (status.groups.every(({ replicas }) => replicas.every(({ serves }) => serves))) return true;
+      status = await askStatus();
+      return false;
+    });
     expect(status).toMatchObject({ answeredBy: 2, cluster: { replicas: 2 } });
     expect(status.nodes.map(({ node, alive }) => [node, alive])).toEqual([1, 2, 3].map((node) => [node, true]));
     const data = status.groups.filter(({ group }) => group.startsWith("data"));
@@ -217,10 +223,10 @@ describe("local-cluster.sh and nodetool.sh", () => {
     const statusTable = (await ask("status")).out;
     expect(statusTable).toContain("Cluster default, 2 replicas, as node 2 sees it\n");
     expect((await ask("status", "--full")).out).toContain(`Cluster default (${status.cluster.uuid}), 2 replicas`);
-    expect(statusTable.match(/ data\(\d,0\) .* yes /g)).toHaveLength(6);
+    await expect.poll(async () => (await ask("status")).out.match(/ data\(\d,0\) .* yes /g)).toHaveLength(6);
     expect((await ask("ring")).out).toMatch(/Cluster default: 10000 slots by device-hash\n[┌─┬┐]+\n│ Ring │ Node │/);
     expect((await ask("rings")).err).toContain("unknown command 'rings'");
-    const nobody = await runScript("nodetool.sh", ["-p", "1", "status"]);
+    const nobody = await runScript("nodetool.sh", ["-p", `${await freePort()}`, "status"]);
     expect(nobody.code).toBe(1);
     expect(nobody.err).toMatch(/^NET_UNREACHABLE: /);
   });

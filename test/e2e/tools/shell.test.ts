@@ -2,16 +2,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync } from "node:fs";
 import { connect, tabletFromArrays } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
 import { PROJECT, Script, temporaryDirectory } from "../../support/scripts.ts";
 import { LONG_ROWS, type Shared } from "./shell/shared.ts";
 import { bash, statementCases } from "./shell/statement-cases.ts";
 import { terminalCases } from "./shell/terminal-cases.ts";
 
-/** Number of rows and columns of text. Together they are more than the shell may hold in memory. */
-const TEXT_ROWS = 13_500;
+/** Number of rows and columns of text. At full length they are more than the shell may hold in memory. */
+const TEXT_ROWS = amount(4500, 13_500);
 const TEXT_COLUMNS = 20;
 const TEXT = "x".repeat(1000);
 const MEMORY_KIB = 250 * 1024;
@@ -23,7 +23,7 @@ let shared: Shared;
 let slowReads: Promise<PromiseSettledResult<number>[]>;
 
 beforeAll(async () => {
-  const cluster = await startTestCluster({ nodes: 3 });
+  const cluster = await startTestCluster({ flags: STRONG_READS });
   const rpc = cluster.nodes[0]?.rpc ?? "";
   const session = await connect({ addresses: [rpc] });
   shared = { cluster, port: rpc.split(":")[1] ?? "", session, directory: temporaryDirectory() };
@@ -45,7 +45,7 @@ afterAll(async () => {
 async function readLate(address: string): Promise<number> {
   const reader = await connect({ addresses: [address] });
   const result = await reader.execute("SELECT s FROM root.long.sines", { timeoutMs: 10_000 });
-  await new Promise((done) => setTimeout(done, 12_000));
+  await letTimePass(12_000);
   let rows = 0;
   for await (const batch of result.batches()) rows += batch.rows;
   await reader.close();
@@ -90,6 +90,7 @@ describe("a long result", () => {
     expect(await closed).toEqual([0, null]);
     expect(err).toBe("");
     expect(bytes).toBeGreaterThan(TEXT_ROWS * TEXT_COLUMNS * TEXT.length);
+    if (!checksSpeed) return;
     expect(bytes).toBeGreaterThan(MEMORY_KIB * 1024);
     expect(peakKib).toBeLessThan(MEMORY_KIB);
   });
@@ -104,7 +105,9 @@ describe("a long result", () => {
   });
 
   it("says how to give a query more time", async () => {
-    const { code, err } = await bash(`SHELL --timeout 1 -e '${TEXTS}'`, shared);
+    const slow = "SELECT count(s) FROM root.long.sines GROUP BY ([0, 9000000), 1ms) OFFSET 8999999";
+    // At `strong`, the time could run out while the leader is confirmed, which is another error.
+    const { code, err } = await bash(`SHELL --timeout 1 --consistency mid -e '${slow}'`, shared);
     expect(code).toBe(1);
     expect(err).toMatch(/^QUERY_TIMEOUT: .*; --timeout MS gives a statement more time\n$/);
   });

@@ -42,14 +42,11 @@ beforeAll(async () => {
   await session.insert(
     tabletFromArrays({ device: "root.texts.values", times, columns: [{ name: "t", type: "TEXT", values: TEXTS }] }),
   );
-  await eventually(
-    "all members know such names",
-    () =>
-      session.execute(`CREATE TIMESERIES root.texts.${NAMES.at(-4)}.s INT32`).then(
-        () => true,
-        () => false,
-      ),
-    { limitMs: 10_000 },
+  await eventually("all members know such names", () =>
+    session.execute(`CREATE TIMESERIES root.texts.${NAMES.at(-4)}.s INT32`).then(
+      () => true,
+      () => false,
+    ),
   );
   for (const name of [...NAMES, "plain"])
     await session.insert(
@@ -187,6 +184,11 @@ it("scripts take names of directories as they are", async () => {
   expect(refused.err + missing.err).not.toMatch(COMMANDS);
 });
 
+async function queryCount(): Promise<number> {
+  const metrics = await (await fetch(`http://127.0.0.1:${Number(port) + 1}/metrics`)).text();
+  return Array.from(metrics.matchAll(/^ringtide_statement_seconds_count\S* (\d+)$/gm)).reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
 it.runIf(hasTerminal)("completion offers no name that the terminal would obey", async () => {
   const { directory } = state;
   const terminal = new Terminal(`sbin/start-cli.sh -p ${port}`, { columns: 120, home: directory });
@@ -194,8 +196,10 @@ it.runIf(hasTerminal)("completion offers no name that the terminal would obey", 
     await terminal.sees("ringtide> ");
     terminal.type("SELECT * FROM root.texts.names.");
     await terminal.sees("names.");
+    // The first Tab shows nothing, and two that arrive together count as pasted text.
+    const before = await queryCount();
     terminal.type("\t");
-    await new Promise((done) => setTimeout(done, 1000));
+    await eventually("the shell has asked for the names", async () => (await queryCount()) > before);
     terminal.type("\t");
     await terminal.sees("<script>");
     expect(terminal.screen).not.toContain("owned\u0007");

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { VERSION } from "@ringtide/common";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, freePort } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { type Finished, runScript, Script } from "../../../support/scripts.ts";
 import { pointsBelow, SHELL, type Shared, seriesBelow, shell } from "./shared.ts";
@@ -60,14 +60,17 @@ export function statementCases(shared: () => Shared): void {
     });
 
     it("says what is wrong with its flags, and with an address where nobody listens; and its version", async () => {
+      const unused = await freePort();
       const [wrong, nobody, version] = await Promise.all([
-        runScript("start-cli.sh", ["--format", "xml"]),
-        runScript("start-cli.sh", ["-p", "1", "-e", sql]),
+        runScript("start-cli.sh", ["-p", `${unused}`, "--format", "xml"]),
+        runScript("start-cli.sh", ["-p", `${unused}`, "-e", sql]),
         runScript("start-cli.sh", ["--version"]),
       ]);
       expect(wrong).toMatchObject({ code: 1, out: "" });
       expect(nobody.code).toBe(1);
-      expect(nobody.err).toMatch(/^NET_UNREACHABLE: no node answers at 127\.0\.0\.1:1: does it run\?/);
+      expect(nobody.err).toMatch(
+        new RegExp(`^NET_UNREACHABLE: no node answers at 127\\.0\\.0\\.1:${unused}: does it run\\?`),
+      );
       expect(version).toEqual({ code: 0, out: `${VERSION}\n`, err: "" });
     });
   });

@@ -139,14 +139,10 @@ export function terminalCases(shared: () => Shared): void {
       terminal.type("enough\r");
       expect(await terminal.sees("it was told: enough")).not.toContain(".001Z");
       expect(await terminal.sees(PROMPT)).not.toContain("QUERY_CANCELLED");
-      await eventually(
-        "the query has ended",
-        async () => {
-          const running = await (await shared().session.execute("SHOW QUERY PROCESSLIST")).toArray();
-          return !JSON.stringify(running.map(({ values }) => values.map(String))).includes("SELECT s FROM");
-        },
-        { limitMs: 10_000 },
-      );
+      await eventually("the query has ended", async () => {
+        const running = await (await shared().session.execute("SHOW QUERY PROCESSLIST")).toArray();
+        return !JSON.stringify(running.map(({ values }) => values.map(String))).includes("SELECT s FROM");
+      });
       expect(await answerTo("SELECT s FROM root.long.sines LIMIT 3;")).toMatch(/\.002Z.*3 rows, /s);
     });
 
