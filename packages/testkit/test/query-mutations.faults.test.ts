@@ -13,7 +13,7 @@ it.each(QUERY_MUTATIONS.slice(0, amount(1, QUERY_MUTATIONS.length)).map(({ name,
   "random queries find the planted bug %s: %s",
   async (name) => {
     const env = { ...process.env, MUTATION: name };
-    const run = promisify(execFile)(process.execPath, ["--import", HOOK, QUESTIONS, "1", "100"], { cwd: ROOT, env });
+    const run = promisify(execFile)(process.execPath, ["--import", HOOK, QUESTIONS, "1", "500"], { cwd: ROOT, env });
     await expect(run).rejects.toMatchObject({ code: 1, stderr: expect.stringMatching(/SEED=\d/) });
   },
 );
