@@ -7,7 +7,7 @@ import { compareReadme } from "../../scripts/readme-figures.ts";
 const PAGE = readFileSync(join(import.meta.dirname, "../../docs/benchmarks.md"), "utf8");
 const SECTIONS = PAGE.split(/^## /m);
 
-it("the README has the current figures, as npm run docs:figures writes them", () => {
+it("the README has the current figures, as npm run generate writes them", () => {
   const { is, shouldBe } = compareReadme();
   expect(is).toBe(shouldBe);
 });

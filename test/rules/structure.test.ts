@@ -12,7 +12,7 @@ const ROOMS = Object.entries(
   JSON.parse(readFileSync(join(ROOT, "scripts/room-levels.json"), "utf8")) as Record<string, string[][]>,
 );
 
-it("docs/internals/structure.md is what npm run docs:graph makes", () => {
+it("docs/internals/structure.md is what npm run generate makes", () => {
   expect(readFileSync(STRUCTURE_PAGE, "utf8")).toBe(renderStructure());
 });
 
@@ -29,7 +29,7 @@ it("every folder of a large package has a level", () => {
   }
 });
 
-it("check:structure refuses an import against the order of the folders, also one of a type", async () => {
+it("the structure check refuses an import against the order of the folders, also one of a type", async () => {
   const root = mkdtempSync(join(tmpdir(), "ringtide-structure-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const fileOf = (room: string) => (room.endsWith(".ts") ? room : `${room}/planted.ts`);

@@ -13,7 +13,8 @@ const codeOf = (path: string): string =>
 
 const TESTS = paths("{test,packages/*/test}/**/*.test.ts").filter((path) => !path.startsWith("test/rules/"));
 const OUTSIDE_CI = /^test\/(?:faults|robustness|machine)\/|\.(?:faults|machine)\.test\.ts$/;
-const IN_CI = TESTS.filter((path) => !OUTSIDE_CI.test(path));
+/** With the modules from which smoke and feature tests take their cases. */
+const IN_CI = [...new Set([...TESTS, ...paths("test/{smoke,e2e}/**/*.ts")])].filter((path) => !OUTSIDE_CI.test(path));
 const UNIT = TESTS.filter((path) => path.startsWith("packages/") && !/\.\w+\.test\.ts$/.test(path));
 const SIMULATED = TESTS.filter((path) => path.endsWith(".sim.test.ts"));
 
@@ -44,7 +45,7 @@ describe("the layout of the tests", () => {
   });
 
   it("starts no real node in a unit test or a simulated one", () => {
-    const real = /\b(?:startTestCluster|sharedCluster|startCluster|startTestNode|chooseAddresses)\(/;
+    const real = /(?<!expect\()\b(?:startTestCluster|sharedCluster|startCluster|startTestNode|chooseAddresses)\(/;
     expect(matching([...UNIT, ...SIMULATED], real)).toEqual([]);
   });
 });
@@ -61,7 +62,7 @@ describe("every test", () => {
 
 describe("a test that CI runs", () => {
   it("does not sleep: it waits with eventually, or lets time pass with letTimePass", () => {
-    expect(matching(IN_CI, /(?<![.\w])setTimeout\b/)).toEqual([]);
+    expect(matching(IN_CI, /(?<![.\w"])setTimeout\b/)).toEqual([]);
   });
 
   it("has no time limit of its own", () => {
@@ -72,7 +73,9 @@ describe("a test that CI runs", () => {
 
   it("measures real time or memory only to judge it where checksSpeed is true", () => {
     const measuring = matching(IN_CI, /\bperformance\.now\(|\bprocess\.(?:hrtime|memoryUsage|cpuUsage)\b/);
-    const withUpperBound = measuring.filter((path) => /toBeLessThan/.test(codeOf(path)));
+    const withUpperBound = measuring.filter((path) =>
+      /(?:now\(\)|Ms\b|Usage|Bytes\b).*\.toBeLessThan/.test(codeOf(path)),
+    );
     expect(withUpperBound.filter((path) => !/\bchecksSpeed\b/.test(codeOf(path)))).toEqual([]);
   });
 });

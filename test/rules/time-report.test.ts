@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { slowestFiles } from "../support/run/time-report.ts";
 
-it("the summary of a run ends with its ten dearest files, the dearest first", () => {
+it("the summary of a run ends with its ten slowest files, the slowest first", () => {
   const files = Array.from({ length: 20 }, (_, i) => ({ path: `test/${i}.test.ts`, ms: i * 1000 }));
   const [heading, first, ...others] = slowestFiles(files).split("\n");
   expect(heading).toMatch(/slowest files/);
