@@ -6,6 +6,9 @@ import { PROJECT } from "../scripts.ts";
 import { type StartResult, startNode, temporaryDirectory } from "./starts.ts";
 import { MAX_WRITE_BYTES, type Target } from "./target.ts";
 
+/** DNS allows 63 characters in a label, so the system rejects this name without asking a name server. */
+const UNKNOWN_HOST = `${"x".repeat(64)}.no-such-host.invalid`;
+
 /** A start that a node must refuse. */
 export interface StartCase {
   readonly name: string;
@@ -190,12 +193,13 @@ export const START_CASES: readonly StartCase[] = [
   })),
   flag("fewer seeds than a quorum", "CONFIG_CONFLICT", /fewer than the quorum 2/, () => ({ default_replica_num: "3" })),
   flag("loopback mixed with real addresses", "CONFIG_CONFLICT", /loopback/, (place) => ({
+    cluster_rpc_ip: "192.0.2.1", // its own address, which a node never dials
     seed_nodes: `${seed(place)},${seed(place, "192.0.2.1")}`,
   })),
   flag("an unspecified address", "CONFIG_CONFLICT", /bind_address/, () => ({ cluster_rpc_ip: "0.0.0.0" })),
   flag("a host that does not resolve", "HOST_UNRESOLVED", /no-such-host\.invalid/, (place) => ({
-    cluster_rpc_ip: "no-such-host.invalid",
-    seed_nodes: seed(place, "no-such-host.invalid"),
+    cluster_rpc_ip: UNKNOWN_HOST,
+    seed_nodes: seed(place, UNKNOWN_HOST),
     formation_timeout_ms: "5000",
   })),
   occupied("an occupied meta port", 0, 0),
