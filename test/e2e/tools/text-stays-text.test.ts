@@ -186,7 +186,10 @@ it("scripts take names of directories as they are", async () => {
 
 async function queryCount(): Promise<number> {
   const metrics = await (await fetch(`http://127.0.0.1:${Number(port) + 1}/metrics`)).text();
-  return Array.from(metrics.matchAll(/^ringtide_statement_seconds_count\S* (\d+)$/gm)).reduce((sum, [, count]) => sum + Number(count), 0);
+  return Array.from(metrics.matchAll(/^ringtide_statement_seconds_count\S* (\d+)$/gm)).reduce(
+    (sum, [, count]) => sum + Number(count),
+    0,
+  );
 }
 
 it.runIf(hasTerminal)("completion offers no name that the terminal would obey", async () => {
