@@ -60,9 +60,11 @@ const TIERS: readonly Tier[] = [
   inProcess("simulated", ["packages/*/test/**/*.sim.test.ts"]),
   withProcesses("smoke"),
   withProcesses("upgrade"),
+  // One file at a time, because these two tiers assert bounds on real time.
+  { ...withProcesses("faults", "robustness"), maxWorkers: 1 },
+  { ...withProcesses("machine"), maxWorkers: 1 },
+  // Last, because its shared clusters run until the end of the run.
   withProcesses("e2e"),
-  withProcesses("faults", "robustness"),
-  withProcesses("machine"),
 ];
 
 export default defineConfig({

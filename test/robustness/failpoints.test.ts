@@ -1,5 +1,5 @@
 import { CATALOGUE, type Occasion } from "@ringtide/testkit";
-import { isFull, isFull as isFullRun } from "@ringtide/testkit/testing";
+import { isFull } from "@ringtide/testkit/testing";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Kill, killDuringFormation, killUnderLoad, type RunResult, type Target } from "./support/kills.ts";
 import { killInRepairs } from "./support/repair-kills.ts";
@@ -7,7 +7,7 @@ import { killInSnapshots } from "./support/snapshot-kills.ts";
 
 /** The whole catalogue takes several minutes. Without it, the pattern in FAILPOINTS or a selection decides. */
 const pattern = process.env["FAILPOINTS"];
-const isLong = isFull || isFullRun || pattern !== undefined;
+const isLong = isFull || pattern !== undefined;
 const FULL_MS = 30 * 60_000;
 const SHORT_MS = 180_000;
 const NODES = 3;

@@ -3,8 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addressOf, destroyCluster, type LocalClusterState, startCluster } from "@ringtide/cli";
 import { fetchRing, fetchStatus, type StatusReport } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { portsFor } from "./ports.ts";
+
+/** Options with which a client outlasts any pause of a busy machine. */
+export const NO_TIMEOUTS = { openTimeoutMs: HANG_LIMIT_MS, retryTimeoutMs: HANG_LIMIT_MS };
 
 interface TestClusterOptions {
   readonly nodes?: number;

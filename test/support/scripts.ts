@@ -77,10 +77,10 @@ export function runScript(name: string, args: readonly string[], options: Script
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
+    if (process.platform !== "linux") return true;
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    return !stat.slice(stat.lastIndexOf(")") + 2).startsWith("Z");
   } catch {
-    return false;
+    return false; // it may also disappear between the two calls
   }
-  if (process.platform !== "linux") return true;
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  return !stat.slice(stat.lastIndexOf(")") + 2).startsWith("Z");
 }

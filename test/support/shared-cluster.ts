@@ -8,7 +8,15 @@
 import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
-import { caughtUp, endTestCluster, ledAtHome, rpcAddresses, startTestCluster, statusOf } from "./cluster.ts";
+import {
+  caughtUp,
+  endTestCluster,
+  ledAtHome,
+  NO_TIMEOUTS,
+  rpcAddresses,
+  startTestCluster,
+  statusOf,
+} from "./cluster.ts";
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
@@ -50,7 +58,7 @@ async function isIntact(cluster: LocalClusterState): Promise<boolean> {
 
 async function empty(cluster: LocalClusterState): Promise<void> {
   const addresses = rpcAddresses(cluster);
-  const session = await connect({ addresses });
+  const session = await connect({ addresses, ...NO_TIMEOUTS });
   try {
     await session.execute("SET SYSTEM TO WRITABLE");
     await session.execute("KILL ALL QUERIES");
@@ -76,7 +84,7 @@ async function removeLeftovers(session: Session): Promise<number> {
 
 /** Waits until the node's own replicas are empty too, so that a read at any consistency finds nothing. */
 async function emptyAt(address: string): Promise<void> {
-  const session = await connect({ addresses: [address] });
+  const session = await connect({ addresses: [address], ...NO_TIMEOUTS });
   try {
     for (const list of [...LEFTOVERS.map((kind) => kind.list), "SHOW TIMESERIES"])
       await eventually(

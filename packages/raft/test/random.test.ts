@@ -57,6 +57,9 @@ describe("cores under random faults", () => {
   });
 
   it("do the same again for the same seed", () => {
-    expect(traceOf(SEED).join("\n")).toBe(traceOf(SEED).join("\n"));
+    const [first, second]: [string[], string[]] = [[], []];
+    for (const lines of [first, second]) run(new RandomCluster(SEED, (line) => lines.push(line)));
+    expect(first.length).toBeGreaterThan(0);
+    expect(first.join("\n")).toBe(second.join("\n"));
   });
 });

@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync } from "node:fs";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Result, type Session, tabletFromArrays } from "@ringtide/client";
-import { amount, eventually, letTimePass } from "@ringtide/testkit/testing";
+import { checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
@@ -122,9 +122,9 @@ describe("results that are begun and not read on", () => {
     ]);
   });
 
-  it("are complete though their client took longer than the query may", async () => {
+  it.runIf(checksSpeed)("are complete though their client took longer than the query may", async () => {
     // Only the node's work counts, which is a small part of this.
-    const timeoutMs = amount(5000, 10_000);
+    const timeoutMs = 10_000;
     const result = await session.execute(LONG, { timeoutMs });
     await letTimePass(timeoutMs + 2000);
     let rows = 0;

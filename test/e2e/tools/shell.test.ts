@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync } from "node:fs";
 import { connect, tabletFromArrays } from "@ringtide/client";
-import { amount, checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, eventually, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
 import { PROJECT, Script, temporaryDirectory } from "../../support/scripts.ts";
@@ -44,7 +44,9 @@ afterAll(async () => {
 
 async function readLate(address: string): Promise<number> {
   const reader = await connect({ addresses: [address] });
-  const result = await reader.execute("SELECT s FROM root.long.sines", { timeoutMs: 10_000 });
+  // The node's own work has to fit into this limit, while the reader's pause does not count.
+  const timeoutMs = checksSpeed ? 10_000 : HANG_LIMIT_MS;
+  const result = await reader.execute("SELECT s FROM root.long.sines", { timeoutMs });
   await letTimePass(12_000);
   let rows = 0;
   for await (const batch of result.batches()) rows += batch.rows;

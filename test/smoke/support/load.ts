@@ -1,9 +1,8 @@
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, onTestFinished } from "vitest";
-import { caughtUp } from "../../support/cluster.ts";
+import { caughtUp, NO_TIMEOUTS } from "../../support/cluster.ts";
 import { Writer } from "../../support/writers.ts";
 import type { Cluster } from "./cluster.ts";
-import { NO_TIMEOUTS } from "./sql.ts";
 
 const WRITERS = 3;
 const ROWS_PER_TABLET = 5;

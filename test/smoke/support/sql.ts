@@ -1,9 +1,6 @@
 import { type ConnectOptions, connect, type ExecuteOptions, type Session } from "@ringtide/client";
-import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
-
-/** Options with which a client outlasts any pause of a busy machine. */
-export const NO_TIMEOUTS = { openTimeoutMs: HANG_LIMIT_MS, retryTimeoutMs: HANG_LIMIT_MS };
+import { NO_TIMEOUTS } from "../../support/cluster.ts";
 
 /** The time of a row, if the result has times, and then its values. */
 export type Cells = readonly unknown[];

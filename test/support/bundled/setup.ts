@@ -1,4 +1,4 @@
 import { bundleTestPrograms } from "../../../scripts/distribution/programs.ts";
 
-/** Runs before all integration tests: see start.mjs. */
+/** Runs before all tests with real processes: see start.mjs. */
 export default bundleTestPrograms;

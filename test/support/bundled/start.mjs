@@ -1,6 +1,6 @@
 /**
- * What integration tests have Node load first, in each process that they start: where it was told to run one of our programs, it runs that from the
- * bundle which users install. It starts in half of the time, and tests start hundreds.
+ * Node loads this file first in each process that a test starts. If the process is one of our programs, it runs from the
+ * bundle that users install, which starts in half the time.
  */
 import * as nodeModule from "node:module";
 

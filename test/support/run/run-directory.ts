@@ -9,8 +9,9 @@ import { join } from "node:path";
  * way. Nodes of local clusters are detached on purpose, so neither Ctrl-C nor the death of a worker reaches them.
  */
 export default function startRun(): () => Promise<void> {
+  const outside = tmpdir();
   // Short, because the path of a Unix socket is limited to about 100 bytes.
-  const directory = mkdtempSync(join(tmpdir(), "rt-"));
+  const directory = mkdtempSync(join(outside, "rt-"));
   chmodSync(directory, 0o1777); // as /tmp: some tests run programs as another user
   const watchdog = spawn(process.execPath, [join(import.meta.dirname, "watchdog.ts"), directory], {
     detached: true,
@@ -19,6 +20,7 @@ export default function startRun(): () => Promise<void> {
   const ended = once(watchdog, "exit");
   process.env["TMPDIR"] = directory;
   return async () => {
+    process.env["TMPDIR"] = outside; // watch mode may start another run
     watchdog.stdin.end();
     const [code] = await ended;
     if (code !== 0) throw new Error(`the processes or files of this run in ${directory} could not be removed`);

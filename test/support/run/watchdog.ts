@@ -2,7 +2,7 @@
  * Waits until its standard input closes, which the system does even when the test runner is killed with SIGKILL. Then
  * kills every process of the run and removes the run's directory, its one argument.
  *
- * A process belongs to the run if it has inherited that directory as TMPDIR, or if it is a node whose data lies there.
+ * A process belongs to the run if its TMPDIR or HOME is in that directory, or if it is a node whose data lies there.
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -35,8 +35,8 @@ function procFile(pid: string, name: string): string {
 }
 
 function belongsToRun(text: string): boolean {
-  return [` TMPDIR=${directory}`, ` --data_dirs ${directory}/`, ` --home ${directory}/`].some((mark) =>
-    text.includes(mark),
+  return [` TMPDIR=${directory}`, ` HOME=${directory}/`, ` --data_dirs ${directory}/`, ` --home ${directory}/`].some(
+    (mark) => text.includes(mark),
   );
 }
 
@@ -44,7 +44,8 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    // It has ended already, or may not be killed. If it stays, the last round reports it.
+    if (!["ESRCH", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
   }
 }
 
