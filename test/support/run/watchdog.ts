@@ -49,6 +49,15 @@ function kill(pid: number): void {
   }
 }
 
+/** The small disks that tests of the machine tier have mounted in the directory, the latest first. */
+function mounts(): string[] {
+  return procFile("self", "mounts")
+    .split("\n")
+    .map((line) => (line.split(" ")[1] ?? "").replaceAll("\\040", " "))
+    .filter((path) => path.startsWith(`${directory}/`))
+    .reverse();
+}
+
 await once(process.stdin.resume(), "close");
 
 // Repeated, because a script may start a node while it is being killed.
@@ -59,4 +68,5 @@ for (let round = 1; ; round++) {
   for (const { pid } of left) kill(pid);
   await sleep(ROUND_MS);
 }
+for (const path of mounts()) execFileSync("umount", ["--lazy", path]);
 rmSync(directory, { recursive: true, force: true });
