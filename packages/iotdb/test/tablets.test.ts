@@ -38,6 +38,21 @@ describe("a tablet", () => {
     expect(read.columns[1]?.values).toMatchObject({ offsets: Uint32Array.of(0, 0, 3) });
   });
 
+  it.each([1, 7, 8, 9, 15, 16, 17])("of %i rows has null maps of rows / 8 + 1 bytes", (rows) => {
+    const column = Array.from({ length: rows }, (_, row) => row);
+    const nullMapOf = (nullRow: number) =>
+      Array.from({ length: Math.floor(rows / 8) + 1 }, (_, at) => (at === nullRow >> 3 ? 1 << (nullRow & 7) : 0));
+    const ints = column.flatMap((value) => [0, 0, 0, value]);
+    const sent = {
+      ...tablet([1, 1], ""),
+      rows,
+      times: Uint8Array.from(column.flatMap((time) => [0, 0, 0, 0, 0, 0, 0, time])),
+      values: Uint8Array.of(...ints, ...ints, 1, ...nullMapOf(0), 1, ...nullMapOf(rows - 1)),
+    };
+    const without = (nullRow: number) => column.map((value) => (value === nullRow ? null : value));
+    expect(valuesOf(sent)).toEqual([without(0), without(rows - 1)]);
+  });
+
   it("takes the types of later releases that have a place among ours", () => {
     const read = readTablet(tablet([8, 11], "000000000000000100000000000000020000000161000000016200"));
     expect(read.columns.map(({ type }) => type)).toEqual([DataType.INT64, DataType.TEXT]);

@@ -17,6 +17,10 @@ function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {
   });
   const needs = (sql: string) => needsOf(parse(sql, { precision: "ms", zone: "UTC" }), "ann");
   return {
+    letWrite: (...paths: readonly string[]) =>
+      access.execute({ kind: "grantPrivileges", ...granted, privileges: ["INSERT_TIMESERIES"], paths }),
+    refusedOf: (device: string, ...measurements: string[]) =>
+      rights.missingForSeries("ann", [{ device, measurements }])?.path,
     mayAsk: (sql: string) => rights.missing("ann", needs(sql)) === undefined,
     seenBy: (sql: string) => rights.viewOf("ann", needs(sql))?.paths,
   };
@@ -53,4 +57,14 @@ it("a clause needs the rights for the series that it names", () => {
     true,
     true,
   ]);
+});
+
+it("a tablet needs the privilege to insert on its device or on each of its series, and reading gives none", () => {
+  const { letWrite, refusedOf } = rightsIn(3, "root");
+  expect(refusedOf("root.a.d", "s")).toBe("root.a.d.s");
+  letWrite("root.a.d", "root.a.e.s");
+  expect(refusedOf("root.a.d", "s", "t")).toBeUndefined();
+  expect(refusedOf("root.a.e", "s")).toBeUndefined();
+  expect(refusedOf("root.a.e", "s", "t")).toBe("root.a.e.t");
+  expect(refusedOf("root.a.dd", "s")).toBe("root.a.dd.s");
 });

@@ -26,11 +26,15 @@ export function accessScenarios(node: SecuredNode): void {
     expect(await ada.rows("SELECT s FROM root.*.d")).toEqual([[1, 1]]);
     await isRefused("SELECT s FROM root.payroll.d");
     await isRefused(insert);
+    // Tablets are checked apart from statements.
+    const tablet = { device: "root.pay.d", times: [2], columns: [{ name: "s", type: "DOUBLE", values: [3] }] } as const;
+    await expect(ada.session.insert(tablet)).rejects.toMatchObject({ code: "NO_PERMISSION" });
     await isRefused("DELETE FROM root.pay.d.s");
     await isRefused("GRANT USER ada PRIVILEGES ALL");
 
     await root.run("GRANT writers TO ada");
     await ada.run(insert);
+    await ada.session.insert(tablet);
     expect(await ada.rows(select)).toEqual([
       [1, 1],
       [2, 3],
