@@ -83,16 +83,18 @@ export class Checker {
    */
   sent(message: Message, sender: SimNode): void {
     if (message.type === "append") this.#left(`sent by ${message.from}`, message.entries, message.prevTerm);
-    if (message.type === "vote") this.#mayElect(message.to, sender);
+    if (message.type === "vote") this.#mayElect(message.to, sender, message.lastIndex);
     if (message.type === "vote" && !message.preVote) this.#voted(message.from, message.term, message.from);
     if (message.type === "voteResponse" && !message.preVote && message.granted)
       this.#voted(message.from, message.term, message.to);
   }
 
-  #mayElect(voter: NodeId, candidate: SimNode): void {
+  #mayElect(voter: NodeId, candidate: SimNode, lastIndexThen: number): void {
     const status = candidate.core?.status();
     // A promise that was made before a crash may leave after it.
     if (status === undefined || status.role === "follower") return;
+    // A repeated request may wait for the disk until its sender has won and appended more, perhaps a change of members.
+    if (status.role === "leader" && status.lastIndex > lastIndexThen + 1) return;
     const { voters, votersOutgoing } = status.configuration;
     if (!voters.includes(voter) && !votersOutgoing.includes(voter))
       fail("voters elect", `node ${candidate.id} asks ${voter}: ${JSON.stringify(status.configuration)}`);
