@@ -13,6 +13,10 @@ async function standings(nodes: VirtualNodes, id: number) {
 
 const agrees = { is: "agrees", in: [], from: [1, 2, 3] };
 
+function differenceAt({ cluster }: ClusterNode) {
+  return cluster.localStatus().replicas.find(({ group }) => group === GROUP)?.differs;
+}
+
 it("finds that replicas agree while writes, merges and changes of leader go on", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, { compactionFiles: 2 });
@@ -113,10 +117,6 @@ it.each([0, 5, 20, 60])("goes on to mend it after kill -9, %i ms after it went o
 
 it("keeps it out of service while no majority can tell, and compares it anew when one can", async () => {
   const { nodes, node, compare, seriesAt } = await startThree();
-  const differs = () =>
-    node(2)
-      .cluster.localStatus()
-      .replicas.find(({ group }) => group === GROUP)?.differs;
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
   await nodes.during(nodes.start(2));
@@ -128,29 +128,29 @@ it("keeps it out of service while no majority can tell, and compares it anew whe
   nodes.kill(3);
   await nodes.during(nodes.start(2));
   await nodes.pass(30_000);
-  expect([seriesAt(2), differs()]).toEqual(["steed", "mending"]);
+  expect([seriesAt(2), differenceAt(node(2))]).toEqual(["steed", "mending"]);
   // It forgets what it had at the last comparison.
   nodes.kill(1);
   await nodes.during(Promise.all([nodes.start(1), nodes.start(3)]));
-  await nodes.until("it is in service again", () => seriesAt(2) === "speed" && differs() === undefined, 300_000);
+  await nodes.until(
+    "it is in service again",
+    () => seriesAt(2) === "speed" && differenceAt(node(2)) === undefined,
+    300_000,
+  );
 });
 
 it("ends a repair only when the replica that differs is in service again", async () => {
   const { nodes, node, compare, seriesAt } = await startThree();
-  const differs = () =>
-    node(2)
-      .cluster.localStatus()
-      .replicas.find(({ group }) => group === GROUP)?.differs;
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
   await nodes.during(nodes.start(2));
   await compare();
-  await nodes.until("it is out of service", () => differs() === "mending");
+  await nodes.until("it is out of service", () => differenceAt(node(2)) === "mending");
   const { jobs } = node(2).cluster;
   await nodes.during(jobs.begin({ kind: "partial", nodes: [2], groups: [GROUP] }));
   const state = async () => (await nodes.during(jobs.answer({ ask: "part" })))?.state;
   for (let look = 0; look < 600 && (await state()) === "runs"; look++) await nodes.pass(100);
-  expect([await state(), seriesAt(2), differs()]).toEqual(["done", "speed", undefined]);
+  expect([await state(), seriesAt(2), differenceAt(node(2))]).toEqual(["done", "speed", undefined]);
 });
 
 /** Changes a letter in the key-value store of a node that is down. */

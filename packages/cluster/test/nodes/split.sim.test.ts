@@ -38,6 +38,17 @@ async function splitInTwo(nodes: VirtualNodes, node: ClusterNode): Promise<reado
   return metaState.table.groups.filter(({ group, origin }) => (origin?.group ?? group) === GROUP).map((p) => p.group);
 }
 
+/** Returns node 1 once the cluster has a version that can split groups. */
+async function formThree(nodes: VirtualNodes): Promise<ClusterNode> {
+  await nodes.form(3, FAST_ELECTIONS);
+  const one = nodes.node(1);
+  await nodes.until(
+    "all know the newest version",
+    () => one.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION,
+  );
+  return one;
+}
+
 it("a group splits: each part has its own devices, leads itself and outlives a restart", () =>
   simulate(async (nodes) => {
     await nodes.form(3, FAST_ELECTIONS);
@@ -113,12 +124,7 @@ it("serves a group again that has split twice as planned once, and can split it 
 
 it("gives no snapshot from before a split, which has the data of all parts", () =>
   simulate(async (nodes) => {
-    await nodes.form(3, FAST_ELECTIONS);
-    const one = nodes.node(1);
-    await nodes.until(
-      "all know the newest version",
-      () => one.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION,
-    );
+    const one = await formThree(nodes);
     const own = DEVICES.filter((device) => groupOf(one, device) === GROUP);
     await writeCommand(one, GROUP, { kind: "insertRows", rows: own.map((device) => rowOf(device, 1n)) });
     await one.cluster.coordinator.flush(GROUP);
@@ -135,12 +141,7 @@ it("gives no snapshot from before a split, which has the data of all parts", () 
 
 it("a group splits although its other replicas are lost for good", () =>
   simulate(async (nodes) => {
-    await nodes.form(3, FAST_ELECTIONS);
-    const one = nodes.node(1);
-    await nodes.until(
-      "all know the newest version",
-      () => one.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION,
-    );
+    const one = await formThree(nodes);
     for (const number of [2, 3]) await nodes.stop(number);
     const groups = one.cluster.metaState.table.groups.length + 1;
     const lost = async () => lostGroups(await one.cluster.clusterStatus());
