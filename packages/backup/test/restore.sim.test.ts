@@ -1,3 +1,4 @@
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { META_GROUP, parseAddress, utf8Bytes, utf8Text } from "@ringtide/common";
 import { CLIENT_SERVICE, encodeMessage, OperateRequest } from "@ringtide/proto";
 import { clientAddress, EPOCH_MS, SAFE, type SimCluster } from "@ringtide/testkit";
@@ -22,7 +23,12 @@ describe("a restored cluster", () => {
     const reader = await at.connect(restored, { user: "reader", password: "secret" });
     expect(await reader.rows("SELECT s FROM root.a.d1")).toEqual(["1 1"]);
     expect(await refusal(reader.rows("SELECT s FROM root.a.d2"))).toMatch(/^NO_PERMISSION/);
-    expect(stateOf(restored)).toMatchObject({ feeds: [], backups: {}, storageGroups: ["root.a"], clusterVersion: 3 });
+    expect(stateOf(restored)).toMatchObject({
+      feeds: [],
+      backups: {},
+      storageGroups: ["root.a"],
+      clusterVersion: NEWEST_CLUSTER_VERSION,
+    });
     expect(stateOf(restored)?.backups.last).toBeUndefined();
     expect(at.cluster.node(0).node?.cluster.replica(16)?.storage?.feeds()).toHaveLength(1);
     expect(restored.node(0).node?.cluster.replica(16)?.storage?.feeds()).toEqual([]);

@@ -3,8 +3,7 @@
  * sends something new or writes it to a log.
  *
  * Versions 1 to 3 are released, as 0.1.0 to 0.3.0, and get no more features: a released node would report the version
- * without knowing them. Whatever is new between nodes or on disk comes with version 4. Its first feature also raises
- * NEWEST_CLUSTER_VERSION in `cluster/src/base/version.ts`.
+ * without knowing them. Whatever is new between nodes or on disk comes with version 4.
  */
 export const FEATURES = {
   /** Commands that change the members of the cluster, and where replicas should be. */

@@ -1,4 +1,5 @@
 import type { ClusterNode } from "@ringtide/cluster";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { type Clock, type Disk, type GroupNumber, slotOf, wrapDisk } from "@ringtide/common";
 import { type Border, encodeCommand, RangeReader } from "@ringtide/engine";
 import { expect, it } from "vitest";
@@ -34,7 +35,7 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
   await nodes.during(Promise.all(IDS.map(open)));
   const node = (id: number) => nodes.running.get(id) as ClusterNode;
   const { coordinator, metaState } = node(1).cluster;
-  await nodes.until("the newest version is in use", () => metaState.clusterVersion === 3);
+  await nodes.until("the newest version is in use", () => metaState.clusterVersion === NEWEST_CLUSTER_VERSION);
   const settings = { kind: "sync" } as const;
   await nodes.during(coordinator.writeMeta(undefined, { kind: "createFeed", id: FEED, name: "centre", settings }));
 

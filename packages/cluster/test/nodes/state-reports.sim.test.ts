@@ -1,4 +1,5 @@
 import type { ClusterNode } from "@ringtide/cluster";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { encodeMessage, JsonText, StatesRequest } from "@ringtide/proto";
 import { expect, it } from "vitest";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
@@ -10,7 +11,7 @@ it("asks for the states of all groups in an eighth of the bytes of a node's stat
   const { cluster } = nodes.running.get(1) as ClusterNode;
   const groups = cluster.metaState.table.groups.map(({ group }) => group);
   expect(groups).toHaveLength(12);
-  await nodes.until("the newest version is in use", () => cluster.metaState.clusterVersion === 3);
+  await nodes.until("the newest version is in use", () => cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION);
   const values = [{ kind: "integer", value: 1n } as const];
   for (let time = 0n; time < 10n; time++)
     for (const group of groups) {

@@ -45,7 +45,7 @@ export class TestCluster implements QueryCluster {
   readonly readers: Map<GroupNumber, EngineReader>;
   readonly #storageGroups: readonly string[];
   maxMemoryBytes = 64 << 20;
-  clusterVersion = 3;
+  clusterVersion = 4;
   /** Replicas only send rows. */
   computesHere = false;
   expiredNow: readonly Expired[] = [];

@@ -22,6 +22,7 @@ export const AGE_INTERVAL_MS = 2000;
 const RELEASES = {
   "0.1.0": { encoderVersion: 1, clusterVersion: 1 },
   "0.2.0": { encoderVersion: 2, clusterVersion: 2 },
+  "0.3.0": { encoderVersion: 2, clusterVersion: 3 },
 } as const;
 
 export type Release = keyof typeof RELEASES;
