@@ -86,6 +86,8 @@ export const FEATURES = {
   laterTypes: 3,
   /** Templates in the meta state, and the privileges UPDATE_TEMPLATE and APPLY_TEMPLATE. */
   templates: 3,
+  /** The progress of a continuous query says how many points its runs have written. */
+  continuousOutput: 4,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

@@ -20,4 +20,7 @@ export { executeQuery } from "./coordinator/execute.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
+export { windowsOf } from "./plan/windows.ts";
+export { earlier, later } from "./ranges.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
+export type { WindowSteps } from "./window-spec.ts";

@@ -90,6 +90,7 @@ function openSessions(
     precision: cluster.record.precision,
     defaultZone: config.timeZone,
     defaultConsistency: config.consistencyLevel,
+    defaultTtlMs: config.defaultTtl > 0 ? config.defaultTtl : undefined,
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: queryShareBytes(config),
     ...sessionLimits(config),

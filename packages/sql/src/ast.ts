@@ -96,6 +96,11 @@ export interface GroupByTime {
   readonly interval: Duration;
   /** Equal to interval when left out. */
   readonly step: Duration;
+  /**
+   * Only in the runs of continuous queries: calendar windows are counted from this time, and `start` is where one of them
+   * begins. Counted from a start on February 28, the months of a query from the 31st would stay on the 28th.
+   */
+  readonly origin?: bigint;
 }
 
 /** Windows whose borders come from rows. */

@@ -61,7 +61,7 @@ interface Span {
 class CalendarSteps implements WindowSteps {
   readonly reach: TimeRange;
   readonly #plus: AddToCalendar;
-  readonly #start: bigint;
+  readonly #origin: bigint;
   /** 1 for a range `(s, e]`, whose windows begin a tick later; else 0. */
   readonly #shift: bigint;
   readonly #interval: Span;
@@ -69,10 +69,12 @@ class CalendarSteps implements WindowSteps {
   readonly #isTiled: boolean;
   /** Average length of a step. */
   readonly #meanTicks: bigint;
+  /** The number of steps from the origin to window 0. */
+  readonly #skipped: bigint = 0n;
 
   constructor(
     [start, shift]: readonly [bigint, bigint],
-    { interval, step }: { readonly interval: Duration; readonly step: Duration },
+    { interval, step, origin = start }: Pick<GroupByTime, "interval" | "step" | "origin">,
     calendar: CalendarOptions,
   ) {
     const day = ticksPerDay(calendar);
@@ -83,7 +85,7 @@ class CalendarSteps implements WindowSteps {
     });
     this.reach = calendarReach(calendar);
     this.#plus = monthAdder(calendar);
-    this.#start = start;
+    this.#origin = origin;
     this.#shift = shift;
     this.#interval = spanOf(interval);
     this.#step = spanOf(step);
@@ -91,6 +93,7 @@ class CalendarSteps implements WindowSteps {
     this.#isTiled = months === interval.months && ticks === interval.ticks && step.days === interval.days;
     // A year of the calendar has 365.2425 days.
     this.#meanTicks = (BigInt(months) * 3_652_425n * day) / 120_000n + ticks;
+    if (origin !== start) this.#skipped = this.at(start + shift);
   }
 
   first(window: bigint): bigint {
@@ -104,7 +107,7 @@ class CalendarSteps implements WindowSteps {
   }
 
   at(time: bigint): bigint {
-    let window = floorDivide(time - this.#start, this.#meanTicks);
+    let window = floorDivide(time - this.#origin, this.#meanTicks) - this.#skipped;
     while (this.first(window) > time) window--;
     while (this.first(window + 1n) <= time) window++;
     return window;
@@ -112,7 +115,8 @@ class CalendarSteps implements WindowSteps {
 
   #begin(window: bigint): bigint {
     const { months, days, ticks } = this.#step;
-    return this.#plus(this.#start, months * Number(window), days * Number(window)) + ticks * window;
+    const steps = window + this.#skipped;
+    return this.#plus(this.#origin, months * Number(steps), days * Number(steps)) + ticks * steps;
   }
 }
 

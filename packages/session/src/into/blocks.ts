@@ -10,6 +10,7 @@ import {
   type EncoderVersion,
   encodeBlock,
   filterRows,
+  lowerBound,
   presenceBytes,
   reverseBatch,
   sliceBatch,
@@ -45,7 +46,7 @@ export class TargetBlocks {
     this.#order = order;
     this.#encoderVersion = encoderVersion;
     for (const [source, ofSource] of Map.groupBy(targets, ({ sourceDevice }) => sourceDevice))
-      this.#together.set(source, [...Map.groupBy(ofSource, ({ device }) => device).values()].flatMap(inBlockWidths));
+      this.#together.set(source, [...Map.groupBy(ofSource, blockKeyOf).values()].flatMap(inBlockWidths));
   }
 
   *of(batch: ColumnBatch): Generator<TargetBlock> {
@@ -55,8 +56,8 @@ export class TargetBlocks {
         const columns = targets.map(({ place }) => columnAt(rows, place));
         // Aggregates without windows have no time.
         const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
-        for (const part of inBlockSizes(this.#ascending(rowsWithValues({ rows: rows.rows, times, columns }))))
-          yield this.#encode(part, targets);
+        const ascending = this.#ascending(rowsWithValues({ rows: rows.rows, times, columns }));
+        for (const part of inBlockSizes(rowsWithin(ascending, targets[0]?.range))) yield this.#encode(part, targets);
       }
   }
 
@@ -92,6 +93,19 @@ export class TargetBlocks {
     const meanings = targets.map(({ column }) => column.meaning);
     return { block: { device, measurements, block, meanings }, targets, points };
   }
+}
+
+function blockKeyOf({ device, range }: Target): string {
+  return range === undefined ? device : `${range.start} ${range.end} ${device}`;
+}
+
+/** The rows of a batch with ascending times that lie in the range. */
+export function rowsWithin(batch: ColumnBatch, range: Target["range"]): ColumnBatch {
+  const { times, rows } = batch;
+  if (range === undefined || times === undefined || rows === 0) return batch;
+  const rowAt = (time: bigint) => lowerBound(times.offsets, Number(time - times.base), 0, rows);
+  const from = rowAt(range.start);
+  return sliceBatch(batch, from, Math.max(from, rowAt(range.end)));
 }
 
 function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {

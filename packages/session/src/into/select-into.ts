@@ -17,6 +17,9 @@ import { WriteNumbers } from "./write-numbers.ts";
 
 type Templates = ClusterFront["metaState"]["templates"];
 
+/** Called when the targets are known, before the first write. It may give them their `range`. */
+export type OnTargets = (targets: readonly Target[], sources: ResultSources, notes: readonly string[]) => void;
+
 /** One run of a statement. */
 interface Run {
   readonly session: Session;
@@ -25,6 +28,7 @@ interface Run {
   readonly writer: TargetWriter;
   readonly query: WorkingQuery;
   readonly pacer: Pacer;
+  readonly onTargets: OnTargets | undefined;
 }
 
 /** Carries out SELECT INTO: a query that works until its rows are written as blocks. */
@@ -67,6 +71,7 @@ export class SelectInto {
     request: StatementRequest,
     now: bigint,
     numbers: WriteNumbers,
+    onTargets?: OnTargets,
   ): Promise<readonly Target[]> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
@@ -77,7 +82,7 @@ export class SelectInto {
     const watch = this.#guard.watch(session.principal, statement.select);
     try {
       return await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
-        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock) }),
+        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock), onTargets }),
       );
     } catch (error) {
       throw await writer.explain(error);
@@ -103,6 +108,7 @@ export class SelectInto {
     const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
     await this.#requireRights(session, named, request.sql);
     const existing = await fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
+    run.onTargets?.(targets, sources, query.rows.notes ?? []);
     const blocks = this.#blocksOf(targets, run);
     const isRead = await readsAny(existing, sources, run);
     if (isRead) requireFirstAttempt(request);

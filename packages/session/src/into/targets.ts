@@ -27,6 +27,8 @@ export interface Target {
   type: ResultColumn["type"];
   /** Points whose writes were answered. */
   written: number;
+  /** It gets only the rows from `start` on and before `end`. Left out: all rows. */
+  range?: { readonly start: bigint; readonly end: bigint };
 }
 
 /** Memory counted for a target: its names, and its row of the answer. */
