@@ -66,14 +66,16 @@ describe("a process whose log cannot be written", () => {
   });
 });
 
-it("keeps a limited part of the log while nobody reads it, logs how much is lost, and continues", async () => {
+const FLOOD_LINES = 20_000;
+
+/** A logger that has logged 20 MB into a pipe which nobody has read yet. */
+function floodedLogger(sync: boolean) {
   const path = join(temporary(), "fifo");
   execFileSync(MAKE_PIPE, [path]);
   const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   onTestFinished(() => closeSync(reader));
-  const logger = createLogger({ level: "info", destination: path, sync: false });
-  const count = 20_000;
-  for (let i = 0; i < count; i++) logger.info("x".repeat(1000), { i });
+  const logger = createLogger({ level: "info", destination: path, sync });
+  for (let i = 0; i < FLOOD_LINES; i++) logger.info("x".repeat(1000), { i });
   let text = "";
   const part = Buffer.alloc(1024 * 1024);
   const readSome = (): boolean => {
@@ -85,15 +87,27 @@ it("keeps a limited part of the log while nobody reads it, logs how much is lost
       return false;
     }
   };
-  const readUntil = async (done: () => boolean): Promise<void> => {
-    while (!done()) await eventually("the logger writes more", readSome);
+  const readUntil = async (done: (text: string) => boolean): Promise<string> => {
+    while (!done(text)) await eventually("the logger writes more", readSome);
+    return text;
   };
-  await readUntil(() => text.length > 7_000_000);
+  return { logger, readUntil };
+}
+
+it("keeps a limited part of the log while nobody reads it, logs how much is lost, and continues", async () => {
+  const { logger, readUntil } = floodedLogger(false);
+  await readUntil((text) => text.length > 7_000_000);
   logger.info("heard again");
-  await readUntil(() => text.endsWith('"heard again"}\n'));
+  const text = await readUntil((text) => text.endsWith('"heard again"}\n'));
   const lines = parsed(text);
   const kept = lines.slice(0, -2);
   expect(text.length).toBeLessThan(9_000_000);
   expect(kept.map(({ i }) => i)).toEqual(kept.map((_, i) => i));
-  expect(lines.at(-2)).toMatchObject({ level: "warn", lines: count - kept.length });
+  expect(lines.at(-2)).toMatchObject({ level: "warn", lines: FLOOD_LINES - kept.length });
+});
+
+it.each([false, true])("logs how much is lost although no other line follows (sync: %s)", async (sync) => {
+  const { readUntil } = floodedLogger(sync);
+  const lines = parsed(await readUntil((text) => text.endsWith('could not be written"}\n')));
+  expect(lines.at(-1)).toMatchObject({ level: "warn", lines: FLOOD_LINES - (lines.length - 1) });
 });

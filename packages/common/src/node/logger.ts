@@ -68,14 +68,14 @@ class RotatedFile {
  * wait for its log.
  */
 const MAX_WAITING_BYTES = 8 * 1024 * 1024;
+/** Bytes count as waiting until their write returns. Small writes keep that count close to what really waits. */
+const WRITE_BYTES = 256 * 1024;
 /** The pause after a failed write. */
 const RETRY_MS = 100;
 /** The pause while the reader of the destination is slow. */
 const POLL_MS = 10;
 /** How long the process waits for a slow reader when it ends or has logged a fatal line. */
 const LAST_WAIT_MS = 1000;
-
-const NOTHING = new Uint8Array();
 
 /** The destinations that still have lines when the process ends. */
 const unfinished = new Set<LogDestination>();
@@ -96,8 +96,9 @@ class LogDestination {
   readonly #onLost: (lines: number) => void;
   #lines: string[] = [];
   #linesLength = 0;
-  /** The bytes that come before `#lines`. */
-  #rest: Uint8Array = NOTHING;
+  /** The bytes that come before `#lines`, in parts of about WRITE_BYTES. */
+  readonly #parts: Uint8Array[] = [];
+  #partsLength = 0;
   #bytesUnderWay = 0;
   #retry: NodeJS.Timeout | undefined;
   #lost = 0;
@@ -106,7 +107,7 @@ class LogDestination {
 
   /**
    * `sync`: each line is written before `write` returns. `onLost` is called with the number of lost lines, before the
-   * next line that is not lost.
+   * next line that is not lost, or when all waiting lines are written.
    */
   constructor(fd: number, sync: boolean, onLost: (lines: number) => void) {
     this.#fd = withoutBlocking(fd);
@@ -120,17 +121,13 @@ class LogDestination {
   write(json: string): void {
     // JSON may contain characters that some readers take for the end of a line, and terminals for commands.
     const line = `${printable(json.slice(0, -1))}\n`;
-    const waiting = this.#linesLength + this.#rest.length + this.#bytesUnderWay;
+    const waiting = this.#linesLength + this.#partsLength + this.#bytesUnderWay;
     // After a loss, the limit is only half as high. Otherwise lines and losses would alternate.
     if (waiting + line.length > (this.#lost > 0 ? MAX_WAITING_BYTES / 2 : MAX_WAITING_BYTES)) {
       this.#lost++;
       return;
     }
-    if (this.#lost > 0) {
-      const lines = this.#lost;
-      this.#lost = 0;
-      this.#onLost(lines);
-    }
+    this.#reportLoss();
     this.#lines.push(line);
     this.#linesLength += line.length;
     unfinished.add(this);
@@ -146,15 +143,37 @@ class LogDestination {
    */
   flush(): void {
     this.#flush(this.#gaveUp ? 0 : LAST_WAIT_MS);
-    this.#gaveUp = this.#rest.length > 0;
+    this.#gaveUp = this.#parts.length > 0;
   }
 
   #flush(patienceMs: number): void {
     this.#gather();
     this.#followRename();
-    this.#rest = writeNow(this.#fd, this.#rest, patienceMs);
-    if (this.#rest.length > 0) this.#tryAfter(POLL_MS);
-    else if (this.#bytesUnderWay === 0) unfinished.delete(this);
+    for (let part = this.#take(); part !== undefined; part = this.#take()) {
+      const left = writeNow(this.#fd, part, patienceMs);
+      if (left.length === 0) continue;
+      this.#putBack(left);
+      this.#tryAfter(POLL_MS);
+      return;
+    }
+    if (this.#bytesUnderWay === 0) unfinished.delete(this);
+  }
+
+  #reportLoss(): void {
+    const lines = this.#lost;
+    this.#lost = 0;
+    if (lines > 0) this.#onLost(lines);
+  }
+
+  #take(): Uint8Array | undefined {
+    const part = this.#parts.shift();
+    this.#partsLength -= part?.length ?? 0;
+    return part;
+  }
+
+  #putBack(part: Uint8Array): void {
+    this.#parts.unshift(part);
+    this.#partsLength += part.length;
   }
 
   /** Switches to a new file if the old one was renamed. */
@@ -164,26 +183,31 @@ class LogDestination {
 
   #gather(): void {
     const lines = Buffer.from(this.#lines.join(""));
-    this.#rest = this.#rest.length === 0 ? lines : Buffer.concat([this.#rest, lines]);
+    for (let start = 0, end = 0; start < lines.length; start = end) {
+      // A part ends with a line, because the file may be rotated between two parts.
+      end = lines.indexOf("\n", start + WRITE_BYTES) + 1 || lines.length;
+      this.#parts.push(lines.subarray(start, end));
+    }
+    this.#partsLength += lines.length;
     this.#lines = [];
     this.#linesLength = 0;
   }
 
   #begin(): void {
     if (this.#bytesUnderWay > 0) return;
-    if (this.#rest.length === 0) this.#gather();
-    const part = this.#rest;
-    if (part.length === 0) {
+    if (this.#parts.length === 0) this.#gather();
+    const part = this.#take();
+    if (part === undefined) {
       unfinished.delete(this);
+      this.#reportLoss();
       return;
     }
     this.#followRename();
-    this.#rest = NOTHING;
     this.#bytesUnderWay = part.length;
     write(this.#fd, part, (error, written) => {
       this.#bytesUnderWay = 0;
       const left = part.subarray(error === null ? written : 0);
-      this.#rest = this.#rest.length === 0 ? left : Buffer.concat([left, this.#rest]);
+      if (left.length > 0) this.#putBack(left);
       if (error !== null) {
         this.#tryAfter(error.code === "EAGAIN" ? POLL_MS : RETRY_MS);
         return;
