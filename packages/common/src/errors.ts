@@ -134,6 +134,11 @@ export const ERRORS = {
   TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),
   TEMPLATE_IN_USE: wrongData(2032, 326, "The template is set or used; the message says where. See docs/templates.md."),
   TEMPLATE_CONFLICT: wrongData(2033, 327, "A template or a series of that name is in the way; the message names it."),
+  SOURCE_CONFLICT: wrongData(
+    2040,
+    700,
+    "A change from another cluster conflicts with rows or properties in this one. The receiving node resolves it and informs the sender.",
+  ),
   TEMPLATE_LIMIT: wrongData(2034, 303, "There are too many templates or paths with one, or they are too large."),
 
   NOT_LEADER: spec(3001, 702, "This replica does not lead the group; the error names the leader if known.", {

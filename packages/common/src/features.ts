@@ -88,6 +88,8 @@ export const FEATURES = {
   templates: 3,
   /** The progress of a continuous query says how many points its runs have written. */
   continuousOutput: 4,
+  /** Log entries record for sync which rows a deletion hit and which properties changed. Imports merge properties. */
+  syncedChanges: 4,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

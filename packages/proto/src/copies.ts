@@ -151,6 +151,16 @@ export interface CopyNote {
   /** How many more there were. */
   readonly moreRefused?: number;
   readonly ahead?: AheadNote;
+  /** Series with a property that both clusters have set differently. */
+  readonly conflicts?: CopyNotices;
+  /** Series in which a deletion has left rows at the other cluster. */
+  readonly heldBack?: CopyNotices;
+}
+
+/** How often something has happened since the copy began, and the latest case. */
+export interface CopyNotices {
+  readonly count: number;
+  readonly latest: CopyRefusal;
 }
 
 /** What a copy notes that sends the newest rows ahead. */

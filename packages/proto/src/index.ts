@@ -18,4 +18,4 @@ export const CLIENT_PROTOCOL = { min: 1, max: 1 } as const;
 export const SYNC_SERVICE = "ringtide.v1.Sync";
 
 /** The versions of the protocol between clusters that this version of Ringtide speaks. */
-export const SYNC_PROTOCOL = { min: 1, max: 1 } as const;
+export const SYNC_PROTOCOL = { min: 1, max: 2 } as const;

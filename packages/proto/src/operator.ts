@@ -1,4 +1,4 @@
-import type { CopyRefusal, CopySettings } from "./copies.ts";
+import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
 
@@ -279,6 +279,10 @@ export interface CopyReport {
   readonly missesDeletions: boolean;
   /** Series of which the copy did not take something. */
   readonly refused: { readonly count: number; readonly newest: readonly CopyRefusal[] };
+  /** Series with a property that both clusters have set differently. Missing: none. */
+  readonly conflicts?: CopyNotices;
+  /** Series in which a deletion has left rows at the other cluster. Missing: none. */
+  readonly heldBack?: CopyNotices;
   /** Groups of which nothing is known, because their leader does not answer. */
   readonly silentGroups: readonly string[];
 }

@@ -14,7 +14,8 @@ export interface SenderSettings {
   readonly targetPath: string;
   /** Only what lies below these paths is sent. Empty: everything. */
   readonly storageGroups: readonly string[];
-  readonly sendsDeletions: boolean;
+  /** As `sync_deletes`. `true`: a deletion takes only rows that were visible here. `all`: its whole time range. */
+  readonly sendsDeletions: boolean | "all";
   /** 0: no limit. */
   readonly maxBytesPerSecond: number;
   /** Chunks end at this size at the latest. Left out: the link alone decides. */

@@ -76,7 +76,7 @@ it("refuses clusters that cannot send here, and says why", async () => {
   const { clusterUuid } = await greet(connection);
   const below = { passesOn: [{ clusterUuid, path: "root.centre" }] };
   const refused = [
-    [{ protocolMin: 2, protocolMax: 3 }, "UNSUPPORTED", "protocol 2 to 3"],
+    [{ protocolMin: 3, protocolMax: 4 }, "UNSUPPORTED", "protocol 3 to 4"],
     [{ precision: "ns" }, "CONFIG_MISMATCH", "timestamp_precision is ns in cluster edge"],
     [{ clusterUuid }, "CONFIG_CONFLICT", "to itself"],
     [{ ...below, storageGroups: ["root.a", "root.centre.x"] }, "CONFIG_CONFLICT", "root.centre.x"],

@@ -19,6 +19,11 @@ function readPaths(given: string): readonly string[] | undefined {
   return paths.every(isPath) ? paths : undefined;
 }
 
+function readDeletes(given: string): boolean | "all" | undefined {
+  const lower = given.toLowerCase();
+  return lower === "all" ? lower : lower === "true" ? true : lower === "false" ? false : undefined;
+}
+
 /** How a program that runs by itself calls a cluster. */
 export const CALLER_KEYS = {
   password_file: text("", "a file, or nothing", anyText, {
@@ -67,8 +72,8 @@ export const SYNC_CLIENT_KEYS = {
   target_path: text("root", "a path", isPath, {
     help: "Below this path the rows arrive: with root.f7, root.a.b becomes root.f7.a.b. With a path for each sender, none overwrites the rows of another.",
   }),
-  sync_deletes: boolean(true, {
-    help: "Sends what users delete here. Points that are deleted because their time to live is over always stay there.",
+  sync_deletes: special("true", "boolean", "true, false or all", readDeletes, {
+    help: "true: a deletion removes from the other cluster only the rows that were visible here. all: it removes everything in its time range there, including older rows. false: deletions are not sent. Expiry by TTL is never sent.",
   }),
   max_bytes_per_second: integer(0, ANY_SIZE, { help: "Leaves the rest of the link to others. 0: no limit." }),
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {

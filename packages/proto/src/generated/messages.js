@@ -3181,6 +3181,7 @@ export const ringtide = $root.ringtide = (() => {
             SyncSums.prototype.last = "";
             SyncSums.prototype.sum = "";
             SyncSums.prototype.largest = "";
+            SyncSums.prototype.firstTime = "";
 
             SyncSums.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -3203,6 +3204,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(50).string(message.sum);
                 if (message.largest != null && $Object.hasOwnProperty.call(message, "largest") && message.largest !== "")
                     writer.uint32(58).string(message.largest);
+                if (message.firstTime != null && $Object.hasOwnProperty.call(message, "firstTime") && message.firstTime !== "")
+                    writer.uint32(66).string(message.firstTime);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -3297,6 +3300,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.largest = value;
                             else
                                 delete message.largest;
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.firstTime = value;
+                            else
+                                delete message.firstTime;
                             continue;
                         }
                     }
@@ -6692,6 +6704,7 @@ export const ringtide = $root.ringtide = (() => {
             SyncRange.prototype.feed = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             SyncRange.prototype.targetPath = "";
             SyncRange.prototype.splits = $util.emptyArray;
+            SyncRange.prototype.protocol = 0;
 
             SyncRange.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -6715,6 +6728,8 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.splits != null && message.splits.length)
                     for (let i = 0; i < message.splits.length; ++i)
                         $root.ringtide.v1.SyncSplit.encode(message.splits[i], writer.uint32(58).fork(), _depth + 1).ldelim();
+                if (message.protocol != null && $Object.hasOwnProperty.call(message, "protocol") && message.protocol !== 0)
+                    writer.uint32(64).uint32(message.protocol);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -6802,6 +6817,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.splits && message.splits.length))
                                 message.splits = [];
                             message.splits.push($root.ringtide.v1.SyncSplit.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.protocol = value;
+                            else
+                                delete message.protocol;
                             continue;
                         }
                     }
@@ -7133,6 +7157,101 @@ export const ringtide = $root.ringtide = (() => {
             return SyncRefused;
         })();
 
+        v1.SyncNotices = (function() {
+
+            const SyncNotices = function (properties) {
+                this.series = [];
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            SyncNotices.prototype.count = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            SyncNotices.prototype.series = $util.emptyArray;
+
+            SyncNotices.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.count != null && $Object.hasOwnProperty.call(message, "count") && (typeof message.count === "object" ? message.count.low || message.count.high : message.count !== 0))
+                    writer.uint32(8).uint64(message.count);
+                if (message.series != null && message.series.length)
+                    for (let i = 0; i < message.series.length; ++i)
+                        $root.ringtide.v1.SyncRefused.encode(message.series[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            SyncNotices.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.SyncNotices();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.count = value;
+                            else
+                                delete message.count;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.series && message.series.length))
+                                message.series = [];
+                            message.series.push($root.ringtide.v1.SyncRefused.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return SyncNotices;
+        })();
+
         v1.SyncAnswer = (function() {
 
             const SyncAnswer = function (properties) {
@@ -7147,6 +7266,8 @@ export const ringtide = $root.ringtide = (() => {
             SyncAnswer.prototype.error = null;
             SyncAnswer.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             SyncAnswer.prototype.refused = $util.emptyArray;
+            SyncAnswer.prototype.conflicts = null;
+            SyncAnswer.prototype.heldBack = null;
             SyncAnswer.prototype.windowBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             SyncAnswer.encode = function (message, writer, _depth) {
@@ -7167,6 +7288,10 @@ export const ringtide = $root.ringtide = (() => {
                         $root.ringtide.v1.SyncRefused.encode(message.refused[i], writer.uint32(34).fork(), _depth + 1).ldelim();
                 if (message.windowBytes != null && $Object.hasOwnProperty.call(message, "windowBytes") && (typeof message.windowBytes === "object" ? message.windowBytes.low || message.windowBytes.high : message.windowBytes !== 0))
                     writer.uint32(40).uint64(message.windowBytes);
+                if (message.conflicts != null && $Object.hasOwnProperty.call(message, "conflicts"))
+                    $root.ringtide.v1.SyncNotices.encode(message.conflicts, writer.uint32(58).fork(), _depth + 1).ldelim();
+                if (message.heldBack != null && $Object.hasOwnProperty.call(message, "heldBack"))
+                    $root.ringtide.v1.SyncNotices.encode(message.heldBack, writer.uint32(66).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -7230,6 +7355,18 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.refused && message.refused.length))
                                 message.refused = [];
                             message.refused.push($root.ringtide.v1.SyncRefused.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 2)
+                                break;
+                            message.conflicts = $root.ringtide.v1.SyncNotices.decode(reader, reader.size(), $undefined, _depth + 1, message.conflicts);
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            message.heldBack = $root.ringtide.v1.SyncNotices.decode(reader, reader.size(), $undefined, _depth + 1, message.heldBack);
                             continue;
                         }
                     case 5: {

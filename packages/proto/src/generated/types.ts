@@ -280,6 +280,8 @@ export interface SyncSums {
   readonly sum: string;
   /** Size of the number that is farthest from 0: says how exact `sum` is. Empty without a sum. */
   readonly largest: string;
+  /** Time of the first point, in ticks. Empty from release 0.3.0. */
+  readonly firstTime: string;
 }
 export const SyncSums: MessageType<SyncSums> = messageType("SyncSums", ringtide.v1["SyncSums"] as never);
 
@@ -547,6 +549,7 @@ export interface SyncGreeting {
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
 
 export interface SyncWelcome {
+  /** From 2 on, chunks may have guarded deletions, and series with their changes. */
   readonly protocol: number;
   readonly clusterUuid: string;
   readonly clusterName: string;
@@ -589,6 +592,8 @@ export interface SyncRange {
   readonly targetPath: string;
   /** All of this group until its files were linked, and of those from which it has split off. What was read from one of them before the split is refused once this range has begun. */
   readonly splits: readonly SyncSplit[];
+  /** The newest protocol that the sender speaks. 0: release 0.3.0, which does not limit its deletions to the rows that it had. */
+  readonly protocol: number;
 }
 export const SyncRange: MessageType<SyncRange> = messageType("SyncRange", ringtide.v1["SyncRange"] as never);
 
@@ -619,6 +624,14 @@ export interface SyncRefused {
 }
 export const SyncRefused: MessageType<SyncRefused> = messageType("SyncRefused", ringtide.v1["SyncRefused"] as never);
 
+/** Series in which this cluster has not simply followed the sender. */
+export interface SyncNotices {
+  readonly count: number;
+  /** The first 100 of them. */
+  readonly series: readonly SyncRefused[];
+}
+export const SyncNotices: MessageType<SyncNotices> = messageType("SyncNotices", ringtide.v1["SyncNotices"] as never);
+
 export interface SyncAnswer {
   readonly sequence: number;
   /** Absent: all groups have it on the disks of a majority. */
@@ -626,6 +639,10 @@ export interface SyncAnswer {
   /** Rows that were new here. */
   readonly affected: number;
   readonly refused: readonly SyncRefused[];
+  /** Series with a property that both clusters have set differently. */
+  readonly conflicts: SyncNotices | null;
+  /** Series that keep rows in the time range of a deletion, because the sender did not have those rows. */
+  readonly heldBack: SyncNotices | null;
   /** As in the welcome, from now on. It gets smaller when many clusters send at once. */
   readonly windowBytes: number;
 }
