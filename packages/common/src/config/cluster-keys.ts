@@ -129,7 +129,7 @@ export const CLUSTER_KEYS = {
   ),
   enable_auto_create_schema: boolean(true, { help: "Inserts create missing storage groups and series." }),
   consistency_level: choice("mid", ["strong", "mid", "weak"], {
-    help: "Consistency of reads, if the session does not set it. strong: reads all committed data from a leader that has confirmed that it leads, or fails. mid: tries strong, then reads local data. weak: reads local data.",
+    help: "Consistency of reads, if the session does not set it. strong: reads all committed data from a leader that has confirmed that it leads, or fails. mid: the same while a majority of the group can confirm a leader; otherwise reads the newest replica that answers, and says so. weak: reads local data.",
   }),
   raft_log_buffer_size: integer(
     16777216,

@@ -1053,6 +1053,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteHeader.prototype.operation = "";
             ExecuteHeader.prototype.notes = $util.emptyArray;
             ExecuteHeader.prototype.lastNames = null;
+            ExecuteHeader.prototype.fallback = null;
 
             ExecuteHeader.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1075,6 +1076,8 @@ export const ringtide = $root.ringtide = (() => {
                         writer.uint32(42).string(message.notes[i]);
                 if (message.lastNames != null && $Object.hasOwnProperty.call(message, "lastNames"))
                     $root.ringtide.v1.LastNames.encode(message.lastNames, writer.uint32(50).fork(), _depth + 1).ldelim();
+                if (message.fallback != null && $Object.hasOwnProperty.call(message, "fallback"))
+                    $root.ringtide.v1.Fallback.encode(message.fallback, writer.uint32(58).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1157,6 +1160,12 @@ export const ringtide = $root.ringtide = (() => {
                             message.lastNames = $root.ringtide.v1.LastNames.decode(reader, reader.size(), $undefined, _depth + 1, message.lastNames);
                             continue;
                         }
+                    case 7: {
+                            if (wireType !== 2)
+                                break;
+                            message.fallback = $root.ringtide.v1.Fallback.decode(reader, reader.size(), $undefined, _depth + 1, message.fallback);
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -1175,6 +1184,100 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             return ExecuteHeader;
+        })();
+
+        v1.Fallback = (function() {
+
+            const Fallback = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            Fallback.prototype.groups = 0;
+            Fallback.prototype.applied = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+            Fallback.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.groups != null && $Object.hasOwnProperty.call(message, "groups") && message.groups !== 0)
+                    writer.uint32(8).uint32(message.groups);
+                if (message.applied != null && $Object.hasOwnProperty.call(message, "applied") && (typeof message.applied === "object" ? message.applied.low || message.applied.high : message.applied !== 0))
+                    writer.uint32(16).uint64(message.applied);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            Fallback.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.Fallback();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.groups = value;
+                            else
+                                delete message.groups;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.applied = value;
+                            else
+                                delete message.applied;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return Fallback;
         })();
 
         v1.LastNames = (function() {

@@ -106,8 +106,19 @@ export interface ExecuteHeader {
   readonly notes: readonly string[];
   /** If it is set, one batch follows that has only points: a block without times, with the times as INT64, the values as DOUBLE, and, if there is a NaN among these, a TEXT with the values of those rows. A BOOLEAN is 0 or 1, a DATE 20261231. */
   readonly lastNames: LastNames | null;
+  /** Set in each answer with rows. Nodes up to 0.3.0 leave it out. */
+  readonly fallback: Fallback | null;
 }
 export const ExecuteHeader: MessageType<ExecuteHeader> = messageType("ExecuteHeader", ringtide.v1["ExecuteHeader"] as never);
+
+/** How far a read at `mid` fell back to replicas that no leader confirmed. Of two nodes' answers to one statement, the one with fewer groups is newer; with equal groups, the one with the greater `applied`. */
+export interface Fallback {
+  /** The groups that fell back. 0: none. */
+  readonly groups: number;
+  /** The sum of the log indexes that their replicas had applied. */
+  readonly applied: number;
+}
+export const Fallback: MessageType<Fallback> = messageType("Fallback", ringtide.v1["Fallback"] as never);
 
 /** The series of an answer to SELECT LAST, a row for each. */
 export interface LastNames {
