@@ -1,3 +1,4 @@
+import { counted } from "./amounts.ts";
 import { isPrefixPath } from "./names.ts";
 
 /**
@@ -45,4 +46,43 @@ export function ttlsFor(ttls: readonly Ttl[], top: string): readonly Ttl[] {
   return ttls.filter(
     ({ path, ttlMs }) => ttlMs !== FOREVER_MS && (nearest.includes(path) || isPrefixPath(top, ttlTopOf(path))),
   );
+}
+
+/** A TTL has a fixed length, so a month is 30 days and a year 365. */
+const MS_PER_UNIT = { y: 31_536e6, mo: 2592e6, w: 6048e5, d: 864e5, h: 36e5, m: 6e4, s: 1000, ms: 1 } as const;
+const DURATION_PART = /(\d+)(mo|ms|[ywdhms])/g;
+
+/** Completes the sentence "a TTL is …". */
+export const TTL_FORMS = "a duration such as 7d or 1h30m, a whole number of milliseconds from 1 on, or INF";
+
+/** The milliseconds of a TTL in one of `TTL_FORMS`. Undefined for any other text. */
+export function parseTtl(text: string): number | undefined {
+  const lower = text.toLowerCase();
+  if (lower === "inf") return FOREVER_MS;
+  const duration = /^\+?\d+$/.test(lower) ? `${lower.replace("+", "")}ms` : lower;
+  if (!/^(?:\d+(?:mo|ms|[ywdhms]))+$/.test(duration)) return undefined;
+  let ms = 0;
+  for (const [, count, unit] of duration.matchAll(DURATION_PART))
+    ms += Number(count) * MS_PER_UNIT[unit as keyof typeof MS_PER_UNIT];
+  // IoTDB clients say "forever" with the largest 64-bit number.
+  return ms >= 1 && ms <= 2 ** 63 ? Math.min(ms, FOREVER_MS) : undefined;
+}
+
+/** A TTL as SET TTL accepts it, without rounding: `7d`, `1h30m`, `7ms`, `INF`. */
+export function ttlText(ttlMs: number): string {
+  if (ttlMs === FOREVER_MS) return "INF";
+  let text = "";
+  let leftMs = ttlMs;
+  for (const unit of ["d", "h", "m", "s", "ms"] as const) {
+    const restMs = leftMs % MS_PER_UNIT[unit];
+    if (restMs < leftMs) text += `${(leftMs - restMs) / MS_PER_UNIT[unit]}${unit}`;
+    leftMs = restMs;
+  }
+  return text;
+}
+
+/** What every statement and tool says after it has written rows that are older than their TTL. */
+export function expiredRowsText(rows: number): string {
+  const [were, them] = rows === 1 ? ["was", "it"] : ["were", "them"];
+  return `${counted(rows, "row")} ${were} already expired when written, so queries do not return ${them}`;
 }

@@ -12,7 +12,7 @@ const HIDDEN = "'***'";
 
 /** Beginnings of statements that have no password. */
 const WITHOUT_PASSWORD =
-  /^(?:SELECT|INSERT|DELETE|DROP|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|(?:CREATE|SET) (?:STORAGE|DATABASE|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
+  /^(?:SELECT|INSERT|DELETE|DROP|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|ALTER (?:STORAGE|DATABASE)|(?:CREATE|SET) (?:STORAGE|DATABASE|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
 
 /**
  * The statement with `'***'` in place of its password and of all behind it, for logs and lists of statements. Statements

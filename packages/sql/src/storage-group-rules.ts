@@ -1,11 +1,13 @@
-import { FOREVER_MS } from "@ringtide/common";
+import { parseTtl, TTL_FORMS } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
-import type { Statement } from "./ast.ts";
+import type { Place, Statement } from "./ast.ts";
 import { ContinuousRules } from "./continuous-rules.ts";
-import { exactPathOf, type Operand, placeOf } from "./operand.ts";
-import { Comma, Equal, Fault, K, quote, RootPath, Word } from "./tokens.ts";
+import { exactPathOf, placeOf } from "./operand.ts";
+import { Comma, DurationText, Equal, Fault, K, Minus, quote, RootPath, Word } from "./tokens.ts";
 
 type Change = { readonly ttlMs?: number; readonly settings?: Readonly<Record<string, number>> };
+/** A number, a duration or INF, as it was written. */
+type Amount = { readonly text: string; readonly place: Place };
 type TtlTarget = Pick<Extract<Statement, { kind: "setTtl" }>, "path" | "reach">;
 
 const SETTINGS = [
@@ -17,6 +19,7 @@ const SETTINGS = [
   "DATA_REGION_GROUP_NUM",
 ];
 const MAX_INT32 = 2 ** 31 - 1;
+const UNIT_WORD = /^(?:ms|mo|[ywdhms]|(?:millisecond|second|sec|minute|min|hour|day|week|month|year)s?)$/i;
 
 /** Rules of the statements that create and change storage groups, and set times to live. */
 export class StorageGroupRules extends ContinuousRules {
@@ -69,7 +72,7 @@ export class StorageGroupRules extends ContinuousRules {
     (values: Map<string, number>) => {
       const key = this.CONSUME(Word);
       this.CONSUME(Equal);
-      const value = this.SUBRULE(this.number);
+      const value = this.SUBRULE(this.amount);
       this.ACTION(() => values.set(key.image.toUpperCase(), settingOf(key, value)));
     },
   );
@@ -79,25 +82,25 @@ export class StorageGroupRules extends ContinuousRules {
     this.CONSUME(K.TTL);
     this.CONSUME(K.TO);
     const target = this.SUBRULE(this.ttlPath);
-    return { kind: "setTtl", ...target, ttlMs: this.SUBRULE(this.milliseconds) };
+    const amount = this.SUBRULE(this.amount);
+    return this.ACTION((): Statement => ({ kind: "setTtl", ...target, ttlMs: ttlMsOf(amount) }));
   });
 
-  private readonly milliseconds: ParserMethod<[], number> = this.RULE("milliseconds", () =>
-    this.OR([
+  private readonly amount: ParserMethod<[], Amount> = this.RULE("amount", () => {
+    const amount: Amount = this.OR([
+      { ALT: () => this.SUBRULE(this.number) as Amount },
       {
         ALT: () => {
-          const operand = this.SUBRULE(this.number);
-          return this.ACTION(() => ttlMsOf(operand));
+          const minus = this.OPTION(() => this.CONSUME(Minus));
+          const { text, place } = amountOf(this.CONSUME(DurationText));
+          return { text: minus === undefined ? text : `-${text}`, place };
         },
       },
-      {
-        ALT: () => {
-          this.CONSUME(K.INF);
-          return FOREVER_MS;
-        },
-      },
-    ]),
-  );
+      { ALT: () => amountOf(this.CONSUME(K.INF)) },
+    ]);
+    this.ACTION(() => refuseSeparateUnit(this.LA(1)));
+    return amount;
+  });
 
   protected readonly unsetTtl: ParserMethod<[], Statement> = this.RULE("unsetTtl", (): Statement => {
     this.CONSUME(K.UNSET);
@@ -118,14 +121,25 @@ export class StorageGroupRules extends ContinuousRules {
   });
 }
 
-/** IoTDB's programs say "for ever" with the largest number of 64 bits. */
-function ttlMsOf(operand: Operand): number {
-  const ms = operand.kind === "integer" ? Number(operand.text) : Number.NaN;
-  if (ms >= 1 && ms <= 2 ** 63) return Math.min(ms, FOREVER_MS);
-  throw new Fault("SQL_SEMANTIC", operand.place, "a time to live is a whole number of milliseconds from 1 on");
+function amountOf(token: IToken): Amount {
+  return { text: token.image, place: placeOf(token) };
 }
 
-function settingOf(key: IToken, value: Operand): number {
+/** `7 days` would otherwise be an error that only says "expected the end of the statement". */
+function refuseSeparateUnit(next: IToken): void {
+  if (!UNIT_WORD.test(next.image)) return;
+  const message =
+    "a duration is a whole number and its unit without a space, such as 7d: the units are y, mo, w, d, h, m, s and ms";
+  throw new Fault("SQL_SYNTAX", placeOf(next), message);
+}
+
+function ttlMsOf({ text, place }: Amount): number {
+  const ttlMs = parseTtl(text);
+  if (ttlMs === undefined) throw new Fault("SQL_SEMANTIC", place, `a TTL is ${TTL_FORMS}`);
+  return ttlMs;
+}
+
+function settingOf(key: IToken, value: Amount): number {
   const name = key.image.toUpperCase();
   if (name === "TTL") return ttlMsOf(value);
   if (!SETTINGS.includes(name)) {
@@ -133,7 +147,7 @@ function settingOf(key: IToken, value: Operand): number {
     throw new Fault("SQL_SEMANTIC", placeOf(key), message, SETTINGS);
   }
   const most = name === "TIME_PARTITION_INTERVAL" ? Number.MAX_SAFE_INTEGER : MAX_INT32;
-  const number = value.kind === "integer" ? Number(value.text) : Number.NaN;
+  const number = /^\+?\d+$/.test(value.text) ? Number(value.text) : Number.NaN;
   if (number >= 1 && number <= most) return number;
   throw new Fault("SQL_SEMANTIC", value.place, `${name} takes a whole number from 1 to ${most}`);
 }
