@@ -31,7 +31,7 @@ interface ExpiryTaskParts {
    * What has expired, by the meta state that a majority has, because deleted points do not come back. Rejects when that
    * cannot be known now.
    */
-  readonly expired: () => Promise<readonly Expired[]>;
+  readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
   readonly write: (payload: Uint8Array) => Promise<unknown>;
 }
 
@@ -82,8 +82,8 @@ export class ExpiryTask {
   }
 
   async #round(): Promise<void> {
-    const { storage, expired, write, agreed } = this.#parts;
-    for (const { devices, to } of await this.#find(await expired())) {
+    const { storage, expired, write, agreed, hasRoom } = this.#parts;
+    for (const { devices, to } of await this.#find(await expired(hasRoom()))) {
       const lacked = this.#lackedBefore({ devices, to });
       for (let at = 0; at < devices.length; at += DEVICES_A_COMMAND) {
         const some = devices.slice(at, at + DEVICES_A_COMMAND);

@@ -13,22 +13,28 @@ const MAX_OF_OTHER_PATHS = 1000;
 export class Ttls {
   readonly #byPath = new Map<string, number>();
   readonly #storageGroups: ReadonlySet<string>;
+  #list: readonly Ttl[] | undefined;
 
   constructor(storageGroups: ReadonlySet<string>) {
     this.#storageGroups = storageGroups;
   }
 
-  /** Sorted by path. */
+  /** Sorted by path. Every write asks for it, so it stays the same array until something changes. */
   get list(): readonly Ttl[] {
-    return Array.from(this.#byPath, ([path, ttlMs]) => ({ path, ttlMs })).sort((a, b) => (a.path < b.path ? -1 : 1));
+    this.#list ??= Array.from(this.#byPath, ([path, ttlMs]) => ({ path, ttlMs })).sort((a, b) =>
+      a.path < b.path ? -1 : 1,
+    );
+    return this.#list;
   }
 
   add(path: string, ttlMs: number): void {
+    this.#list = undefined;
     this.#byPath.set(path, ttlMs);
   }
 
   /** Takes the place of all that was set for this very path. Returns how many there were. */
   replace(path: string, ttlMs: number | undefined): number {
+    this.#list = undefined;
     const removed = [path, `${path}.**`, `${path}!`].filter((one) => this.#byPath.delete(one)).length;
     if (ttlMs !== undefined) this.#byPath.set(path, ttlMs);
     return removed;
@@ -45,6 +51,7 @@ export class Ttls {
         code: "SQL_SEMANTIC",
         message: `${MAX_OF_OTHER_PATHS} paths besides storage groups have a time to live: set one for a path above several`,
       };
+    this.#list = undefined;
     let removed = this.#byPath.delete(marked) ? 1 : 0;
     if (reach === "all") removed += this.replace(path, undefined);
     else if (reach === "below" && ttlMs === undefined && this.#byPath.delete(path)) removed++;
@@ -60,10 +67,12 @@ export class Ttls {
 
   /** Forgets those at and below a storage group. */
   forget(storageGroup: string): void {
+    this.#list = undefined;
     for (const path of this.#byPath.keys()) if (isPrefixPath(storageGroup, ttlTopOf(path))) this.#byPath.delete(path);
   }
 
   restore(ttls: readonly Ttl[]): void {
+    this.#list = undefined;
     this.#byPath.clear();
     for (const { path, ttlMs } of ttls) this.#byPath.set(path, ttlMs);
   }

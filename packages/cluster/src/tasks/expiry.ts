@@ -5,6 +5,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
+import { RecentTtls } from "./recent-ttls.ts";
 
 /** The smallest bound. One tick is left before it, so that "before the bound" is a valid range. */
 const MIN_FLOOR = MIN_TIME + 1n;
@@ -29,30 +30,48 @@ interface ExpiryParts {
 /** What has expired, by the time that a majority of the members agrees on. */
 export class Expiry {
   readonly #parts: ExpiryParts;
+  readonly #recent: RecentTtls;
 
   constructor(parts: ExpiryParts) {
     this.#parts = parts;
+    this.#recent = new RecentTtls(parts.metaState.ttls, parts.options.expiryIntervalMs);
+  }
+
+  tick(): void {
+    const { metaState, options } = this.#parts;
+    this.#recent.observe(metaState.ttls, options.ports.clock.monotonicMs());
+  }
+
+  /** The TTL of storage groups that this node creates. */
+  get defaultTtlMs(): number | undefined {
+    return this.#parts.options.defaultTtlMs;
+  }
+
+  /** The time by which reads leave out expired points. Undefined while it is unknown. */
+  get nowMs(): number | undefined {
+    const { options, time, metaState } = this.#parts;
+    // Nodes of the first release use their own clocks and do not send what these show.
+    return knows(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
   }
 
   /** Expired points, which reads leave out. */
   hidden(): Expired[] {
-    const { options, time, metaState } = this.#parts;
-    // Nodes of the first release use their own clocks and do not send what these show.
-    const nowMs = knows(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
-    return nowMs === undefined ? [] : this.#at(nowMs);
+    const { nowMs } = this;
+    return nowMs === undefined ? [] : this.#at(nowMs, this.#parts.metaState.ttls);
   }
 
   /**
    * Expired points that may be deleted for good. They are deleted `expiryIntervalMs` later than reads leave them out,
-   * and only while all clocks agree. The times to live come from the meta state that a majority has, because an
-   * outdated one could delete points that should stay.
+   * and only while all clocks agree. A new or shorter TTL waits as long, unless disk space is short. The times to live
+   * come from the meta state that a majority has, because an outdated one could delete points that should stay.
    */
-  async deletable(): Promise<readonly Expired[]> {
-    const { options, time, coordinator } = this.#parts;
+  async deletable(hasRoom: boolean): Promise<readonly Expired[]> {
+    const { options, time, coordinator, metaState } = this.#parts;
     await coordinator.confirmMeta();
     const nowMs = time.isSure ? time.agreedMs : undefined;
     if (nowMs === undefined || (await this.#isFirstDay(nowMs))) return [];
-    return this.#at(nowMs - options.expiryIntervalMs);
+    this.tick();
+    return this.#at(nowMs - options.expiryIntervalMs, hasRoom ? this.#recent.longest : metaState.ttls);
   }
 
   /** Old rows of a backup expire at once. Whoever has restored them gets a day to notice it. */
@@ -65,8 +84,8 @@ export class Expiry {
     return true;
   }
 
-  #at(wallMs: number): Expired[] {
-    const { options, metaState } = this.#parts;
-    return expiredAt(ticksOf(wallMs, options.precision), metaState.ttls, options.precision);
+  #at(wallMs: number, ttls: readonly Ttl[]): Expired[] {
+    const { precision } = this.#parts.options;
+    return expiredAt(ticksOf(wallMs, precision), ttls, precision);
   }
 }

@@ -1,0 +1,49 @@
+import { FOREVER_MS, type Ttl, ttlFinder, ttlTopOf } from "@ringtide/common";
+
+/** Lists that are replaced within the same eighth of the period are merged, which bounds their number. */
+const STEPS = 8;
+
+/**
+ * The TTLs that were in force during the last `periodMs`. Points are deleted only if they are expired by all of them, so
+ * an operator who has set a TTL too short can still undo it.
+ */
+export class RecentTtls {
+  readonly #periodMs: number;
+  /** Replaced lists, by the time at which they stop counting. */
+  readonly #replaced = new Map<number, readonly Ttl[]>();
+  #current: readonly Ttl[];
+
+  constructor(ttls: readonly Ttl[], periodMs: number) {
+    this.#current = ttls;
+    this.#periodMs = periodMs;
+  }
+
+  observe(ttls: readonly Ttl[], nowMs: number): void {
+    for (const untilMs of this.#replaced.keys()) if (untilMs <= nowMs) this.#replaced.delete(untilMs);
+    if (ttls === this.#current) return;
+    const stepMs = this.#periodMs / STEPS;
+    const untilMs = (Math.ceil(nowMs / stepMs) + STEPS) * stepMs;
+    const sameStep = this.#replaced.get(untilMs);
+    this.#replaced.set(untilMs, sameStep === undefined ? this.#current : longestOf(sameStep, this.#current));
+    this.#current = ttls;
+  }
+
+  /** Gives each device the longest TTL that it had in the period. */
+  get longest(): readonly Ttl[] {
+    return this.#replaced.values().reduce(longestOf, this.#current);
+  }
+}
+
+function longestOf(one: readonly Ttl[], other: readonly Ttl[]): readonly Ttl[] {
+  const finders = [ttlFinder(one), ttlFinder(other)];
+  const longestMs = (device: string) => Math.max(...finders.map((ttlMsOf) => ttlMsOf(device) ?? FOREVER_MS));
+  const tops = new Set([...one, ...other].map(({ path }) => ttlTopOf(path)));
+  return [...tops].flatMap((top) => {
+    const [own, below] = [longestMs(top), longestMs(`${top}.*`)];
+    if (own === below) return [{ path: top, ttlMs: own }];
+    return [
+      { path: `${top}!`, ttlMs: own },
+      { path: `${top}.**`, ttlMs: below },
+    ];
+  });
+}
