@@ -1,3 +1,4 @@
+import type { ExpiredRows } from "@ringtide/cluster";
 import { type ErrorCode, hasCode, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 
@@ -99,18 +100,30 @@ export function withoutRefused(
 /** A write of which a part was refused. */
 class PartlyRefused extends RingtideError {
   readonly refused: readonly RefusedSeries[];
+  /** Of the part that was written. */
+  readonly expired: ExpiredRows | undefined;
 
-  constructor(refused: readonly RefusedSeries[], code: ErrorCode, message: string) {
+  constructor(refused: readonly RefusedSeries[], code: ErrorCode, message: string, expired: ExpiredRows | undefined) {
     super(code, message);
+    this.expired = expired;
     this.refused = refused;
   }
 }
 
 /** The error for a write of which a part was refused. `code` is that of the first refusal. */
-export function partlyRefused(refused: readonly RefusedSeries[], code: ErrorCode = "TYPE_MISMATCH"): RingtideError {
+export function partlyRefused(
+  refused: readonly RefusedSeries[],
+  code: ErrorCode = "TYPE_MISMATCH",
+  expired?: ExpiredRows,
+): RingtideError {
   const names = new Set(refused.map(({ path }) => splitSeries(path).measurement));
   const message = `failed to insert measurements [${[...names].join(", ")}] caused by ${refused[0]?.message}`;
-  return new PartlyRefused(refused, code, message);
+  return new PartlyRefused(refused, code, message, expired);
+}
+
+/** The expired rows among those that a partly refused write has written. */
+export function expiredIn(error: unknown): ExpiredRows | undefined {
+  return error instanceof PartlyRefused ? error.expired : undefined;
 }
 
 /** The series that refused their values. Undefined for other errors. */

@@ -36,7 +36,7 @@ export class Writes {
       (part, request) => this.#cluster.data.write({ kind: "rows", rows: part, numbers, ...how }, request),
       () => session.nextRequest(),
     );
-    if (refused.length > 0) throw partlyRefused(refused, error?.code);
+    if (refused.length > 0) throw partlyRefused(refused, error?.code, result?.expired);
     return result ?? { affected: 0, redirect: undefined };
   }
 

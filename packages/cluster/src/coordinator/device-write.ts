@@ -40,9 +40,20 @@ export type PatternDeletion = ByAlias &
     | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint }
   );
 
+/** Rows that were already older than their TTL when they were written. The other fields describe the first of them. */
+export interface ExpiredRows {
+  readonly rows: number;
+  readonly device: string;
+  readonly ttlMs: number;
+  /** Rows of the device before this time were expired. */
+  readonly before: bigint;
+}
+
 /** What a write has done. */
 export interface Written {
   readonly affected: number;
+  /** Absent when no row was expired. `affected` includes these rows. */
+  readonly expired?: ExpiredRows | undefined;
   /** The node that would take the next write for these devices without a detour. Undefined: this node, or nobody knows. */
   readonly redirect: NodeId | undefined;
 }

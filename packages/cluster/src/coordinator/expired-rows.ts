@@ -1,0 +1,133 @@
+import {
+  type Clock,
+  type Counter,
+  FOREVER_MS,
+  type Logger,
+  type Metrics,
+  TICKS_PER_MS,
+  type Ttl,
+  ticksOf,
+  ttlFinder,
+  ttlText,
+} from "@ringtide/common";
+import type { DeviceBlock } from "@ringtide/engine";
+import { type BlockView, lowerBound, openBlock } from "@ringtide/tsfile";
+import type { ClusterOptions } from "../base/options.ts";
+import type { MetaState } from "../meta/state.ts";
+import type { DeviceWrite, ExpiredRows, Written } from "./device-write.ts";
+
+export interface ExpiredRowCounterParts {
+  readonly options: Pick<ClusterOptions, "defaultTtlMs" | "precision">;
+  readonly metaState: Pick<MetaState, "ttls">;
+  /** The time by which reads hide rows. Undefined: they hide none. */
+  readonly expiry: { readonly nowMs: number | undefined };
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** What is derived from one list of TTLs, so that a write does not walk through the list. */
+interface TtlIndex {
+  readonly ttls: readonly Ttl[];
+  readonly ttlMsOf: (device: string) => number | undefined;
+  readonly shortestMs: number;
+}
+
+type TimedRow = { readonly device: string; readonly time: bigint | undefined };
+
+const LOG_INTERVAL_MS = 60_000;
+
+/**
+ * Counts the rows of a write that are already older than their TTL. Such rows are stored like any other, but no query
+ * returns them. Every write passes here, so the answer, the metric and the log cover all ways of writing.
+ */
+export class ExpiredRowCounter {
+  readonly #parts: ExpiredRowCounterParts;
+  readonly #total: Counter;
+  #index: TtlIndex | undefined;
+  #unloggedRows = 0;
+  #nextLogMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ExpiredRowCounterParts) {
+    this.#parts = parts;
+    this.#total = parts.metrics.counter({
+      name: "ringtide_expired_on_write_rows_total",
+      help: "Rows written through this node that were already older than their TTL, so that no query returns them",
+    });
+    this.#total.add(0);
+  }
+
+  /**
+   * Adds `expired` to the result of a write. It counts afterwards, because only then the blocks are known to be valid,
+   * and a storage group that the write has created has its `default_ttl`.
+   */
+  count(what: DeviceWrite, writing: Promise<Written>): Promise<Written> {
+    const { metaState, options } = this.#parts;
+    if (metaState.ttls.length === 0 && options.defaultTtlMs === undefined) return writing;
+    return writing.then((written) => {
+      const found = written.affected === 0 ? undefined : this.#find(what);
+      if (found === undefined) return written;
+      // Of a repeated import, only the new part is written.
+      const expired = { ...found, rows: Math.min(found.rows, written.affected) };
+      this.#report(expired);
+      return { ...written, expired };
+    });
+  }
+
+  #find(what: DeviceWrite): ExpiredRows | undefined {
+    const { expiry, options } = this.#parts;
+    const { nowMs } = expiry;
+    const { ttlMsOf, shortestMs } = this.#currentIndex();
+    if (nowMs === undefined || shortestMs === FOREVER_MS) return undefined;
+    const now = ticksOf(nowMs, options.precision);
+    const cutoffOf = (ttlMs: number) => now - BigInt(ttlMs) * TICKS_PER_MS[options.precision];
+    // Most rows are newer than the shortest TTL, and need no lookup of their device.
+    const latestCutoff = cutoffOf(shortestMs);
+    let first: Omit<ExpiredRows, "rows"> | undefined;
+    let rows = 0;
+    for (const part of partsOf(what)) {
+      const block = "block" in part ? openBlock(part.block) : undefined;
+      const oldest = "block" in part ? block && block.base + BigInt(block.firstTime) : part.time;
+      const ttlMs = oldest !== undefined && oldest < latestCutoff ? ttlMsOf(part.device) : undefined;
+      if (oldest === undefined || ttlMs === undefined) continue;
+      const before = cutoffOf(ttlMs);
+      if (oldest >= before) continue;
+      rows += block === undefined ? 1 : rowsBefore(block, before);
+      first ??= { device: part.device, ttlMs, before };
+    }
+    return first && { ...first, rows };
+  }
+
+  #currentIndex(): TtlIndex {
+    const { ttls } = this.#parts.metaState;
+    if (this.#index?.ttls !== ttls) {
+      const shortestMs = ttls.reduce((shortest, { ttlMs }) => Math.min(shortest, ttlMs), FOREVER_MS);
+      this.#index = { ttls, ttlMsOf: ttlFinder(ttls), shortestMs };
+    }
+    return this.#index;
+  }
+
+  /** Some writers never show an answer to anybody, so the log says it too. */
+  #report({ rows, device, ttlMs }: ExpiredRows): void {
+    const { clock, logger } = this.#parts;
+    this.#total.add(rows);
+    this.#unloggedRows += rows;
+    if (clock.monotonicMs() < this.#nextLogMs) return;
+    const fields = { rows: this.#unloggedRows, device, ttl: ttlText(ttlMs) };
+    logger.warn("rows were already expired when written; queries do not return them", fields);
+    this.#unloggedRows = 0;
+    this.#nextLogMs = clock.monotonicMs() + LOG_INTERVAL_MS;
+  }
+}
+
+function partsOf(what: DeviceWrite): readonly (DeviceBlock | TimedRow)[] {
+  if (what.kind === "blocks") return what.blocks;
+  if (what.kind === "plain" || what.kind === "rows") return what.rows;
+  return what.kind === "import" ? what.items.filter((item) => item.kind === "rows") : [];
+}
+
+/** Decodes the times only of a block that has rows on both sides of `time`. */
+function rowsBefore(block: BlockView, time: bigint): number {
+  if (block.base + BigInt(block.lastTime) < time) return block.rows;
+  return lowerBound(block.times().offsets, Number(time - block.base));
+}
