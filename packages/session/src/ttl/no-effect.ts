@@ -1,0 +1,70 @@
+import { asRingtideError, nearestTtlPath } from "@ringtide/common";
+import { firstFound, pathsFound, type SearchOptions } from "../templates/search.ts";
+import type { TtlChange, TtlScope } from "./scope.ts";
+
+/** Why a TTL that has been set applies to no device. */
+export interface NoEffect {
+  readonly note: string;
+  /** True when the path is a series, which no TTL ever applies to. */
+  readonly isSeries?: true;
+}
+
+/** The search looks at no more devices, and takes no longer: the TTL is set already, and its answer must not wait. */
+const MAX_DEVICES = 1000;
+const SEARCH_TIMEOUT_MS = 2000;
+
+/** Undefined when the TTL applies to some device, or may do so. Never rejects. */
+export async function findNoEffect(
+  change: TtlChange,
+  scope: TtlScope,
+  options: SearchOptions,
+): Promise<NoEffect | undefined> {
+  const { metaState } = options.cluster;
+  const ttlPaths = new Set(metaState.ttls.map(({ path }) => path));
+  const changed = new Set(scope.paths);
+  const applies = (device: string) => changed.has(nearestTtlPath(ttlPaths, device) ?? "");
+  if (scope.groupsBelow.length > 0 && !scope.groupsBelow.some((group) => applies(group) || applies(`${group}.*`)))
+    return { note: `this TTL has no effect now: every storage group below ${change.path} has a TTL of its own` };
+  // An existing storage group is not misspelt, and is often given its TTL while it is still empty.
+  const namesGroups =
+    scope.groupsBelow.length > 0 || change.path === "root" || metaState.storageGroups.includes(change.path);
+  if (!change.mayRead || (namesGroups && scope.nearer.length === 0)) return undefined;
+  try {
+    return await searchDevices(change, applies, { ...options, queryTimeoutMs: SEARCH_TIMEOUT_MS });
+  } catch (error) {
+    return {
+      note: `the TTL is set, but whether it applies to any device is unknown: ${asRingtideError(error).message}`,
+    };
+  }
+}
+
+async function searchDevices(
+  { path, reach }: TtlChange,
+  applies: (device: string) => boolean,
+  options: SearchOptions,
+): Promise<NoEffect | undefined> {
+  const below = { path: { text: path, place: { offset: 0, length: 0 } }, offset: 0 };
+  const devices: string[] = [];
+  for await (const found of pathsFound(options, { kind: "showDevices", ...below, limit: MAX_DEVICES })) {
+    if (found.some(applies)) return undefined;
+    devices.push(...found);
+  }
+  const now = "this TTL has no effect now";
+  if (devices.length === 0) {
+    if ((await firstFound(options, { kind: "showTimeseries", ...below, limit: 1 })) === undefined)
+      return {
+        note: `${now}: there is no device at or below ${path}. It will apply to devices that are created there`,
+      };
+    const advice = "Set it for the device, or keep the series under a device of its own";
+    const note = `this TTL has no effect: ${path} is a series, and a TTL applies to whole devices. ${advice}`;
+    return { note, isSeries: true };
+  }
+  if (reach === "device")
+    return { note: `${now}: ${path} is not a device. For the devices below it, write ${path}.**` };
+  if (reach === "below" && devices.every((device) => device === path))
+    return {
+      note: `${now}: ${path}.** means the devices below ${path}, and there are none. For that device, omit .**`,
+    };
+  if (devices.length === MAX_DEVICES) return undefined;
+  return { note: `${now}: every device below ${path} has a TTL further down, which takes precedence` };
+}

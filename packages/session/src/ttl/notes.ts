@@ -1,0 +1,78 @@
+import { FOREVER_MS, nearestTtlPath, TICKS_PER_MS, type Ttl, ttlText, ttlTopOf } from "@ringtide/common";
+import { formatTimestamp } from "@ringtide/sql";
+import type { SearchOptions } from "../templates/search.ts";
+import { listed, type TtlChange, type TtlScope } from "./scope.ts";
+
+/* What the answer to a change of a TTL says about the rows that expire from now on. */
+
+/** The notes on a TTL that has been set. */
+export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, options: SearchOptions): string[] {
+  const rows = `rows of ${listed(scope.paths.map(shown))}`;
+  const effect = ttlMs === FOREVER_MS ? "do not expire" : expiry(ttlMs, change.zone, options);
+  return [
+    `${rows} ${effect}`,
+    // Whoever means seconds or days writes numbers such as 7, 3600 or 86400.
+    ...(ttlMs !== FOREVER_MS && ttlMs % 1000 !== 0
+      ? ["a TTL without a unit is in milliseconds; for other units write 7d, 12h or 3600s. UNSET TTL undoes it"]
+      : []),
+    ...notesOnNearer(scope),
+    ...notesOnLaterGroups(change, scope, options),
+  ];
+}
+
+/** The notes on UNSET TTL. `earlier` is the list before the statement. */
+export function notesOnUnset(
+  { path, zone }: TtlChange,
+  earlier: readonly Ttl[],
+  scope: TtlScope,
+  options: SearchOptions,
+): string[] {
+  const byPath = new Map(options.cluster.metaState.ttls.map((ttl) => [ttl.path, ttl.ttlMs]));
+  const hasRemoved = earlier.some((ttl) => !byPath.has(ttl.path));
+  const notes = hasRemoved ? [] : [`${path} had no TTL of its own, so nothing has changed`];
+  const inheritedBy = (one: string) => {
+    const above = nearestTtlPath(byPath, one.endsWith("!") ? ttlTopOf(one) : `${ttlTopOf(one)}.*`);
+    return above === undefined || byPath.get(above) === FOREVER_MS ? undefined : above;
+  };
+  for (const [above, paths] of Map.groupBy(scope.paths, inheritedBy)) {
+    const rows = `rows of ${listed(paths.map(shown))}`;
+    const ttlMs = byPath.get(above ?? "");
+    if (ttlMs === undefined) notes.push(`${rows} do not expire`);
+    else
+      notes.push(`by the TTL of ${above}, ${rows} still ${expiry(ttlMs, zone, options)}. SET TTL with INF keeps them`);
+  }
+  return [...notes, ...notesOnNearer(scope)];
+}
+
+function expiry(ttlMs: number, zone: string, { cluster, precision }: SearchOptions): string {
+  const before = cluster.time.nowTicks() - BigInt(ttlMs) * TICKS_PER_MS[precision];
+  const effect =
+    before < 0n
+      ? "that reaches back before 1970, so it hides no later row"
+      : `those before ${formatTimestamp(before, precision, zone)} are hidden now and will be deleted`;
+  return `expire after ${ttlText(ttlMs)}: ${effect}`;
+}
+
+function notesOnNearer({ nearer }: TtlScope): string[] {
+  if (nearer.length === 0) return [];
+  const paths = nearer.map(({ path, ttlMs }) => `${shown(path)} (${ttlText(ttlMs)})`);
+  return [`these paths keep their own TTL: ${listed(paths)}`];
+}
+
+/** A TTL above the storage groups may not reach those that are created later. */
+function notesOnLaterGroups(
+  { path, reach }: TtlChange,
+  { groupsBelow }: TtlScope,
+  { cluster }: SearchOptions,
+): string[] {
+  if (groupsBelow.length === 0 && path !== "root") return [];
+  const { defaultTtlMs } = cluster.expiry;
+  const later = "storage groups that are created later";
+  if (defaultTtlMs !== undefined) return [`${later} get default_ttl (${ttlText(defaultTtlMs)}), not this TTL`];
+  if (reach === "below") return [];
+  return [`${later} do not get this TTL${reach === "storage groups" ? "" : `; a TTL on ${path}.** covers them`}`];
+}
+
+function shown(path: string): string {
+  return path.replace(/!$/, "");
+}

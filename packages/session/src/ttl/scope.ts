@@ -1,0 +1,48 @@
+import type { ClusterFront } from "@ringtide/cluster";
+import { findPrefix, isPrefixPath, type Ttl, ttlTopOf } from "@ringtide/common";
+import type { StatementOf } from "../access/needs.ts";
+
+/** SET TTL, UNSET TTL, or the TTL of CREATE DATABASE and ALTER DATABASE, with what its answer depends on. */
+export interface TtlChange extends Omit<StatementOf<"setTtl">, "kind"> {
+  readonly zone: string;
+  /** False for a user who may not learn which devices and series exist below the path. */
+  readonly mayRead: boolean;
+}
+
+/** What a change of a TTL applies to. */
+export interface TtlScope {
+  /** The paths whose TTL it changes, written as in `Ttl`. */
+  readonly paths: readonly string[];
+  /** TTLs further down, which take precedence for their devices. */
+  readonly nearer: readonly Ttl[];
+  /** The storage groups strictly below the path of the statement. */
+  readonly groupsBelow: readonly string[];
+}
+
+const MAX_LISTED = 5;
+
+/** Follows the rules by which the meta group applies the change; see `cluster/src/meta/storage-groups.ts`. */
+export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: ClusterFront["metaState"]): TtlScope {
+  const groupsBelow = storageGroups.filter((group) => group !== path && isPrefixPath(path, group));
+  const own = storageGroups.includes(path)
+    ? path
+    : reach === "below"
+      ? `${path}.**`
+      : reach === "device"
+        ? `${path}!`
+        : path;
+  const paths = reach !== "below" && groupsBelow.length > 0 ? groupsBelow : [own];
+  const changed = new Set(paths);
+  const isNearer = (other: string) => {
+    const top = ttlTopOf(other);
+    const covers = (prefix: string) => changed.has(prefix) || (prefix !== top && changed.has(`${prefix}.**`));
+    return !changed.has(other) && findPrefix(top, covers) !== undefined;
+  };
+  return { paths, groupsBelow, nearer: ttls.filter((ttl) => isNearer(ttl.path)) };
+}
+
+/** The first few items, and how many more there are. */
+export function listed(items: readonly string[]): string {
+  const more = items.length - MAX_LISTED;
+  return `${items.slice(0, MAX_LISTED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}
