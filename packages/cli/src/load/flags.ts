@@ -29,7 +29,7 @@ export function parseFlags(argv: readonly string[]) {
   return yargs(words)
     .scriptName("load-tsfile.sh")
     .usage(USAGE)
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "host of a node" })
+    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" })
     .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)

@@ -1,5 +1,5 @@
 import { asRingtideError, checkPassword, printableMessage, RingtideError, VERSION } from "@ringtide/common";
-import { askSecret, hasTerminal, readPasswordFile, readTls, TLS_FLAGS } from "@ringtide/common/node";
+import { askSecret, hasTerminal, nodesToAsk, readPasswordFile, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import yargs from "yargs";
 import { setRootPassword } from "./set-root-password.ts";
 
@@ -12,7 +12,7 @@ function parse(argv: readonly string[]) {
       "$0 [--data DIR] [-h HOST] [-p PORT]\n\nGives the user root a new password. Needs no old one: who may read the data directory of a running node owns the cluster.",
     )
     .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a node that runs" })
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "host of that node" })
+    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
     .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
     .option("password-file", {
       type: "string",
@@ -53,9 +53,14 @@ async function newPassword(file: string | undefined): Promise<string> {
 
 async function run(argv: readonly string[]): Promise<void> {
   const args = await parse(argv).parseAsync();
-  const { host, port, data } = args;
+  const [node, ...others] = nodesToAsk({ host: args.host, port: args.port });
+  if (node === undefined || others.length > 0)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      "--host takes one node here: the one that runs on the directory of --data",
+    );
   const tls = readTls(args);
-  await setRootPassword({ host, port, tls }, data, await newPassword(args.passwordFile));
+  await setRootPassword({ ...node, tls }, args.data, await newPassword(args.passwordFile));
   process.stdout.write("root has a new password\n");
 }
 

@@ -21,7 +21,7 @@ export function parserOf(flags: readonly string[]) {
     .usage(
       "$0 [-h HOST] [-p PORT] [-e SQL] [--format table|csv|json|parquet]\n\nThe SQL shell. Without -e it reads statements from the terminal, or from standard input, and stops at the first that fails.",
     )
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "host of a node" })
+    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" })
     .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)

@@ -1,6 +1,13 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, type Precision, printable, printableMessage, RingtideError } from "@ringtide/common";
-import { explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
+import {
+  addressText,
+  asRingtideError,
+  type Precision,
+  printable,
+  printableMessage,
+  RingtideError,
+} from "@ringtide/common";
+import { explainRefusal, nodesToAsk, readCredentials, readTls } from "@ringtide/common/node";
 import { EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { writeWhole } from "../whole-file.ts";
@@ -103,7 +110,8 @@ async function run(argv: readonly string[]): Promise<void> {
   const credentials = await readCredentials(args);
   const tls = readTls(args);
   const session = await openSession(args, credentials, tls);
-  const nodes = [`${args.host}:${args.port}`, ...session.cluster.nodes.map(({ address }) => address)];
+  const asked = nodesToAsk(args).map(addressText);
+  const nodes = [...new Set([...asked, ...session.cluster.nodes.map(({ address }) => address)])];
   let hasFormulas = false;
   const options: ShellOptions = {
     style: {
@@ -130,9 +138,7 @@ async function run(argv: readonly string[]): Promise<void> {
   try {
     if (isInteractive) {
       const { clusterName } = session.cluster;
-      await out(
-        `Ringtide at ${args.host}:${args.port}, cluster ${printable(clusterName)}. Type help; to leave, exit;\n`,
-      );
+      await out(`Ringtide at ${asked.join(", ")}, cluster ${printable(clusterName)}. Type help; to leave, exit;\n`);
       await runInteractive(session, options, args.pager);
     } else {
       const input = { statements, encoding, goOn: args.continue };
