@@ -212,6 +212,8 @@ export interface AnswerStyle {
   readonly ordersByFrom: boolean;
   /** ALIGN BY DEVICE: ORDER BY TIME puts the rows of all devices in one order, not those of each device. */
   readonly mixesDevices: boolean;
+  /** With ORDER BY TIME DESC, GROUP BY COUNT and VARIATION start at the last row, and so give other windows. */
+  readonly cutsBackwards: boolean;
   /**
    * Whether FILL takes values from outside of the result, too. `within a distance`: with GROUP BY, only if the statement
    * says how far away they may be.
@@ -257,6 +259,7 @@ export const OWN_ANSWERS: AnswerStyle = {
   ordersLevelsByName: false,
   ordersByFrom: false,
   mixesDevices: false,
+  cutsBackwards: false,
   fillsFromOutside: "always",
   fillsOtherTypes: false,
   lastHasEnd: false,

@@ -32,6 +32,7 @@ export const IOTDB_ANSWERS: AnswerStyle = {
   namesAsTyped: true,
   countsMeasurementsTogether: true,
   fillsOtherTypes: true,
+  cutsBackwards: true,
 };
 
 export const IOTDB_LISTS: ListStyle = {
