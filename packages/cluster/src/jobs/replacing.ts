@@ -24,6 +24,7 @@ export interface ReplacingParts {
   readonly clock: Clock;
   /** Has this node compare its replicas with the others within seconds. */
   readonly compareSoon: () => void;
+  readonly doubts: { readonly calledGood: (group: GroupNumber) => Promise<void> };
   /** The state digests of replicas. */
   readonly reports: {
     readonly own: (groups: Iterable<GroupNumber>) => ReportedStates;
@@ -130,6 +131,7 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
     if (group === META_GROUP || work.job.groups?.includes(group) === false) continue;
     const patience = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
     while (!(await isSettled(work, parts, replica, patience))) await sleep(parts.clock, COMPARE_MS, work.signal);
+    if (work.job.from !== undefined) await parts.doubts.calledGood(group);
     if (!parts.snapshots.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }

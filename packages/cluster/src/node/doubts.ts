@@ -112,6 +112,15 @@ export class Doubts {
     this.#given.set(group, index);
   }
 
+  /**
+   * An operator has declared the state that this replica has now as good, so its copies count as a majority again. Waiting for
+   * all voters to agree could last forever: one that is far behind needs a snapshot first, and gets none during a doubt.
+   */
+  calledGood(group: GroupNumber): Promise<void> {
+    this.#given.delete(group);
+    return this.save();
+  }
+
   /** All voters have the same state at this log index. So it does not matter who had copied whom before. */
   allAgreed(group: GroupNumber, index: number): void {
     if (index >= (this.#given.get(group) ?? 0)) this.#given.delete(group);

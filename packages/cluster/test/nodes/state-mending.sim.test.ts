@@ -210,6 +210,32 @@ it("goes on giving its files to programs after a snapshot for the only other rep
   expect(await nodes.during(node(1).cluster.snapshots.confirmState(GROUP, 10_000))).toBe(true);
 });
 
+it("gives snapshots again after the node was called good, though it once gave one that nobody could compare", async () => {
+  const { nodes, node, write, close, spoil, states, leaveBehind } = await startThree(SHORT_LOGS);
+  await leaveBehind();
+  await nodes.pass(5000);
+  await spoil();
+  // Node 2 becomes a copy of node 1, which is right. So the two do not outvote node 3.
+  nodes.kill(3);
+  await nodes.during(nodes.start(2));
+  await nodes.until("node 2 has the state of node 1", () => states() === 1);
+  await nodes.during(nodes.start(3));
+  await nodes.pass(70_000);
+  await leaveBehind();
+  for (let checkpoint = 0; checkpoint < 20; checkpoint++) {
+    await write();
+    await close();
+  }
+  await nodes.pass(70_000);
+  await nodes.during(node(1).cluster.jobs.begin({ kind: "partial", nodes: [1, 3], from: 1 }));
+  await nodes.until("node 3 has the state of node 1", () => states() === 1, 120_000);
+  await nodes.pass(70_000);
+
+  await nodes.during(nodes.start(2));
+  await nodes.until("node 2 has caught up", () => states() === 1, 120_000);
+  expect(await nodes.during(node(1).cluster.snapshots.confirmState(GROUP, 5000))).toBe(true);
+});
+
 describe("a wrong replica, and one that got its state while nobody could compare it", () => {
   /** Node 3 is wrong, node 2 is its copy, and node 1 is back. */
   async function copied() {
