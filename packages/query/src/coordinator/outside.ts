@@ -113,7 +113,9 @@ class OutsideSearch {
   async find(side: Side, wanted: readonly boolean[]): Promise<readonly (Point | undefined)[]> {
     const found = wanted.map((): Point | undefined => undefined);
     let open = new Set(wanted.flatMap((isWanted, at) => (isWanted ? [at] : [])));
-    let range = intersectRanges(this.#windows.rangeOf(side, this.#farthest(side, open)), this.#source.range);
+    // A window that begins before the times of WHERE may still have points in them.
+    const reachable = this.#windows.around(this.#source.range);
+    let range = intersectRanges(this.#windows.rangeOf(side, this.#farthest(side, open)), reachable);
     for (let atOnce = 1; open.size > 0 && !isEmptyRange(range); atOnce = Math.min(16 * atOnce, MOST_AT_ONCE)) {
       const times = await this.#timesToTry(range, side, open);
       open = new Set([...open].filter((at) => times[at] !== undefined));
@@ -151,7 +153,8 @@ class OutsideSearch {
    */
   async #timesToTry(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
     const isComputed = [...open].some((at) => this.#filled.columns[at]?.aggregate === undefined);
-    const reached = isComputed ? intersectRanges(this.#windows.reachedFrom(side, range), this.#source.range) : range;
+    const reached = intersectRanges(isComputed ? this.#windows.reachedFrom(side, range) : range, this.#source.range);
+    if (isEmptyRange(reached)) return [];
     const times = await this.#nearestTimes(reached, side, open);
     return times.map((time) => (time === undefined ? undefined : later(range.from, earlier(time, range.to))));
   }

@@ -1,7 +1,7 @@
 import type { TimeRange } from "@ringtide/engine";
 import type { Side } from "../operators/fill-rows.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
-import { earlier, later } from "../ranges.ts";
+import { earlier, isEmptyRange, later } from "../ranges.ts";
 import type { WindowSteps } from "../window-spec.ts";
 
 export interface OuterWindow {
@@ -47,6 +47,13 @@ export class OuterWindows {
     return side === "before"
       ? { from: range.from, to: earlier(range.to + 2n * length, this.#end) }
       : { from: later(range.from - 2n * length, reach.from), to: range.to };
+  }
+
+  /** `range`, and on both sides the times at which a window that reaches into it may begin or end. */
+  around(range: TimeRange): TimeRange {
+    if (isEmptyRange(range) || this.#steps.first(1n) > this.#steps.last(0n)) return range;
+    const length = this.#steps.last(0n) - this.#steps.first(0n) + 1n;
+    return { from: range.from - 2n * length, to: range.to + 2n * length };
   }
 
   /**
