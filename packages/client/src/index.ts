@@ -46,7 +46,7 @@ export {
 export type { TlsOptions } from "./client-net.ts";
 export { type ConnectOptions, connect } from "./connect.ts";
 export { ErrorCode, isRingtideError } from "./errors.ts";
-export type { Insertable } from "./inserts.ts";
+export type { Insertable, Inserted } from "./inserts.ts";
 export { RawTablet, rawTabletFromArrays } from "./raw-tablet.ts";
 export { beginRemoval, type Removal } from "./removal.ts";
 export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, ResultValue, Row } from "./result.ts";

@@ -24,6 +24,14 @@ import { Window } from "./window.ts";
 /** Rows of one device: a tablet, or the input of `tabletFromArrays`. */
 export type Insertable = Tablet | RawTablet | TabletInput;
 
+/** The answer to an insert. */
+export interface Inserted {
+  /** Rows written. */
+  readonly affected: number;
+  /** How many of them were already older than their TTL, so that queries do not return them. Absent when none was. */
+  readonly expired?: number;
+}
+
 const MAX_HINTS = 100_000;
 
 interface Content {
@@ -59,11 +67,7 @@ export class Inserts {
     this.#window = new Window(cluster.insertWindowRequests, cluster.insertWindowBytes);
   }
 
-  async insert(
-    given: readonly Insertable[],
-    policy: RetryPolicy,
-    aligned: boolean,
-  ): Promise<{ readonly affected: number }> {
+  async insert(given: readonly Insertable[], policy: RetryPolicy, aligned: boolean): Promise<Inserted> {
     const { precision, maxWriteBytes, takesPlainRows } = this.#cluster;
     const tablets = given.map((rows) => encoded(rows, precisionOf(precision)));
     const device = tablets[0]?.device;
@@ -89,16 +93,16 @@ export class Inserts {
     }
   }
 
-  async #attempt(link: NodeLink, insertion: Insertion, retry: boolean): Promise<{ readonly affected: number }> {
+  async #attempt(link: NodeLink, insertion: Insertion, retry: boolean): Promise<Inserted> {
     const { tablets, sequence, sizeBytes, device, signal, aligned } = insertion;
     const { acknowledged } = this.#sequences;
     const plainRows = link.takesPlainRows ? insertion.plainRows : undefined;
     const { blocks, raw } = contentOf(plainRows === undefined ? tablets : []);
     const request = { session: this.#session, sequence, acknowledged, retry, blocks, raw, plainRows, aligned };
-    const { redirect, error, affected } = await link.insertStream().send(sequence, request, sizeBytes, signal);
+    const { redirect, error, affected, expired } = await link.insertStream().send(sequence, request, sizeBytes, signal);
     if (redirect !== null && redirect.address !== link.address) this.#hints.set(device, redirect.address);
     if (error !== null) throw errorFromWire(error);
-    return { affected };
+    return expired > 0 ? { affected, expired } : { affected };
   }
 }
 

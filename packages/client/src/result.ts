@@ -102,6 +102,14 @@ export class Result implements AsyncIterable<Row> {
     return this.#reader.done?.affected ?? 0;
   }
 
+  /**
+   * The number of written rows that were already older than their TTL, so that queries do not return them. For SELECT
+   * INTO it is known once the result was read to its end.
+   */
+  get expired(): number {
+    return this.#reader.done?.expired ?? 0;
+  }
+
   /** Which replica answered a read ("leader", "local", ...). Empty until the result was read to its end. */
   get served(): string {
     return this.#reader.done?.served ?? "";

@@ -1,7 +1,7 @@
 import { assert, type Clock, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
-import { type Insertable, Inserts } from "./inserts.ts";
+import { type Insertable, type Inserted, Inserts } from "./inserts.ts";
 import { KeptLastNames } from "./last-names.ts";
 import { type LinkSettings, type NodeLink, NodePool, openFirst, withRetries } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
@@ -185,10 +185,7 @@ export class Session {
    * Tablets of one data group take effect together or not at all. When some groups have written their tablets and
    * others have not, the error is OUTCOME_UNKNOWN.
    */
-  async insert(
-    tablets: Insertable | readonly Insertable[],
-    options: InsertOptions = {},
-  ): Promise<{ readonly affected: number }> {
+  async insert(tablets: Insertable | readonly Insertable[], options: InsertOptions = {}): Promise<Inserted> {
     const policy = this.#policy(options.signal);
     assert(this.#inserts !== undefined, "a session is open before it is used");
     return await this.#inserts.insert(Array.isArray(tablets) ? tablets : [tablets], policy, options.aligned === true);

@@ -42,6 +42,7 @@ export interface ClusterFront {
     "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive"
   >;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
+  readonly expiry: { readonly defaultTtlMs: number | undefined };
   readonly queries: NodeQueries;
   readonly self: NodeId;
   readonly record: FormationRecord;

@@ -26,7 +26,7 @@ export { definitionsOf, type Template, type TemplateSeries } from "./base/templa
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
-export type { Written } from "./coordinator/device-write.ts";
+export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
 export type { Consistency, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, QueriesQuestion } from "./coordinator/node-queries.ts";
 export type { RestorePlan } from "./formation/restored.ts";

@@ -1,4 +1,4 @@
-import type { Consistency, Served } from "@ringtide/cluster";
+import type { Consistency, ExpiredRows, Served } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import type { QueryResult, ResultSet } from "@ringtide/query";
 
@@ -38,12 +38,15 @@ export type StatementResult =
       readonly served: () => Served | "";
       /** Only for TRACING SELECT. */
       readonly told?: Told;
+      /** Only for SELECT INTO; see `Written`. */
+      readonly expired?: ExpiredRows | undefined;
     }
   | {
       readonly kind: "done";
       readonly affected: number;
       /** See `Written`. */
       readonly redirect: NodeId | undefined;
+      readonly expired?: ExpiredRows | undefined;
       /** Remarks for people. */
       readonly notes?: readonly string[];
     };

@@ -1,4 +1,4 @@
-import { ROOT_USER, type Written } from "@ringtide/cluster";
+import { type ExpiredRows, ROOT_USER, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 import { parseInTurns, type Statement } from "@ringtide/sql";
@@ -11,6 +11,7 @@ import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
+import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
 import { OpenSessions } from "./open-sessions.ts";
@@ -71,7 +72,7 @@ export class SessionService {
       into,
       continuous: new ContinuousQueries(options, { guard: this.#guard, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
-      storageGroups: new StorageGroupStatements(options.cluster, options.clock),
+      storageGroups: new StorageGroupStatements(options),
       templates: new TemplateChanges(options),
       access: new AccessStatements(options),
       defaultConsistency: () => options.defaultConsistency,
@@ -201,6 +202,11 @@ export class SessionService {
     const bytes =
       what.kind === "plain" ? plainBytes(what.rows) : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
     return rights.require(principal, missing, "an insert").then(() => this.#guard.limited(session, bytes, write));
+  }
+
+  /** The note on rows that were already expired, for answers that have no field for their number. */
+  expiredNote({ zone }: Session, expired: ExpiredRows): string {
+    return expiredNote(expired, this.#options.precision, zone);
   }
 
   /** Takes a part of what another cluster sends. A repeat has no effect. */

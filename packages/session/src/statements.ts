@@ -7,6 +7,7 @@ import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
 import { notesOn } from "./access/view.ts";
 import type { ContinuousQueries } from "./continuous/continuous-queries.ts";
+import { expiredNote } from "./expired-rows.ts";
 import { type Extension, showExtensions } from "./extensions.ts";
 import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
@@ -86,10 +87,13 @@ function change<Asked extends Statement>(
     if (!inAnyMode) requireWritable(cluster.metaState);
     const bytes = statement.kind === "insert" ? request.sql.length : 0;
     return guard.limited(session, bytes, () =>
-      guard.audited(session, statement, request.sql, async () => ({
-        ...({ kind: "done", affected: 0, redirect: undefined } as const),
-        ...(await act(statement, execution)),
-      })),
+      guard.audited(session, statement, request.sql, async () => {
+        const changed = await act(statement, execution);
+        const notes = changed.expired && {
+          notes: [expiredNote(changed.expired, cluster.record.precision, session.zone)],
+        };
+        return { kind: "done", affected: 0, redirect: undefined, ...notes, ...changed } as const;
+      }),
     );
   };
 }
@@ -145,6 +149,23 @@ const create = numbered<StatementOf<"createTimeseries" | "createAlignedTimeserie
     return createSeries(cluster, request, series, isAligned);
   },
 );
+
+function changeTtl(
+  { path, reach, ttlMs }: Omit<StatementOf<"setTtl">, "kind">,
+  { session, guard, storageGroups }: Execution,
+  run: () => Promise<number>,
+): Promise<Changed> {
+  const mayRead = guard.rights.missing(session.principal.name, [{ privilege: "READ_TIMESERIES", path }]) === undefined;
+  return storageGroups.explained({ path, reach, ttlMs, zone: session.zone, mayRead }, run);
+}
+
+async function changeGroup(
+  { path, ttlMs }: StatementOf<"createStorageGroup" | "alterStorageGroup">,
+  execution: Execution,
+  run: () => Promise<number>,
+): Promise<Changed> {
+  return ttlMs === undefined ? { affected: await run() } : changeTtl({ path, reach: "all", ttlMs }, execution, run);
+}
 
 /** Which function carries out which kind of statement. */
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
@@ -209,15 +230,15 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   deleteData: numbered((statement, request, execution) =>
     execution.writes.deleteData(request, deletionOf(statement, execution), execution.now, execution.session.dialect),
   ),
-  createStorageGroup: numbered(async (statement, request, { storageGroups }) => ({
-    affected: await storageGroups.create(request, statement),
-  })),
-  alterStorageGroup: numbered(async (statement, request, { storageGroups }) => ({
-    affected: await storageGroups.alter(request, statement),
-  })),
-  setTtl: numbered(async (statement, request, { storageGroups }) => ({
-    affected: await storageGroups.setTtl(request, statement),
-  })),
+  createStorageGroup: numbered((statement, request, execution) =>
+    changeGroup(statement, execution, () => execution.storageGroups.create(request, statement)),
+  ),
+  alterStorageGroup: numbered((statement, request, execution) =>
+    changeGroup(statement, execution, () => execution.storageGroups.alter(request, statement)),
+  ),
+  setTtl: numbered((statement, request, execution) =>
+    changeTtl(statement, execution, () => execution.storageGroups.setTtl(request, statement)),
+  ),
   deleteStorageGroup: numbered(async ({ paths }, request, { session, storageGroups }) => ({
     affected: await storageGroups.delete(request, paths, session.dialect),
   })),

@@ -1,6 +1,5 @@
 import { type ClusterFront, requireFeature } from "@ringtide/cluster";
 import {
-  type Clock,
   FOREVER_MS,
   knows,
   PathPattern,
@@ -8,6 +7,7 @@ import {
   RingtideError,
   sleep,
   splitPath,
+  type Ttl,
   ttlFinder,
   ttlTopOf,
 } from "@ringtide/common";
@@ -18,6 +18,10 @@ import type { StatementOf } from "./access/needs.ts";
 import type { View } from "./access/view.ts";
 import type { Dialect } from "./dialects/dialect.ts";
 import { showRows } from "./show-rows.ts";
+import type { SearchOptions } from "./templates/search.ts";
+import { findNoEffect } from "./ttl/no-effect.ts";
+import { notesOnSet, notesOnUnset } from "./ttl/notes.ts";
+import { scopeOf, type TtlChange } from "./ttl/scope.ts";
 import { patternsOf } from "./writes.ts";
 
 const DROP_POLL_MS = 50;
@@ -27,11 +31,11 @@ const DROP_WAIT_MS = 30_000;
 /** Carries out the statements about storage groups and their times to live. */
 export class StorageGroupStatements {
   readonly #cluster: ClusterFront;
-  readonly #clock: Clock;
+  readonly #options: SearchOptions;
 
-  constructor(cluster: ClusterFront, clock: Clock) {
-    this.#cluster = cluster;
-    this.#clock = clock;
+  constructor(options: SearchOptions) {
+    this.#cluster = options.cluster;
+    this.#options = options;
   }
 
   async create(
@@ -56,6 +60,30 @@ export class StorageGroupStatements {
       return (await coordinator.writeMeta(request, { kind: "setTtlOfPath", path, reach, ...ttl })).affected;
     const below = knows(metaState, "ttlBelow") && { reachesBelow: true };
     return (await coordinator.writeMeta(request, { kind: "setTtl", path, ...ttl, ...below })).affected;
+  }
+
+  /** Runs a statement that changes a TTL. Its notes say which rows expire from now on, or why the TTL has no effect. */
+  async explained(
+    change: TtlChange,
+    run: () => Promise<number>,
+  ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+    const { metaState, coordinator } = this.#cluster;
+    // Otherwise UNSET TTL may not know a TTL that another node has just set.
+    if (change.ttlMs === undefined) await coordinator.catchUpMetaForWrite();
+    const earlier = metaState.ttls;
+    const affected = await run();
+    return { affected, notes: await this.#notesOn(change, earlier) };
+  }
+
+  async #notesOn(change: TtlChange, earlier: readonly Ttl[]): Promise<readonly string[]> {
+    const scope = scopeOf(change, this.#cluster.metaState);
+    if (change.ttlMs === undefined) return notesOnUnset(change, earlier, scope, this.#options);
+    const noEffect = await findNoEffect(change, scope, this.#options);
+    if (noEffect?.isSeries) return [noEffect.note];
+    return [
+      ...(noEffect === undefined ? [] : [noEffect.note]),
+      ...notesOnSet(change, change.ttlMs, scope, this.#options),
+    ];
   }
 
   /** False when there are older nodes, and these can judge the path. UNSUPPORTED when they cannot. */
@@ -131,7 +159,7 @@ export class StorageGroupStatements {
 
   /** Waits until all data groups have dropped the series. Fails when none has been dropped for a while. */
   async #dropsDone(names: readonly string[]): Promise<void> {
-    const clock = this.#clock;
+    const { clock } = this.#options;
     const wanted = new Set(names);
     let left = names.length;
     let untilMs = clock.monotonicMs() + DROP_WAIT_MS;

@@ -8,6 +8,7 @@ import {
   yieldTurn,
 } from "@ringtide/common";
 import { type SeriesTypeName, seriesTypeNamed } from "@ringtide/tsfile";
+import type { Inserted } from "../inserts.ts";
 import type { Tablet } from "../tablet.ts";
 import { type Precision, type TimeInput, type TimeUnit, ticksOf, timeIn } from "../time.ts";
 import type { DeviceRows, Values } from "./device-rows.ts";
@@ -61,11 +62,13 @@ export interface WriterCounts {
   readonly unknown: number;
   /** Neither acknowledged nor reported yet. */
   readonly pending: number;
+  /** Acknowledged rows that were already older than their TTL, so that queries do not return them. Absent when none was. */
+  readonly expired?: number;
 }
 
 /** What a writer uses of its session. */
 export interface WriterPorts {
-  readonly insert: (tablets: readonly Tablet[]) => Promise<unknown>;
+  readonly insert: (tablets: readonly Tablet[]) => Promise<Inserted>;
   readonly clock: Clock;
   readonly precision: Precision;
   readonly maxWriteBytes: number;
@@ -91,6 +94,7 @@ export class RowWriter {
   readonly #ports: WriterPorts;
   readonly #outbox: Outbox;
   readonly #counts = { acknowledged: 0, failed: 0, unknown: 0 };
+  #expired = 0;
   #timer: Timer | undefined;
   #room: Deferred<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -107,7 +111,10 @@ export class RowWriter {
       maxBytes: Math.min(flushBytes, ports.maxWriteBytes / 4),
       precision: ports.precision,
       delivery: {
-        insert: ports.insert,
+        insert: async (tablets) => {
+          const { expired = 0 } = await ports.insert(tablets);
+          this.#expired += expired;
+        },
         acknowledged: (count) => {
           this.#counts.acknowledged += count;
         },
@@ -203,7 +210,7 @@ export class RowWriter {
 
   /** What has become of the rows so far. */
   get counts(): WriterCounts {
-    return { ...this.#counts, pending: this.#outbox.rows };
+    return { ...this.#counts, pending: this.#outbox.rows, ...(this.#expired > 0 && { expired: this.#expired }) };
   }
 
   /** Sends what has gathered. Resolves when every row written before is acknowledged or reported. */

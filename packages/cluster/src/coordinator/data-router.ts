@@ -1,5 +1,4 @@
 import {
-  type Clock,
   type Deadline,
   type GroupNumber,
   hasCode,
@@ -37,6 +36,7 @@ import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
 import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
+import { ExpiredRowCounter, type ExpiredRowCounterParts } from "./expired-rows.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
 import { PlainBatches } from "./plain-batches.ts";
@@ -44,10 +44,12 @@ import { PlainWrites } from "./plain-writes.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
 import { sumOf } from "./sum-of-writes.ts";
 
-export interface DataRouterParts {
+export interface DataRouterParts extends ExpiredRowCounterParts {
   readonly self: NodeId;
-  readonly clock: Clock;
-  readonly options: Pick<ClusterOptions, "maxEntryBytes" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs">;
+  readonly options: Pick<
+    ClusterOptions,
+    "maxEntryBytes" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs" | "precision"
+  >;
   readonly metaState: MetaState;
   readonly time: Pick<ClusterTime, "nowTicks">;
   readonly coordinator: Pick<
@@ -66,7 +68,7 @@ export interface DataRouterParts {
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
-  readonly expiry: { hidden(): readonly Expired[] };
+  readonly expiry: ExpiredRowCounterParts["expiry"] & { hidden(): readonly Expired[] };
 }
 
 /** Where a device lives. */
@@ -116,12 +118,14 @@ export class DataRouter {
   readonly #parts: DataRouterParts;
   readonly #storageGroups: NewStorageGroups;
   readonly #plain: PlainWrites;
+  readonly #expiredRows: ExpiredRowCounter;
   /** The last time that this node gave to a row. */
   #lastTime = MIN_TIME;
 
   constructor(parts: DataRouterParts) {
     this.#parts = parts;
     this.#storageGroups = new NewStorageGroups(parts);
+    this.#expiredRows = new ExpiredRowCounter(parts);
     this.#plain = new PlainWrites({
       ...parts,
       batches: new PlainBatches(parts),
@@ -131,7 +135,7 @@ export class DataRouter {
   }
 
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
-    return this.#plain.write(what, request) ?? this.#writeCommands(what, request);
+    return this.#expiredRows.count(what, this.#plain.write(what, request) ?? this.#writeCommands(what, request));
   }
 
   async #writeCommands(sent: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {

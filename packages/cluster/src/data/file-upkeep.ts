@@ -61,7 +61,7 @@ export interface FileUpkeepParts {
   readonly logger: Logger;
   readonly writeTimeoutMs: number;
   /** What has expired, by the meta state that a majority has. */
-  readonly expired: () => Promise<readonly Expired[]>;
+  readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
 }
 
 /** How often the files are searched for one that consists mostly of deleted points. */

@@ -121,7 +121,7 @@ export class RunningCluster implements ClusterFront {
       ...start,
       ...links,
       agreed: metaState,
-      expired: () => this.expiry.deletable(),
+      expired: (hasRoom) => this.expiry.deletable(hasRoom),
       knownFeeds: async () => {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
@@ -225,6 +225,7 @@ export class RunningCluster implements ClusterFront {
     if (nowMs < this.#nextQuietMs && this.#replicas.areQuiet) return;
     this.#nextQuietMs = nowMs + QUIET_INTERVAL_MS;
     this.time.tick();
+    this.expiry.tick();
     this.snapshots.tick();
     this.#follower.tick();
     this.#members.tick();

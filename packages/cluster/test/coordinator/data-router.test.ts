@@ -1,5 +1,5 @@
-import { Deadline, dataGroup, type RequestId, RingtideError } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { Deadline, dataGroup, nullLogger, type RequestId, RingtideError } from "@ringtide/common";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import { decodeWrite } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
@@ -61,11 +61,13 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
   };
   const router = new DataRouter({
     ...{ self: 1, clock: systemClock, metaState, coordinator, time: { nowTicks: () => 1n } },
-    expiry: { hidden: () => [] },
+    expiry: { hidden: () => [], nowMs: undefined },
+    logger: nullLogger,
+    metrics: createMetrics(),
     clusterStatus: unexpected,
     schemaOf: () => undefined,
     reader: { read: unexpected, readsHere: unexpected },
-    options: { maxEntryBytes: 1 << 20, allowLateTimes: false, autoCreateSchema: true },
+    options: { maxEntryBytes: 1 << 20, allowLateTimes: false, autoCreateSchema: true, precision: "ms" },
   });
   const row = {
     device: "root.a.d",

@@ -1387,6 +1387,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteDone.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ExecuteDone.prototype.served = "";
             ExecuteDone.prototype.redirect = null;
+            ExecuteDone.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             ExecuteDone.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1403,6 +1404,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(26).string(message.served);
                 if (message.redirect != null && $Object.hasOwnProperty.call(message, "redirect"))
                     $root.ringtide.v1.NodeAddress.encode(message.redirect, writer.uint32(34).fork(), _depth + 1).ldelim();
+                if (message.expired != null && $Object.hasOwnProperty.call(message, "expired") && (typeof message.expired === "object" ? message.expired.low || message.expired.high : message.expired !== 0))
+                    writer.uint32(40).uint64(message.expired);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1467,6 +1470,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (wireType !== 2)
                                 break;
                             message.redirect = $root.ringtide.v1.NodeAddress.decode(reader, reader.size(), $undefined, _depth + 1, message.redirect);
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.expired = value;
+                            else
+                                delete message.expired;
                             continue;
                         }
                     }
@@ -2336,6 +2348,7 @@ export const ringtide = $root.ringtide = (() => {
             InsertResponse.prototype.error = null;
             InsertResponse.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             InsertResponse.prototype.redirect = null;
+            InsertResponse.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             InsertResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -2352,6 +2365,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(24).uint64(message.affected);
                 if (message.redirect != null && $Object.hasOwnProperty.call(message, "redirect"))
                     $root.ringtide.v1.NodeAddress.encode(message.redirect, writer.uint32(34).fork(), _depth + 1).ldelim();
+                if (message.expired != null && $Object.hasOwnProperty.call(message, "expired") && (typeof message.expired === "object" ? message.expired.low || message.expired.high : message.expired !== 0))
+                    writer.uint32(40).uint64(message.expired);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -2413,6 +2428,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (wireType !== 2)
                                 break;
                             message.redirect = $root.ringtide.v1.NodeAddress.decode(reader, reader.size(), $undefined, _depth + 1, message.redirect);
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.expired = value;
+                            else
+                                delete message.expired;
                             continue;
                         }
                     }
@@ -7372,6 +7396,7 @@ export const ringtide = $root.ringtide = (() => {
             SyncAnswer.prototype.conflicts = null;
             SyncAnswer.prototype.heldBack = null;
             SyncAnswer.prototype.windowBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            SyncAnswer.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             SyncAnswer.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -7391,6 +7416,8 @@ export const ringtide = $root.ringtide = (() => {
                         $root.ringtide.v1.SyncRefused.encode(message.refused[i], writer.uint32(34).fork(), _depth + 1).ldelim();
                 if (message.windowBytes != null && $Object.hasOwnProperty.call(message, "windowBytes") && (typeof message.windowBytes === "object" ? message.windowBytes.low || message.windowBytes.high : message.windowBytes !== 0))
                     writer.uint32(40).uint64(message.windowBytes);
+                if (message.expired != null && $Object.hasOwnProperty.call(message, "expired") && (typeof message.expired === "object" ? message.expired.low || message.expired.high : message.expired !== 0))
+                    writer.uint32(48).uint64(message.expired);
                 if (message.conflicts != null && $Object.hasOwnProperty.call(message, "conflicts"))
                     $root.ringtide.v1.SyncNotices.encode(message.conflicts, writer.uint32(58).fork(), _depth + 1).ldelim();
                 if (message.heldBack != null && $Object.hasOwnProperty.call(message, "heldBack"))
@@ -7479,6 +7506,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.windowBytes = value;
                             else
                                 delete message.windowBytes;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.expired = value;
+                            else
+                                delete message.expired;
                             continue;
                         }
                     }

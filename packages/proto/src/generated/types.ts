@@ -136,6 +136,8 @@ export interface ExecuteDone {
   readonly served: string;
   /** Where the next statement like this is answered without a hop. */
   readonly redirect: NodeAddress | null;
+  /** Written rows that were already older than their TTL. Queries do not return them. */
+  readonly expired: number;
 }
 export const ExecuteDone: MessageType<ExecuteDone> = messageType("ExecuteDone", ringtide.v1["ExecuteDone"] as never);
 
@@ -219,6 +221,8 @@ export interface InsertResponse {
   readonly affected: number;
   /** The leader of these devices on the door that the caller came through, when it is another node. */
   readonly redirect: NodeAddress | null;
+  /** Of `affected`, the rows that were already older than their TTL. Queries do not return them. */
+  readonly expired: number;
 }
 export const InsertResponse: MessageType<InsertResponse> = messageType("InsertResponse", ringtide.v1["InsertResponse"] as never);
 
@@ -656,5 +660,7 @@ export interface SyncAnswer {
   readonly heldBack: SyncNotices | null;
   /** As in the welcome, from now on. It gets smaller when many clusters send at once. */
   readonly windowBytes: number;
+  /** Of `affected`, the rows that were already older than their TTL here. */
+  readonly expired: number;
 }
 export const SyncAnswer: MessageType<SyncAnswer> = messageType("SyncAnswer", ringtide.v1["SyncAnswer"] as never);

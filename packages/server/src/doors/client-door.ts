@@ -193,7 +193,8 @@ async function* execute(
       header: { columns: [], hasTime: false, descending: false, operation: "done", notes },
     });
     const redirect = redirectTo(cluster, result.redirect);
-    yield encodeMessage(ExecuteResponse, { done: { rows: 0, affected: result.affected, served: "", redirect } });
+    const { affected, expired } = result;
+    yield encodeMessage(ExecuteResponse, { done: { rows: 0, affected, expired: expired?.rows, served: "", redirect } });
   } catch (error) {
     calls.failed(error);
     throw asClientError(error);

@@ -103,9 +103,9 @@ export class InsertStream {
     const { cluster, calls } = this.#options;
     const { sequence } = request;
     const sinceMs = calls.nowMs;
-    const written = ({ affected, redirect }: Written) => {
+    const written = ({ affected, expired, redirect }: Written) => {
       calls.inserted(sinceMs, affected);
-      this.#answer({ sequence, affected, redirect: redirectTo(cluster, redirect) }, sizeBytes);
+      this.#answer({ sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect) }, sizeBytes);
     };
     const failed = (error: unknown) => {
       calls.failed(error);

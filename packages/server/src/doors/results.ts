@@ -23,7 +23,7 @@ export async function* sendRows(
   request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest">,
   onFirst: () => void,
 ): AsyncGenerator<Uint8Array> {
-  const { rows, served } = result;
+  const { rows, served, expired } = result;
   let isFirst = true;
   try {
     const newestEncoder = commonEncoderVersion(request.encoderVersion);
@@ -46,7 +46,9 @@ export async function* sendRows(
         yield encodeMessage(ExecuteResponse, { batch: block });
     }
     if (isFirst) onFirst();
-    yield encodeMessage(ExecuteResponse, { done: { rows: count, affected: 0, served: served() } });
+    yield encodeMessage(ExecuteResponse, {
+      done: { rows: count, affected: 0, expired: expired?.rows, served: served() },
+    });
   } finally {
     // The client may leave while the header is being sent, before anybody reads the batches: close them here.
     await rows.batches[Symbol.asyncIterator]().return?.();

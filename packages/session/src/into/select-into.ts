@@ -1,10 +1,11 @@
-import { type ClusterFront, requireWritable } from "@ringtide/cluster";
+import { type ClusterFront, type ExpiredRows, requireWritable } from "@ringtide/cluster";
 import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath, splitSeries } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
 import { type SelectIntoStatement, seriesIn } from "@ringtide/sql";
 import { canWiden, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
+import { expiredNote } from "../expired-rows.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
@@ -54,11 +55,19 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      const targets = await this.run(session, statement, request, now, numbers);
+      const { targets, expired } = await this.run(session, statement, request, now, numbers);
+      const notes = expired === undefined ? [] : [expiredNote(expired, this.#options.precision, session.zone)];
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
-        return { kind: "done", affected: targets.reduce((sum, { written }) => sum + written, 0), redirect: undefined };
-      return { kind: "rows", rows: showWritten(targets, statement.select.alignByDevice, lists), served: () => "" };
+        return {
+          kind: "done",
+          affected: targets.reduce((sum, { written }) => sum + written, 0),
+          redirect: undefined,
+          expired,
+          notes,
+        };
+      const rows = { ...showWritten(targets, statement.select.alignByDevice, lists), notes };
+      return { kind: "rows", rows, served: () => "", expired };
     } finally {
       this.#unusedNumbers.push(numbers);
     }
@@ -72,7 +81,7 @@ export class SelectInto {
     now: bigint,
     numbers: WriteNumbers,
     onTargets?: OnTargets,
-  ): Promise<readonly Target[]> {
+  ): Promise<{ readonly targets: readonly Target[]; readonly expired: ExpiredRows | undefined }> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
     const writer = new TargetWriter(async (blocks, isAligned) => {
@@ -81,9 +90,10 @@ export class SelectInto {
     });
     const watch = this.#guard.watch(session.principal, statement.select);
     try {
-      return await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
+      const targets = await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
         this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock), onTargets }),
       );
+      return { targets, expired: writer.expired };
     } catch (error) {
       throw await writer.explain(error);
     }

@@ -1,5 +1,7 @@
+import type { ExpiredRows, Written } from "@ringtide/cluster";
 import { asRingtideError, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
+import { addExpired } from "../expired-rows.ts";
 import type { TargetBlock } from "./blocks.ts";
 import type { Target } from "./targets.ts";
 
@@ -10,7 +12,7 @@ const SHARED_BYTES = 64 * 1024;
 /** An error names no more targets. */
 const NAMED_TARGETS = 10;
 
-type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<unknown>;
+type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<Written>;
 
 /** Writes blocks, and counts for each target what has been written. */
 export class TargetWriter {
@@ -22,6 +24,8 @@ export class TargetWriter {
   #failure: RingtideError | undefined;
   /** Points of failed writes that may have taken effect. */
   #doubtfulPoints = 0;
+  /** Written rows that were already older than the TTL of their target. */
+  expired: ExpiredRows | undefined;
 
   constructor(write: Write) {
     this.#write = write;
@@ -57,10 +61,11 @@ export class TargetWriter {
 
   async #writeAndCount(blocks: readonly TargetBlock[]): Promise<void> {
     try {
-      await this.#write(
+      const { expired } = await this.#write(
         blocks.map(({ block }) => block),
         isAligned(blocks),
       );
+      this.expired = addExpired(this.expired, expired);
     } catch (error) {
       const failure = asRingtideError(error);
       this.#failure ??= failure;
