@@ -1,3 +1,4 @@
+import type { DialectName } from "@ringtide/session";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
@@ -19,7 +20,7 @@ const SMALL = [
 ];
 
 describe("aggregates of several columns, or with parameters", () => {
-  it.each([
+  it.each<[sql: string, expected: string[], dialect?: DialectName]>([
     [
       "SELECT max_by(t, s), min_by(t, s) FROM root.a.d1",
       ["max_by(root.a.d1.t, root.a.d1.s) min_by(root.a.d1.t, root.a.d1.s)", "  c"],
@@ -42,9 +43,10 @@ describe("aggregates of several columns, or with parameters", () => {
       ["count_if(root.*.*.s > 4, 1) max_by(Time, root.*.*.s) min_by(Time, root.*.*.s)", " 3 1 0"],
     ],
     ["SELECT count_if(s > 4, 2, 'ignoreNull'='false') AS n, count(t) AS c FROM root.a.d1", ["n c", " 1 5"]],
-    ["SELECT max_by(t, s) AS m FROM root.a.d1 GROUP BY COUNT(t, 2) ORDER BY TIME DESC", ["m", "4 f", "2 d"]],
-  ])("%s", async (sql, expected) => {
-    const { names, rows } = await TestCluster.naive(SMALL, ["root.a", "root.b"], 2).rows(sql);
+    ["SELECT max_by(t, s) AS m FROM root.a.d1 GROUP BY COUNT(t, 2) ORDER BY TIME DESC", ["m", "3 d", "0 a"]],
+    ["SELECT max_by(t, s) AS m FROM root.a.d1 GROUP BY COUNT(t, 2) ORDER BY TIME DESC", ["m", "4 f", "2 d"], "iotdb-1"],
+  ])("%s", async (sql, expected, dialect) => {
+    const { names, rows } = await TestCluster.naive(SMALL, ["root.a", "root.b"], 2).rows(sql, "UTC", dialect);
     expect([names.join(" "), ...rows.map(({ time, values }) => [time, ...values].join(" "))]).toEqual(expected);
   });
 

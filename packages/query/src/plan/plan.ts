@@ -22,6 +22,7 @@ import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { isDoneAbove } from "./above.ts";
 import { clauseSteps, limited, needsAllRows, rowClauses } from "./clauses.ts";
 import { PlannedItems, type Stages } from "./items.ts";
+import { checkRowByRow } from "./range.ts";
 import { aggregateItems, fillRules, semantic, sourceOf } from "./select.ts";
 import { tagPlan } from "./tags.ts";
 
@@ -74,7 +75,9 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
   // A row that was read may give no row of the result, or a later one: then only the result is limited.
   const isLimitedAbove = compute !== undefined || needsAllRows(statement, clauses, result);
-  const turns = compute !== undefined && descending && needsAscending(compute);
+  const cutsBack = descending && canCutBackwards(statement, source);
+  const cutsForwards = groupByRows !== undefined && !cutsBack;
+  const turns = compute !== undefined && descending && (cutsForwards || needsAscending(compute));
   const reads = isLimitedAbove
     ? { ...statement, items: read, offset: 0, limit: undefined, descending: descending && !turns }
     : statement;
@@ -86,7 +89,7 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
     const rows =
       ofRows === undefined
         ? functionRows(source, reads.descending)
-        : aggregatedRows(source, reads, { ...ofRows, cutsBack: groupByRows !== undefined && descending }, cluster);
+        : aggregatedRows(source, reads, { ...ofRows, cutsBack }, cluster);
     return finished(rows, steps, { ...answer, operation });
   }
   if (isFilled && singleTime(statement.where) !== undefined && source.answers.fillsFromOutside !== "never") {
@@ -104,6 +107,15 @@ function needsAscending({ items }: ComputeStep): boolean {
   return items.some(({ expression }) => looksAround(expression));
 }
 
+/**
+ * Whether windows between rows may be cut from the last row on, which holds no windows in memory. SESSION and CONDITION
+ * have the same windows in both directions.
+ */
+function canCutBackwards({ groupByRows }: SelectStatement, { answers }: Source): boolean {
+  const kind = groupByRows?.windows.kind;
+  return kind !== undefined && (answers.cutsBackwards || kind === "session" || kind === "condition");
+}
+
 function stagesOf(
   items: PlannedItems,
   statement: SelectStatement,
@@ -113,7 +125,10 @@ function stagesOf(
   const { where, alignByDevice, groupByRows, having } = statement;
   const { answers = OWN_ANSWERS, now } = options;
   const filters = alignByDevice && isDoneAbove(statement, cluster, options);
-  if (filters && where !== undefined && options.computesHere !== true) refuseDeepDevices(statement, answers);
+  if (filters && where !== undefined) {
+    checkRowByRow(where);
+    if (options.computesHere !== true) refuseDeepDevices(statement, answers);
+  }
   return items.stages({
     now,
     calledAs: (name, typed) => (answers.namesAsTyped ? typed : name),

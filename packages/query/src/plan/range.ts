@@ -91,7 +91,8 @@ function expressionLeaf(condition: Expression, { now, expand }: ConditionContext
   };
 }
 
-function checkRowByRow(condition: Expression): void {
+/** SQL_SEMANTIC for a condition of WHERE that needs more than one row. */
+export function checkRowByRow(condition: Expression): void {
   if (condition.kind !== "call") return;
   const { function: name, typed, inputs } = condition;
   if (isAggregate(name) || isChoice(name))
