@@ -39,6 +39,7 @@ describe("windows whose borders come from rows", () => {
       "SELECT avg(s) + 1 FROM root.a.d1 GROUP BY CONDITION(s > 1, KEEP >= 2) ORDER BY TIME DESC",
       ["avg(root.a.d1.s) + 1", "20 4.2"],
     ],
+    ["SELECT sum(s) FROM root.a.d1 GROUP BY COUNT(s, 3) ORDER BY TIME DESC", ["sum(root.a.d1.s)", "30 9", "0 4"]],
     ["SELECT count(s) FROM root.a.* GROUP BY SESSION(10ms)", ["count(root.a.d1.s) count(root.a.d2.s)", "0 8 8"]],
     [
       "SELECT sum(t), __endTime AS e FROM root.a.d1 GROUP BY COUNT(t, 3) HAVING sum(t) > 6",
@@ -55,6 +56,11 @@ describe("windows whose borders come from rows", () => {
   it.each([
     ["SELECT avg(s) FROM root.a.* GROUP BY COUNT(s, 3)", /takes one series, not 2: name one, or use ALIGN BY DEVICE/],
     ["SELECT avg(s) FROM root.a.d1 GROUP BY VARIATION(s > 2, 1)", /needs numbers, not BOOLEAN/],
+    ["SELECT avg(s) FROM root.a.d1 GROUP BY CONDITION(abs(s))", /CONDITION needs a condition, and abs\(.*\) is DOUBLE/],
+    ["SELECT avg(s) FROM root.a.d1 HAVING last_value(s)", /HAVING needs a condition, and last_value\(.*\) is DOUBLE/],
+    ["SELECT avg(s) FROM root.a.d1 HAVING avg(sum(s)) > 0", /avg takes series, and sum\(s\) is an aggregate/],
+    ["SELECT count_if(s > 1, 'keep'='x1') FROM root.a.d1", /count_if takes a number of neighbours/],
+    ["SELECT avg(s) FROM root.a.* WITHOUT NULL ANY (device) ALIGN BY DEVICE", /device has its own/],
   ])("refuses %s", async (sql, message) => {
     await expect(small().rows(sql)).rejects.toMatchObject({
       code: "SQL_SEMANTIC",
@@ -72,6 +78,18 @@ describe("HAVING", () => {
     [
       "SELECT sum(s) FROM root.a.* GROUP BY ([0, 80), 20ms), LEVEL = 1 HAVING count(s) = 4 AND max_value(s) > 5",
       ["sum(root.a.*.s)", "20 14", "40 25", "60 24"],
+    ],
+    [
+      "SELECT last_value(s) FROM root.a.d1 GROUP BY ([0, 80), 10ms) HAVING difference(last_value(s)) > 0",
+      ["last_value(root.a.d1.s)", "20 2", "50 5"],
+    ],
+    [
+      "SELECT difference(max_value(s)) AS rise FROM root.a.d1 GROUP BY ([0, 80), 10ms) HAVING rise > 0 ORDER BY TIME DESC",
+      ["rise", "50 3", "20 1"],
+    ],
+    [
+      "SELECT time_difference(sum(s)) AS since FROM root.a.d1 GROUP BY ([0, 80), 10ms) HAVING sum(s) = 1",
+      ["since", "0 ", "10 10", "70 60"],
     ],
     ["SELECT sum(s) FROM root.a.d1 HAVING sum(t) > 1000", ["sum(root.a.d1.s)"]],
     ["SELECT max_time(s) FROM root.a.* HAVING avg(s) > 5 ALIGN BY DEVICE", ["Device max_time(s)", " root.a.d2 70"]],
@@ -148,12 +166,16 @@ it("random data gives the windows of a walk from row to row", async () => {
     const sql = `SELECT count(s), first_value(s), __endTime FROM ${isAligned ? devices.join(", ") : devices[0]} GROUP BY ${clause}${descending ? " ORDER BY TIME DESC" : ""}${isAligned ? " ALIGN BY DEVICE" : ""}`;
     // A session has only the rows with a selected value.
     const needed = windows.kind === "session" ? all.filter(({ measurement }) => measurement === "s") : all;
+    const dialect = dice.pick(["ringtide", "iotdb-0.13"] as const);
     const expected = (isAligned ? devices : devices.slice(0, 1)).flatMap((device) => {
       const rows = rowsOf(needed, device);
-      return expectedRows(descending ? rows.reverse() : rows, windows, isAligned ? device : undefined);
+      // Only for clients of IoTDB does the order of the result decide where windows begin.
+      const cutsBackwards = descending && dialect !== "ringtide";
+      const cut = expectedRows(cutsBackwards ? rows.reverse() : rows, windows, isAligned ? device : undefined);
+      return descending && !cutsBackwards ? cut.reverse() : cut;
     });
-    const { rows } = await TestCluster.naive(all, ["root.a", "root.b"], 1 + dice.below(20)).rows(sql);
-    expect(rows, `seed ${seed}: ${sql}`).toEqual(expected);
+    const { rows } = await TestCluster.naive(all, ["root.a", "root.b"], 1 + dice.below(20)).rows(sql, "UTC", dialect);
+    expect(rows, `seed ${seed}, ${dialect}: ${sql}`).toEqual(expected);
     compared += rows.length;
   }
   console.log(`${runs} seeds: ${compared} windows compared`);

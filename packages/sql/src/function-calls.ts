@@ -79,6 +79,7 @@ export function functionCallOf(
   // How many neighbours it takes is no input of count_if.
   const [, kept] = name === "count_if" ? inputs : [];
   if (kept !== undefined) written.set("keep", keepOf(kept));
+  else if (written.has("keep")) written.set("keep", keepOfText(written.get("keep") ?? "", place));
   const computed = kept === undefined ? inputs : inputs.slice(0, 1);
   const takesTime = name === "max_by" || name === "min_by";
   const all = computed.map((input, at) =>
@@ -91,8 +92,17 @@ export function functionCallOf(
 function keepOf(operand: Operand): string {
   const keep = keepIn(operand);
   if (keep !== undefined) return `${keep.comparison}${keep.rows}`;
-  throw new Fault("SQL_SEMANTIC", operand.place, "count_if takes a number of neighbours: count_if(s1 > 5, KEEP >= 3)");
+  throw new Fault("SQL_SEMANTIC", operand.place, KEEP_EXPECTED);
 }
+
+/** The same as a parameter: `'keep'='3'`, or `'keep'='> 3'`. */
+function keepOfText(text: string, place: Place): string {
+  const [, comparison = ">=", rows] = /^(<=?|>=?|!?=)?(\d+)$/.exec(text.replaceAll(/\s/g, "")) ?? [];
+  if (rows !== undefined) return `${comparison}${rows}`;
+  throw new Fault("SQL_SEMANTIC", place, KEEP_EXPECTED);
+}
+
+const KEEP_EXPECTED = "count_if takes a number of neighbours: count_if(s1 > 5, KEEP >= 3)";
 
 function isTime(operand: Operand): boolean {
   return operand.kind === "series" && operand.isTime;

@@ -217,14 +217,14 @@ function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Cla
 
 /** ORDER BY and WITHOUT NULL look at rows of the result, also where they name what SELECT does not have. */
 function checkColumns({ items, clauses }: SelectParts): void {
-  const columns = clauses.flatMap((clause) =>
-    clause.kind === "orderBy" ? clause.items : clause.kind === "withoutNull" ? clause.columns : [],
-  );
   const isByDevice = clauses.some(({ kind }) => kind === "alignByDevice");
-  const isNamed = ({ expression }: { readonly expression: Expression }) =>
-    (isByDevice && isDevice(expression)) ||
-    (expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text));
-  checkRows([...items, ...columns.filter((column) => !isNamed(column))]);
+  const columns = clauses.flatMap((clause): WithoutNull["columns"] => {
+    if (clause.kind === "orderBy") return clause.items.filter(({ expression }) => !isByDevice || !isDevice(expression));
+    return clause.kind === "withoutNull" ? clause.columns : [];
+  });
+  const isAlias = ({ expression }: { readonly expression: Expression }) =>
+    expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
+  checkRows([...items, ...columns.filter((column) => !isAlias(column))]);
 }
 
 /** HAVING judges the rows of aggregates. It may name them by their aliases. */
@@ -236,6 +236,7 @@ function checkedHaving({ items }: SelectParts, { condition, place }: Extract<Cla
       series.place,
       `HAVING takes aggregates such as avg(s1); conditions on ${quote(series.text)} itself stand in WHERE`,
     );
+  checkRows([{ expression: having }]);
   if (!items.some(isAggregated)) refuse(place, "HAVING needs aggregates such as avg(s1) in SELECT");
   return having;
 }

@@ -5,10 +5,12 @@ import {
   entryOf,
   fixTime,
   isAggregate,
+  isChoice,
   type Literal,
   type PathText,
   type TimeExpression,
 } from "@ringtide/sql";
+import { TAKES_NULL } from "./nulls.ts";
 
 /** What is read before an expression is computed: a series, or an aggregate. */
 export type Operand = { readonly kind: "series"; readonly path: PathText } | AggregateCall;
@@ -39,17 +41,30 @@ export function isTime(value: Literal | TimeExpression): value is TimeExpression
   return value.kind === "ticks" || value.kind === "now";
 }
 
+/** True when `test` holds for a call in it. What stands in an aggregate is computed by an earlier step, and does not count. */
+function hasCall(expression: Expression, test: (call: Call) => boolean): boolean {
+  if (expression.kind !== "call" || isAggregate(expression.function)) return false;
+  return test(expression) || expression.inputs.some((input) => hasCall(input, test));
+}
+
+function looksAtGaps({ parameters }: Call): boolean {
+  return parameters?.get("ignoreNull")?.toLowerCase() === "false";
+}
+
 /** True when a function in it needs rows in ascending order of time. */
 export function looksAround(expression: Expression): boolean {
-  if (expression.kind !== "call") return false;
-  const { function: name, inputs, parameters } = expression;
-  const looksAtGaps = parameters?.get("ignoreNull")?.toLowerCase() === "false";
-  return entryOf(name).kind === "choice" || looksAtGaps || inputs.some(looksAround);
+  return hasCall(expression, (call) => entryOf(call.function).kind === "choice" || looksAtGaps(call));
 }
 
 /** True when a function in it looks at more than one row. */
 export function joinsRows(expression: Expression): boolean {
-  if (expression.kind !== "call") return false;
-  const { kind } = entryOf(expression.function);
-  return kind === "neighbours" || kind === "choice" || expression.inputs.some(joinsRows);
+  return hasCall(expression, (call) => isChoice(call.function));
+}
+
+/** True when it matters in which rows a function of several rows has no value, as in `difference(s) IS NULL`. */
+export function usesGaps(expression: Expression): boolean {
+  return hasCall(
+    expression,
+    (call) => (TAKES_NULL.includes(call.function) || looksAtGaps(call)) && call.inputs.some(joinsRows),
+  );
 }

@@ -46,7 +46,7 @@ class TrueRuns implements Collector {
 
   constructor(parameters: CollectorOptions) {
     const [, comparison = ">=", rows = "1"] = /^(\D+)(\d+)$/.exec(parameters.get("keep") ?? "") ?? [];
-    this.#ignoresNull = parameters.get("ignoreNull") !== "false";
+    this.#ignoresNull = parameters.get("ignoreNull")?.toLowerCase() !== "false";
     this.#comparison = comparison as Comparison;
     this.#rows = Number(rows);
   }

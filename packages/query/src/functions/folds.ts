@@ -84,9 +84,9 @@ class Outermost implements Fold {
     const before = this.values[row];
     const at = this.#times[row];
     if (at !== undefined && at !== time && time < at !== (this.#side === "earliest")) return;
-    // Of several values at the same time the greatest counts. So the result does not depend on which group has which
-    // series.
-    if (at === time && before !== undefined && value <= before) return;
+    // Of several values at the same time the greatest counts, and NaN is the greatest. So the result does not depend on
+    // which group has which series.
+    if (at === time && before !== undefined && (value <= before || Number.isNaN(before))) return;
     this.#times[row] = time;
     this.values[row] = value;
     this.textLength += lengthOf(value) - lengthOf(before);

@@ -15,7 +15,7 @@ export const NEIGHBOUR_FUNCTIONS = {
   non_negative_derivative: ofValuesAndTimes((values, times) => absolute(derivative(values, times))),
   diff: (parameters) => {
     const differences = ofValues(doubleDifferences)(parameters);
-    return parameters.get("ignoreNull") === "false" ? onlyNextTo(differences) : differences;
+    return parameters.get("ignoreNull")?.toLowerCase() === "false" ? onlyNextTo(differences) : differences;
   },
   change_points: ofValues(changesOf),
 } satisfies Record<string, NeighbourMaker>;

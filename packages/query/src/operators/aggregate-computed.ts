@@ -23,8 +23,11 @@ export function aggregateComputed(rows: Rows, step: AggregateStep, run: AskedRun
     projected(ofBatches(projected(batches, places, true)).batches, picked, hasTime);
   if (device === undefined) return { columns, batches: aggregate(rows.batches) };
   const ofDevice = (batches: AsyncGenerator<ColumnBatch>, { series }: DeviceSeries) => {
-    const there = new Set(series.map(({ measurement }) => measurement));
-    const has = ({ operands = [] }: RowColumn) => operands.some(({ key }) => there.has(key));
+    const found = new Map(series.map(({ measurement, patterns }) => [measurement, patterns]));
+    // The name alone is not enough: it may be an alias that another item has read, and `*` finds no aliases.
+    const isFound = ({ item, key }: Pick<RowColumn, "item" | "key">) =>
+      run.source.items[item]?.patterns.some((pattern) => found.get(key)?.includes(pattern)) === true;
+    const has = ({ operands = [] }: RowColumn) => operands.some(isFound);
     // What is made of times and constants has a value with any device.
     const isThere = columns.map((column) => column.operands?.length === 0 || has(column));
     return columns.some(has) ? withoutOthers(aggregate(batches), isThere) : noBatches();

@@ -1,8 +1,9 @@
 import { assert } from "@ringtide/common";
 import type { RowWindows } from "@ringtide/sql";
-import { type ColumnBatch, columnAt, DataType, isPresent } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, isPresent } from "@ringtide/tsfile";
 import { comparesTo } from "../functions/collectors.ts";
 import { type Key, keysOf } from "../functions/keys.ts";
+import { trueRows } from "./expression-filter.ts";
 
 /** What a row means for the open window. */
 export const Verdict = {
@@ -74,13 +75,13 @@ function conditionBorder({ ignoresNull, keep }: WindowsOf<"condition">, input: n
   return {
     begin: (batch) => {
       const column = columnAt(batch, input);
-      assert(column.type === DataType.BOOLEAN, "a condition is true or false");
-      const { values } = column;
+      // A condition on a series that no device has can have any type, and has no values.
+      const values = trueRows(column, batch.rows);
       return (row) => {
         const isThere = isPresent(column, row);
         if (!isThere && ignoresNull) return Verdict.IGNORED;
         const wasOpen = isOpen;
-        isOpen = isThere && values[row] === 1;
+        isOpen = values[row] === 1;
         if (!isOpen) return Verdict.OUTSIDE;
         return wasOpen ? Verdict.INSIDE : Verdict.FIRST;
       };

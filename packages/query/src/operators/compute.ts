@@ -2,32 +2,44 @@ import { type ColumnBatch, type SeriesType, sliceBatch } from "@ringtide/tsfile"
 import type { QueryPacer } from "../budget.ts";
 import { keepRows } from "../columns.ts";
 import type { Program } from "../expressions/bound.ts";
+import { joinsRows, usesGaps } from "../expressions/operands.ts";
 import type { ComputeStep, Rows } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { addChoices } from "./choices.ts";
 import { noRows } from "./columns.ts";
 import { type ComputedColumn, type ComputedColumns, columnsOfItems } from "./computed-columns.ts";
 import { ofEachDevice } from "./devices.ts";
-import { trueRows } from "./expression-filter.ts";
-import { combine, countMask, type RowMask, rowsWithValues } from "./filter.ts";
+import { checkCondition, trueRows } from "./expression-filter.ts";
+import { combine, countMask, mergeMask, type RowMask, rowsWithValues } from "./filter.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
 
-/** Computes the columns of the items. With ALIGN BY DEVICE, the column with the device stays in front. */
+/**
+ * Computes the columns of the items. With ALIGN BY DEVICE, the column with the device stays in front.
+ *
+ * A condition chooses the rows before anything is computed. One that looks at other rows, such as
+ * `HAVING difference(avg(s)) > 0`, chooses them afterwards, so that the result shows the values that it has judged.
+ */
 export async function computeColumns(rows: Rows, step: ComputeStep, run: AskedRun): Promise<Rows> {
   const { computed, calls } = await columnsOfItems(rows.columns, step.items, run);
   const isCondition = ({ column }: ComputedColumn) => column.item === step.condition;
   const results = computed.filter((column) => !isCondition(column));
   if (results.length === 0) return noRows();
-  const conditions = computed.filter(isCondition).map(({ program }) => program);
+  const conditions = computed.filter(isCondition);
+  for (const { column } of conditions) checkCondition(column, step.isWhere === true ? "WHERE" : "HAVING");
   const made = { computed: results, calls, types: rows.columns.map(({ type }) => type) };
   const selected = step.isWhere === true ? placesOfSelected(rows, step) : undefined;
+  const programs = conditions.map(({ program }) => program);
   const chosen = (batches: AsyncGenerator<ColumnBatch>) => {
-    const fitting = rowsWhere(batches, conditions, run.pacer);
+    const fitting = rowsWhere(batches, programs, run.pacer);
     return selected === undefined ? fitting : rowsWithAny(fitting, selected);
   };
-  const compute = (batches: AsyncGenerator<ColumnBatch>) =>
-    computedRows(conditions.length === 0 ? batches : chosen(batches), made, step, run);
+  const judgesLast = step.items.some(({ expression }, item) => item === step.condition && joinsRows(expression));
+  const compute = (batches: AsyncGenerator<ColumnBatch>) => {
+    if (!judgesLast) return computedRows(conditions.length === 0 ? batches : chosen(batches), made, step, run);
+    const all = computedRows(batches, { ...made, computed: [...results, ...conditions] }, step, run);
+    return withoutConditions(all, results.length);
+  };
   const columns = results.map(({ column }) => column);
   const [device] = run.source.byDevice ? rows.columns : [];
   if (device === undefined) return { ...rows, columns, batches: compute(rows.batches) };
@@ -44,12 +56,12 @@ function placesOfSelected({ columns }: Rows, { items, condition }: ComputeStep):
 function computedRows(
   rows: AsyncGenerator<ColumnBatch>,
   { computed, calls, types }: ComputedColumns & { readonly types: readonly SeriesType[] },
-  { needsValue }: ComputeStep,
+  { needsValue, items }: ComputeStep,
   { budget, pacer }: AskedRun,
 ): AsyncGenerator<ColumnBatch> {
   const needed = new Set(computed.flatMap(({ reads }) => reads));
-  const complete =
-    calls.length === 0 ? rows : addChoices(rows, calls, { types, needed, keepsRows: !needsValue, budget, pacer });
+  const keepsRows = !needsValue || items.some(({ expression }) => usesGaps(expression));
+  const complete = calls.length === 0 ? rows : addChoices(rows, calls, { types, needed, keepsRows, budget, pacer });
   const programs = computed.map(({ program }) => program);
   const all = computedBatches(complete, programs, pacer);
   const valued = computed.flatMap(({ column: { isHidden, isConstant } }, at) =>
@@ -93,6 +105,16 @@ async function* rowsWhere(
     const mask = await parts.mask(batch, judge);
     const kept = countMask(mask);
     if (kept > 0) yield keepRows(batch, mask, kept);
+  }
+}
+
+/** The first `count` columns of the rows in which all further columns are true. */
+async function* withoutConditions(batches: AsyncIterable<ColumnBatch>, count: number): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) {
+    const mask = new Uint8Array(batch.rows).fill(1);
+    for (const condition of batch.columns.slice(count)) mergeMask("and", mask, trueRows(condition, batch.rows));
+    const kept = countMask(mask);
+    if (kept > 0) yield keepRows({ ...batch, columns: batch.columns.slice(0, count) }, mask, kept);
   }
 }
 

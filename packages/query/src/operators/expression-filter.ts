@@ -1,15 +1,24 @@
 import { RingtideError } from "@ringtide/common";
-import { type Column, DataType } from "@ringtide/tsfile";
+import { type Column, DataType, typeName } from "@ringtide/tsfile";
 import { conditionFor } from "../expressions/bind.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { compareColumn, type TypedComparison } from "../functions/comparisons.ts";
-import type { ExpressionLeaf } from "../model.ts";
+import type { ExpressionLeaf, RowColumn } from "../model.ts";
 import type { FilterColumn, RowMask } from "./row-mask.ts";
 
 /** Each combination of series is computed for each row. */
 const MAX_COMBINATIONS = 10_000;
 
 const IS_TRUE: TypedComparison = { kind: "number", comparison: "=", value: 1 };
+
+/** SQL_SEMANTIC when the column of a clause's condition is not true or false. */
+export function checkCondition({ key, type, isMissing }: RowColumn, clause: string): void {
+  if (type === DataType.BOOLEAN || isMissing === true) return;
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `${clause} needs a condition, and ${key} is ${typeName(type)}: compare it with a value`,
+  );
+}
 
 /** One byte a row: 1 where the column is true, 0 where it is false or has no value. */
 export function trueRows(column: Column, rows: number): Uint8Array {

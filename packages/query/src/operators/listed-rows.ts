@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import type { Expression } from "@ringtide/sql";
 import { type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
 import { programFor } from "../expressions/bind.ts";
-import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
+import { joinsRows, operandsIn, withFixedTimes } from "../expressions/operands.ts";
 
 /** Rows that are no series, such as those of SHOW QUERIES. */
 interface ListedRows {
@@ -12,6 +12,8 @@ interface ListedRows {
 
 /** The value of an expression in each row. It names columns in any case. */
 export function valuesOfListed(expression: Expression, { names, batch }: ListedRows, now: bigint) {
+  if (joinsRows(expression))
+    throw new RingtideError("SQL_SEMANTIC", "the rows of this list are no series: use functions of one row");
   const columns = operandsIn(expression).map((operand) => {
     const name = operand.kind === "series" ? operand.path.text : operand.typed;
     const at = operand.kind === "series" ? names.findIndex((one) => one.toLowerCase() === name.toLowerCase()) : -1;

@@ -19,6 +19,7 @@ import type { AggregateItem, RowColumn, Rows } from "../model.ts";
 import { aggregateColumns, keyedColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { borderOf, Verdict } from "./borders.ts";
+import { checkCondition } from "./expression-filter.ts";
 import { isInterpolated } from "./lines.ts";
 import { windowsPerBatch } from "./windows.ts";
 
@@ -64,7 +65,9 @@ export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows
     throw new RingtideError("SQL_SEMANTIC", `${name} takes one series, not ${places.length}${hint}`);
   }
   const place = places[0] ?? 0;
-  const type = inputs[place]?.type ?? DataType.DOUBLE;
+  const decider = inputs[place];
+  const type = decider?.type ?? DataType.DOUBLE;
+  if (windows.kind === "condition" && decider !== undefined) checkCondition(decider, name);
   if (windows.kind === "variation" && windows.delta > 0 && !isInterpolated(type)) {
     throw new RingtideError("SQL_SEMANTIC", `${name} with a difference needs numbers, not ${typeName(type)}`);
   }
