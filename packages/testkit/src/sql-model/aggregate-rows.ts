@@ -3,6 +3,7 @@ import { aggregated, aggregateType } from "./aggregates.ts";
 import type { Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { cutRows } from "./row-windows.ts";
+import { withSeriesColumns } from "./series-columns.ts";
 import { windowsOf } from "./windows.ts";
 
 export interface Aggregate extends Operand {
@@ -18,6 +19,8 @@ export interface Place {
   readonly side: "before" | "inside" | "after";
   /** What a sum may be instead, given how large its parts are. */
   readonly nearly: (sum: number, size: number) => number;
+  /** With ORDER BY TIME DESC, windows between rows are counted from the last row, as IoTDB does. */
+  readonly cutsBackwards: boolean;
 }
 
 /** What is known of the series that the rows are made of. */
@@ -28,29 +31,44 @@ interface SeriesOfRows {
 
 /** One row, or one for each window, with the aggregates as its columns. */
 export function aggregateRows(
-  rows: readonly Row[],
+  read: readonly Row[],
   aggregates: readonly Aggregate[],
   statement: SelectStatement & { readonly decider: Expression | undefined },
   { types, isThere, ...place }: Place & SeriesOfRows,
 ): readonly Row[] {
   const empty = { get: (name: string): Cell => ({ type: types.get(name) ?? "TEXT", value: null }) };
+  // Functions that look at several points see all rows, also across the borders of windows.
+  const written = [
+    ...aggregates.flatMap(({ inputs }) => inputs.flat()),
+    ...(statement.decider ? [statement.decider] : []),
+  ];
+  const { rows, expressions } = withSeriesColumns(written, read);
+  const computed = (one: Expression) => expressions[written.indexOf(one)] as Expression;
+  // A row without values has the types, too.
+  const [sample] = withSeriesColumns(written, [{ time: 0n, series: empty }]).rows as [Row];
   const columns = aggregates.map((aggregate) => {
-    const { call, name, inputs } = aggregate;
+    const { call, name } = aggregate;
+    const inputs = aggregate.inputs.map((list) => list.map(computed));
     const [first] = inputs[0] ?? [];
-    const type = aggregateType(call, first === undefined ? "TEXT" : valueIn(first, { time: 0n, series: empty }).type);
+    const type = aggregateType(call, first === undefined ? "TEXT" : valueIn(first, sample).type);
     const cells = new Map(
       rows.map((row) => [
         row,
         inputs.map((list) => ({ time: row.time, inputs: list.map((one) => valueIn(one, row)) })),
       ]),
     );
-    return { call, name, type, cells, isThere: isThere(aggregate) };
+    const valueAmong = (inside: readonly Row[]): Cell["value"] => {
+      const found = inside.flatMap((row) => cells.get(row) ?? []);
+      if (call.function !== "count_if") return aggregated(call, found, place.nearly);
+      // Each series of a level has its own runs.
+      const runs = inputs.map((_, at) => found.filter((_row, number) => number % inputs.length === at));
+      return runs.reduce((sum, own) => sum + BigInt(aggregated(call, own, place.nearly) ?? 0), 0n);
+    };
+    return { name, type, valueAmong: isThere(aggregate) ? valueAmong : () => null };
   });
-  return windowsIn(rows, statement, place).map(({ time, rows: inside }) => {
-    const cells = columns.map(({ call, name, type, cells: known, isThere: isHere }) => {
-      const found = inside.flatMap((row) => known.get(row) ?? []);
-      return [name, { type, value: isHere ? aggregated(call, found, place.nearly) : null }] as const;
-    });
+  const decider = statement.decider && computed(statement.decider);
+  return windowsIn(rows, { ...statement, decider }, place).map(({ time, rows: inside }) => {
+    const cells = columns.map(({ name, type, valueAmong }) => [name, { type, value: valueAmong(inside) }] as const);
     return { time, series: new Map(cells) };
   });
 }
@@ -64,7 +82,7 @@ interface WindowRows {
 function windowsIn(
   rows: readonly Row[],
   { groupBy, groupByRows, decider, descending }: SelectStatement & { readonly decider: Expression | undefined },
-  { zone, side }: Place,
+  { zone, side, cutsBackwards }: Place,
 ): readonly WindowRows[] {
   if (groupByRows !== undefined) {
     const decided = rows.map((row) => ({
@@ -72,13 +90,13 @@ function windowsIn(
       time: row.time,
       decider: decider === undefined ? null : valueIn(decider, row).value,
     }));
-    // Windows are cut in the direction in which the rows are asked for.
-    const windows = cutRows(descending ? decided.toReversed() : decided, groupByRows.windows);
+    const isBackwards = descending && cutsBackwards;
+    const windows = cutRows(isBackwards ? decided.toReversed() : decided, groupByRows.windows);
     const inOrder = windows.map((window) => {
-      const all = (descending ? window.toReversed() : window).map(({ row }) => row);
+      const all = (isBackwards ? window.toReversed() : window).map(({ row }) => row);
       return { time: all[0]?.time ?? 0n, rows: all };
     });
-    return descending ? inOrder.toReversed() : inOrder;
+    return isBackwards ? inOrder.toReversed() : inOrder;
   }
   if (groupBy === undefined) return [{ time: 0n, rows }];
   // Windows around the range reach up to the first and the last row.

@@ -60,7 +60,8 @@ const OF_ROWS: Readonly<
   count_if: (rows, parameters) => {
     const [, comparison = ">=", wanted = "1"] = /^(\D+)(\d+)$/.exec(parameters.get("keep") ?? "") ?? [];
     const values = rows.map(({ inputs }) => inputs[0]?.value ?? null);
-    const seen = parameters.get("ignoreNull") === "false" ? values : values.filter((value) => value !== null);
+    const seen =
+      parameters.get("ignoreNull")?.toLowerCase() === "false" ? values : values.filter((value) => value !== null);
     const runs = seen
       .map((value) => (value === true ? "y" : "n"))
       .join("")
@@ -96,10 +97,10 @@ function best(isBetter: (value: Value, than: Value) => boolean): Rule {
     }, null);
 }
 
-/** At one time, several series may have a value: the greatest counts. */
+/** At one time, several series may have a value: the greatest counts, and NaN is the greatest. */
 function greatestAt(points: readonly Point[], time: bigint | undefined): Value | null {
-  const [greatest] = points.filter((point) => point.time === time).sort((a, b) => (a.value > b.value ? -1 : 1));
-  return greatest?.value ?? null;
+  const values = points.flatMap((point) => (point.time === time ? [point.value] : []));
+  return values.find(Number.isNaN) ?? values.sort((a, b) => (a > b ? -1 : 1))[0] ?? null;
 }
 
 const RULES: Readonly<Record<string, Rule>> = {

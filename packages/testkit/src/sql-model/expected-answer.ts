@@ -2,19 +2,28 @@ import type { ErrorCode } from "@ringtide/common";
 import { type Expression, type ParseOptions, parse, type SelectStatement, type TypeName } from "@ringtide/sql";
 import { SeriesType, type Value } from "@ringtide/tsfile";
 import type { Place } from "./aggregate-rows.ts";
-import { type Answer, type Clauses, type ResultRow, withClauses } from "./clauses.ts";
+import { type Answer, type Clauses, type ResultRow, type Shape, withClauses } from "./clauses.ts";
 import { textOf } from "./expression-text.ts";
-import { looksAround, type Question, sqlOf } from "./random-selects.ts";
+import { type Question, sqlOf } from "./random-selects.ts";
 import { answerTo, namesNothing, type Series } from "./selects.ts";
+import { looksAround } from "./series-columns.ts";
 
 /** The error that a query gets because of the series that there are. */
 type Refusal = Extract<ErrorCode, "PATH_NOT_FOUND" | "SQL_SEMANTIC">;
+
+/** Where clients of IoTDB get other rows. Left out: false. */
+export type DialectRules = Partial<Pick<Place, "cutsBackwards"> & Pick<Shape, "mixesDevices">>;
 
 /** What the model answers. Columns that are computed have no names. */
 export function expectedAnswer(
   question: Question,
   series: readonly Series[],
-  { nearly = (sum) => sum, ...options }: ParseOptions & Partial<Pick<Place, "nearly">>,
+  {
+    nearly = (sum) => sum,
+    cutsBackwards = false,
+    mixesDevices = false,
+    ...options
+  }: ParseOptions & DialectRules & Partial<Pick<Place, "nearly">>,
 ): Answer | Refusal {
   const statement = parse(sqlOf(question), options) as SelectStatement;
   const texts = question.items.map(textOf);
@@ -29,12 +38,12 @@ export function expectedAnswer(
   const asked = { ...statement, items, where, ...(having !== undefined && { having }) };
   if (namesNothing(asked, series)) return "PATH_NOT_FOUND";
   const { zone } = options;
-  const answer = answerTo(asked, series, { zone, nearly, side: "inside" });
+  const answer = answerTo(asked, series, { zone, nearly, cutsBackwards, side: "inside" });
   // With GROUP BY, FILL looks around the range, too.
-  const joinsRows = [...question.items, ...hidden.map(({ expression }) => expression)].some(looksAround);
+  const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(looksAround);
   const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
   const outside = (side: "before" | "after") =>
-    looksOutside ? resultRows(answerTo(asked, series, { zone, nearly, side })) : [];
+    looksOutside ? resultRows(answerTo(asked, series, { zone, nearly, cutsBackwards, side })) : [];
   const names = answer.names.map((name) => name ?? "");
   if (names.length === 0) return { names, types: [], rows: [] };
   const valueColumns = answer.items.filter((item) => item < texts.length).length;
@@ -51,7 +60,7 @@ export function expectedAnswer(
     items: answer.items.map((item) => texts[item] ?? hidden[item - texts.length]?.text ?? ""),
     hidden: answer.items.filter((item) => item >= texts.length).length,
     byDevice: question.byDevice,
-    mixesDevices: false,
+    mixesDevices,
     isPlain: !question.isAggregated,
   };
   return withClauses(all, clauses, shape);

@@ -119,7 +119,7 @@ function chosen({ function: name, inputs }: Call, row: Row): Cell {
   const { type } = valueIn((pairs[0] as [Expression, Expression])[1], row);
   const value = found === undefined ? null : valueIn(found, row).value;
   if (type === "TEXT" || type === "STRING") return { type: "TEXT", value };
-  if (type === "BOOLEAN") return { type, value };
+  if (["BOOLEAN", "DATE", "TIMESTAMP", "BLOB"].includes(type)) return { type, value };
   return { type: "DOUBLE", value: value === null ? null : Number(value) };
 }
 

@@ -3,6 +3,7 @@ import { AGGREGATES, type Call, type Expression, entryOf, type FunctionName } fr
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
+import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** They look at neighbours or at several series. GROUP BY LEVEL does not take them. */
@@ -41,7 +42,10 @@ export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsL
       () => randomExpression(dice, ingredients(subject), { types: of, depth: joinsLevels ? 0 : dice.pick([0, 0, 2]) }),
       (one) => isSelectable(one) && (name !== "count_if" || isCondition(one)),
     );
-  return called(dice, name, [inputOf(types)], () => inputOf(RANKED));
+  const looksAround = !joinsLevels && dice.chance(0.1);
+  return called(dice, name, [looksAround ? ofSameType(dice, subject, dice.pick(types)) : inputOf(types)], () =>
+    inputOf(RANKED),
+  );
 }
 
 function called(dice: Dice, name: FunctionName, [first]: [Expression], second: () => Expression): Call {

@@ -2,7 +2,7 @@ import { hasCode } from "@ringtide/common";
 import { OF_ROWS } from "@ringtide/sql";
 import type { Answer } from "./clauses.ts";
 import { Dice } from "./dice.ts";
-import { differenceBetween, expectedAnswer } from "./expected-answer.ts";
+import { type DialectRules, differenceBetween, expectedAnswer } from "./expected-answer.ts";
 import { aliasOf } from "./random-properties.ts";
 import { type Question, randomSelect, smallerQuestions, sqlOf } from "./random-selects.ts";
 import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
@@ -15,6 +15,7 @@ export interface Asked {
   readonly data: RandomData;
   /** Makes what is compared of the rows of the SELECT. Left out: they are compared. */
   readonly shaped?: (answer: Answer) => Answer;
+  readonly rules?: DialectRules;
 }
 
 const WITH_ALIASES = Object.fromEntries(
@@ -89,10 +90,11 @@ export function expectedOf(asked: Asked): Expected {
   return known.answer;
 }
 
-function answerWith({ question, data, shaped }: Asked, nearly?: Nearly): Expected {
+function answerWith({ question, data, shaped, rules }: Asked, nearly?: Nearly): Expected {
   const answer = expectedAnswer(question, modelSeries(data), {
     precision: "ms",
     zone: data.zone,
+    ...rules,
     ...(nearly && { nearly }),
   });
   return typeof answer === "string" || shaped === undefined ? answer : shaped(answer);

@@ -2,6 +2,7 @@ import type { TypeName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { textOf } from "./expression-text.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
+import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** GROUP BY. */
@@ -48,10 +49,12 @@ function randomDuration(dice: Dice, unit: bigint, most: number): string {
 function rowWindows(dice: Dice, subject: Subject): string {
   const decider = (types: readonly TypeName[]) =>
     textOf(
-      until(
-        () => randomExpression(dice, ingredients(subject), { types, depth: dice.pick([0, 0, 1]) }),
-        types.length === 1 ? isCondition : isSelectable,
-      ),
+      dice.chance(0.15)
+        ? ofSameType(dice, subject, dice.pick(types))
+        : until(
+            () => randomExpression(dice, ingredients(subject), { types, depth: dice.pick([0, 0, 1]) }),
+            types.length === 1 ? isCondition : isSelectable,
+          ),
     );
   const rows = 1 + dice.below(4);
   const options = dice.pick(["", ", ignoreNull=true", ", ignoreNull=false"]);

@@ -1,5 +1,4 @@
-import type { TypeName } from "@ringtide/sql";
-import { type Expression, entryOf, type FunctionName } from "@ringtide/sql";
+import type { Expression, TypeName } from "@ringtide/sql";
 import { type Clauses, clausesText, randomClauses, smallerClauses } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
@@ -7,9 +6,8 @@ import { textOf } from "./expression-text.ts";
 import { aggregateOf, plainAggregate } from "./random-aggregates.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
 import { type Grouping, randomGrouping } from "./random-groupings.ts";
+import { ofRows, ofSeries, STEADY } from "./random-series-calls.ts";
 import { seriesTexts } from "./selects.ts";
-import { SERIES_RULES } from "./series-functions.ts";
-import { randomParameters } from "./series-parameters.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** A SELECT in pieces, so that a failure can be told with fewer of them. */
@@ -53,10 +51,7 @@ export function randomSelect(dice: Dice, subject: Subject): Question {
   );
   const having =
     grouping !== undefined && dice.chance(0.3)
-      ? until(
-          () => ofAggregates(dice, subject, joinsLevels),
-          (one) => isCondition(one) && hasFew(one) && !looksAround(one),
-        )
+      ? until(() => randomHaving(dice, subject, joinsLevels), hasFew)
       : undefined;
   const hasTime = !isAggregated || (grouping !== undefined && grouping.kind !== "levels");
   const isSingle = isFewDevices && !items.flatMap(seriesTexts).includes("*");
@@ -166,41 +161,6 @@ function* smallerExpressions(expression: Expression): Generator<Expression> {
     for (const smaller of smallerExpressions(input)) yield { ...expression, inputs: inputs.with(at, smaller) };
 }
 
-function ofRows(dice: Dice, subject: Subject, depth: number): Expression {
-  const plainInput = (types: readonly TypeName[]) =>
-    until(() => randomExpression(dice, ingredients(subject), { types, depth: dice.below(2) }), isSelectable);
-  // Such functions may take one another.
-  const inputOf = (types: readonly TypeName[]) =>
-    types.includes("INT64") && dice.chance(0.15)
-      ? ofSeries(dice, ["zero_count", "time_difference"], plainInput)
-      : plainInput(types);
-  if (depth > 0 && dice.chance(0.3)) return ofSeries(dice, SERIES_FUNCTIONS, inputOf);
-  return randomExpression(dice, ingredients(subject), { depth });
-}
-
-const SERIES_FUNCTIONS = Object.keys(SERIES_RULES) as FunctionName[];
-/** Those that change little when their input does: aggregates may differ in their last digits. */
-const STEADY: readonly FunctionName[] = ["difference", "derivative", "diff", "time_difference"];
-
-/** A function that looks at several points, sometimes within another expression. */
-function ofSeries(
-  dice: Dice,
-  names: readonly FunctionName[],
-  inputOf: (types: readonly TypeName[]) => Expression,
-): Expression {
-  const name = dice.pick(names);
-  const input = inputOf(entryOf(name).takes[0]?.types ?? TYPES);
-  // Sums of buckets may not fit the type of the series.
-  const parameters = until(
-    () => randomParameters(dice, name),
-    ({ type }) => type !== "sum",
-  );
-  const call = { kind: "call", function: name, typed: name, inputs: [input] } as const;
-  const written = { ...call, parameters: new Map(Object.entries(parameters)) };
-  if (!["difference", "zero_count", "m4"].includes(name) || dice.chance(0.5)) return written;
-  return { kind: "call", function: "+", typed: "+", inputs: [written, inputOf(["DOUBLE"])] };
-}
-
 function plainItem(dice: Dice, { measurements }: Subject): Expression {
   return columnOf(dice.chance(0.2) ? "*" : dice.pick(measurements[dice.pick(TYPES)]));
 }
@@ -224,11 +184,14 @@ function ofAggregates(dice: Dice, subject: Subject, joinsLevels: boolean): Expre
   );
 }
 
-function hasTime(expression: Expression): boolean {
-  return expression.kind === "time" || (expression.kind === "call" && expression.inputs.some(hasTime));
+function randomHaving(dice: Dice, subject: Subject, joinsLevels: boolean): Expression {
+  if (dice.chance(0.7)) return until(() => ofAggregates(dice, subject, joinsLevels), isCondition);
+  const change = ofSeries(dice, STEADY, (types) => aggregateOf(dice, subject, dice.pick(types), joinsLevels));
+  const name = dice.pick(["<", ">="] as const);
+  const limit = { kind: "constant", value: { kind: "decimal", value: 0.123 } } as const;
+  return { kind: "call", function: name, typed: name, inputs: [change, limit] };
 }
 
-export function looksAround(expression: Expression): boolean {
-  if (expression.kind !== "call") return false;
-  return SERIES_FUNCTIONS.includes(expression.function) || expression.inputs.some(looksAround);
+function hasTime(expression: Expression): boolean {
+  return expression.kind === "time" || (expression.kind === "call" && expression.inputs.some(hasTime));
 }

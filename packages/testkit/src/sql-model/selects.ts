@@ -3,7 +3,7 @@ import { type Call, type Expression, isAggregate, type SelectStatement } from "@
 import { type Aggregate, aggregateRows, type Place } from "./aggregate-rows.ts";
 import { expand, type Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
-import { withSeriesColumns } from "./series-columns.ts";
+import { looksAround, withSeriesColumns } from "./series-columns.ts";
 
 /** A series, whose points stand by their times. */
 export interface Series {
@@ -193,7 +193,7 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
     call,
     prefix: 0,
     name: `${call.function}(${path})${mark}`,
-    inputs: [...new Map(same.map((one) => [seriesOf(one), one.inputs[0] ?? []])).values()],
+    inputs: [...new Map(same.map(({ inputs: [own = []] }) => [own.flatMap(seriesTexts).join(), own])).values()],
   }));
 }
 
@@ -232,12 +232,14 @@ function rowsOf(
   const all = isAggregated
     ? aggregateRows(rows, aggregates, { ...statement, decider }, { ...place, types: part.types, isThere })
     : rows;
-  // HAVING chooses the rows before anything is computed of the aggregates.
-  const chosen = all.filter((row) => conditions.every((one) => valueIn(one, row).value === true));
-  const { rows: made, expressions } = withSeriesColumns(
-    columns.map(({ expression }) => expression),
-    chosen,
+  const passes = (tests: readonly Expression[]) => (row: Row) => tests.every((one) => valueIn(one, row).value === true);
+  // HAVING chooses the rows before anything is computed of the aggregates, unless it looks at other windows itself.
+  const { rows: computed, expressions: both } = withSeriesColumns(
+    [...columns.map(({ expression }) => expression), ...conditions],
+    conditions.some(looksAround) ? all : all.filter(passes(conditions)),
   );
+  const expressions = both.slice(0, columns.length);
+  const made = computed.filter(passes(both.slice(columns.length)));
   const device: readonly Cell[] = part.device === undefined ? [] : [{ type: "TEXT", value: part.device }];
   const hasTime = !isAggregated || groupBy !== undefined || groupByRows !== undefined;
   return made.flatMap((row) => {

@@ -2,6 +2,12 @@ import { type Expression, resultTypeOf } from "@ringtide/sql";
 import { type Row, valueIn } from "./expressions.ts";
 import { type Point, SERIES_RULES } from "./series-functions.ts";
 
+/** True when a function in the expression looks at several points. */
+export function looksAround(expression: Expression): boolean {
+  if (expression.kind !== "call") return false;
+  return expression.function in SERIES_RULES || expression.inputs.some(looksAround);
+}
+
 /**
  * Computes the functions that look at several points, inner ones first. Each becomes a column of the rows, and its name
  * takes the place of the call.
@@ -29,6 +35,8 @@ export function withSeriesColumns(
       return value === null ? [] : [[time, value]];
     });
     const results = new Map(rule(points, Object.fromEntries(call.parameters ?? []), inputType ?? "TEXT"));
+    if (call.parameters?.get("ignoreNull")?.toLowerCase() === "false")
+      for (const [at, { time }] of left.entries()) if (cells[at - 1]?.value === null) results.delete(time);
     const name = `#${count++} ${call.function}`;
     left = left.map(({ time, series }) => {
       const cell = { type, value: results.get(time) ?? null };

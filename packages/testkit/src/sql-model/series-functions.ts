@@ -210,6 +210,11 @@ export const SERIES_RULES: Readonly<Record<string, Rule>> = {
   non_zero_count: runs(false, count),
   zero_duration: runs(true, duration),
   non_zero_duration: runs(false, duration),
+  // Only buckets of one point leave no choice.
+  equal_size_bucket_random_sample: ofBuckets(
+    () => 1,
+    (bucket) => bucket,
+  ),
   equal_size_bucket_agg_sample: ofBuckets(() => 1, aggregate),
   equal_size_bucket_m4_sample: ofBuckets(() => 4, outline),
   equal_size_bucket_outlier_sample: ofBuckets(({ number = "3" }) => Number(number), outliers),

@@ -13,6 +13,7 @@ const PARAMETERS: Readonly<Record<string, (dice: Dice) => Parameters>> = {
   non_zero_count: limits,
   zero_duration: limits,
   non_zero_duration: limits,
+  equal_size_bucket_random_sample: () => ({ proportion: "1" }),
   equal_size_bucket_agg_sample: (dice) => ({
     proportion: proportion(dice),
     type: dice.pick(["avg", "max", "min", "sum", "extreme", "variance"]),
