@@ -1,3 +1,4 @@
+import { FOREVER_MS, parseTtl } from "../ttls.ts";
 import { isHost } from "./addresses.ts";
 import { ADVERTISED, ALLOW_KEYS, DOORS, PORT_KEYS, parseAdvertised } from "./doors.ts";
 import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, special, text } from "./key.ts";
@@ -9,6 +10,12 @@ const ANY_DELAY_OR_NEVER = { min: 0, max: ANY_DELAY.max } as const;
 const SIZE_FROM_1_MIB = { min: MIB, max: Number.MAX_SAFE_INTEGER } as const;
 
 const optionalHost = (given: string): boolean => given === "" || isHost(given);
+
+function defaultTtlMs(given: string): number | undefined {
+  if (given === "-1" || /^-?0+$/.test(given)) return -1;
+  const ttlMs = parseTtl(given);
+  return ttlMs === FOREVER_MS ? -1 : ttlMs;
+}
 
 function isTimeZone(given: string): boolean {
   try {
@@ -45,12 +52,13 @@ const FILES = {
       help: "Length of a time partition. Nodes check that they agree on it. It has no other effect yet.",
     },
   ),
-  default_ttl: integer(
-    -1,
-    { min: -1, max: Number.MAX_SAFE_INTEGER },
+  default_ttl: special(
+    "-1",
+    "duration",
+    "a duration such as 7d or 1h30m, a whole number of milliseconds, or -1",
+    defaultTtlMs,
     {
-      unit: "ms",
-      help: "Points of a new storage group expire at this age. -1: never. SET TTL changes it for a storage group.",
+      help: "Points of a new storage group expire at this age. -1, 0 or INF: the storage group gets no TTL. SET TTL changes it for a storage group.",
     },
   ),
   expiry_interval_ms: integer(3_600_000, ANY_DELAY, {
