@@ -61,12 +61,22 @@ export async function answer(message: Uint8Array, client: ClientConnection): Pro
   }
   try {
     if (call.name.endsWith("V2")) client.hasLaterRelease();
-    return call.reply(method.answer, { success: await perform(args, client) });
+    return call.reply(method.answer, { success: withNotes(await perform(args, client), method, client) });
   } catch (error) {
     client.options.calls.failed(error);
     const failure = FAILURES.get(method.result);
     const status = client.statuses.of(error);
     if (failure === undefined) return call.refuse(Fault.INTERNAL_ERROR, status.message ?? "");
-    return call.reply(method.answer, { success: failure(status) });
+    return call.reply(method.answer, { success: withNotes(failure(status), method, client) });
   }
+}
+
+/** Adds the notes of the call to the status of its answer. Only inserts and statements have notes. */
+function withNotes(answer: unknown, { result }: Method<object, unknown>, client: ClientConnection): unknown {
+  const notes = client.isLoggedIn ? client.session.notes : undefined;
+  if (notes === undefined || notes.isEmpty) return answer;
+  if (result === Status) return notes.appendTo(answer as Status);
+  if (result !== ExecuteResponse) return answer;
+  const response = answer as ExecuteResponse;
+  return { ...response, status: notes.appendTo(response.status) };
 }

@@ -5,6 +5,7 @@ import type { ResultSet } from "@ringtide/query";
 import {
   type ColumnsWritten,
   type Dialect,
+  expiredIn,
   type OpenRequest,
   type Principal,
   type SentRows,
@@ -15,6 +16,7 @@ import {
 } from "@ringtide/session";
 import { ownPath, type Statement, textLiteral } from "@ringtide/sql";
 import { type SeriesTypeName, storedType, typeName } from "@ringtide/tsfile";
+import { CallNotes } from "./call-notes.ts";
 import type { Cursor } from "./cursor.ts";
 import { untilAnswered } from "./patience.ts";
 import { Statuses } from "./status.ts";
@@ -37,6 +39,8 @@ interface ClientSessionParts {
 
 /** One log-in of a client. Its calls come one after the other. */
 export class ClientSession {
+  /** Of the call that is running. */
+  readonly notes: CallNotes = new CallNotes((expired) => this.#parts.sessions.expiredNote(this.#session, expired));
   readonly #parts: ClientSessionParts;
   readonly #cursors = new Map<bigint, { readonly statement: bigint; readonly cursor: Cursor }>();
   #session: Session;
@@ -128,8 +132,8 @@ export class ClientSession {
   }
 
   /** `sql` is the statement's text for people. */
-  perform(statement: Statement, sql: string, timeoutMs = 0): Promise<StatementResult> {
-    return this.#parts.sessions.perform(this.session, statement, {
+  async perform(statement: Statement, sql: string, timeoutMs = 0): Promise<StatementResult> {
+    const performing = this.#parts.sessions.perform(this.session, statement, {
       sql,
       statementId: ++this.#queries,
       numbering: undefined,
@@ -137,6 +141,21 @@ export class ClientSession {
       consistency: undefined,
       signal: this.#parts.gone,
     });
+    const result = await this.#notingExpired(performing);
+    // The note on expired rows is made once for the whole call.
+    if (result.kind === "done" && result.expired === undefined) this.notes.add(result.notes ?? []);
+    return result;
+  }
+
+  async #notingExpired<T extends Pick<Written, "expired">>(writing: Promise<T>): Promise<T> {
+    try {
+      const result = await writing;
+      this.notes.addExpired(result.expired);
+      return result;
+    } catch (error) {
+      this.notes.addExpired(expiredIn(error));
+      throw error;
+    }
   }
 
   /** Repeats a query while the cluster cannot answer it. `ask` gets the time limit for one attempt; 0: the default. */
@@ -148,12 +167,14 @@ export class ClientSession {
 
   /** Inserts rows whose values take the types of their series. */
   insertRows(rows: readonly WrittenRow[], isAligned: boolean): Promise<Written> {
-    return this.#parts.sessions.insertRows(this.session, rows, isAligned);
+    return this.#notingExpired(this.#parts.sessions.insertRows(this.session, rows, isAligned));
   }
 
   /** Inserts rows as blocks. Columns that their series cannot take are left out, and named. */
-  insertColumns(rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
-    return this.#parts.sessions.insertColumns(this.session, rows, isAligned);
+  async insertColumns(rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
+    const written = await this.#parts.sessions.insertColumns(this.session, rows, isAligned);
+    this.notes.addExpired(written.result?.expired);
+    return written;
   }
 
   nextStatement(): bigint {
