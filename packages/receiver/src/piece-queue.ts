@@ -8,6 +8,8 @@ export interface Outcome {
   readonly error?: RingtideError;
   /** Rows, series and deleted points that were new. */
   readonly affected: number;
+  /** The new rows that were already older than their TTL here. */
+  readonly expired?: number;
   readonly refused: readonly SyncRefused[];
 }
 

@@ -130,10 +130,10 @@ export class SendStream {
     this.#options.serving().cluster.sourceContacts.heard(origin.feed, bytes);
   }
 
-  #answer(sequence: number, { error, affected, refused }: Outcome): void {
+  #answer(sequence: number, { error, affected, expired, refused }: Outcome): void {
     if (error !== undefined) this.#options.calls.failed(error);
     const failure = error && { code: error.code, message: error.message, detailsJson: detailsJson(error) };
-    const answer = { sequence, affected, refused, windowBytes: this.#options.windows.bytes };
+    const answer = { sequence, affected, expired, refused, windowBytes: this.#options.windows.bytes };
     this.#stream.write(encodeMessage(SyncAnswer, { ...answer, ...(failure && { error: failure }) }));
   }
 }
@@ -143,6 +143,7 @@ function joined(outcomes: readonly Outcome[]): Outcome {
   return {
     ...(error !== undefined && { error }),
     affected: outcomes.reduce((sum, { affected }) => sum + affected, 0),
+    expired: outcomes.reduce((sum, { expired = 0 }) => sum + expired, 0),
     refused: outcomes.flatMap(({ refused }) => refused),
   };
 }

@@ -11,8 +11,10 @@ const MAX_UNNAMED_REFUSALS = 5;
 
 interface Taken {
   /** Rows, series and deleted points that were new. */
-  readonly affected: number;
-  readonly refused: readonly SyncRefused[];
+  affected: number;
+  /** The new rows that were already older than their TTL here. */
+  expired: number;
+  readonly refused: SyncRefused[];
 }
 
 interface TakeOptions {
@@ -31,31 +33,35 @@ interface TakeOptions {
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
   range.misfits.forgetIfMany();
-  const refused: SyncRefused[] = [];
+  const taken: Taken = { affected: 0, expired: 0, refused: [] };
   const all = pieces.flatMap(({ items }) => items);
-  return { affected: await takeItems(range, all, refused, options), refused };
+  await takeItems(range, all, taken, options);
+  return taken;
 }
 
-/** Returns what was new. */
+/** Adds what becomes of the items to `taken`. */
 async function takeItems(
   range: IncomingRange,
   all: readonly ImportItem[],
-  refused: SyncRefused[],
+  taken: Taken,
   options: TakeOptions,
-): Promise<number> {
+): Promise<void> {
   const { principal, clock, serving, patienceMs, signal } = options;
   for (let unnamed = 0; ; ) {
     const { cluster, sessions } = serving();
-    const items = range.misfits.fit(all, cluster.metaState.encoderVersion, refused);
-    if (items.length === 0) return 0;
+    const items = range.misfits.fit(all, cluster.metaState.encoderVersion, taken.refused);
+    if (items.length === 0) return;
     const { origin, border, cut, splits, targetPath: path } = range;
     const command = { kind: "import", origin, border, cut, splits, items } as const;
     const take = () => sessions.import({ principal, path, command });
     try {
-      return (await patiently(take, clock, patienceMs, signal)).affected;
+      const { affected, expired } = await patiently(take, clock, patienceMs, signal);
+      taken.affected += affected;
+      taken.expired += expired?.rows ?? 0;
+      return;
     } catch (error) {
       const refusal = asRingtideError(error);
-      if (refusal.code === "TABLET_TOO_LARGE") return takeHalves(range, all, refusal, refused, options);
+      if (refusal.code === "TABLET_TOO_LARGE") return takeHalves(range, all, refusal, taken, options);
       if (range.misfits.learn(refusal, items, cluster.metaState)) continue;
       if (refusal.code !== "TYPE_MISMATCH" || ++unnamed > MAX_UNNAMED_REFUSALS) throw refusal;
     }
@@ -67,20 +73,18 @@ async function takeHalves(
   range: IncomingRange,
   all: readonly ImportItem[],
   refusal: RingtideError,
-  refused: SyncRefused[],
+  taken: Taken,
   options: TakeOptions,
-): Promise<number> {
+): Promise<void> {
   const [only] = all;
   const middle = all.length >>> 1;
   const halves =
     middle > 0 ? [all.slice(0, middle), all.slice(middle)] : only && divideItem(only)?.map((part) => [part]);
   if (halves === undefined) {
-    if (only !== undefined) range.misfits.leaveOutItem(only, refusal.message, refused);
-    return 0;
+    if (only !== undefined) range.misfits.leaveOutItem(only, refusal.message, taken.refused);
+    return;
   }
-  let affected = 0;
-  for (const half of halves) affected += await takeItems(range, half, refused, options);
-  return affected;
+  for (const half of halves) await takeItems(range, half, taken, options);
 }
 
 /** Repeats what may work later. A repeat has no effect where the first attempt had one. */

@@ -234,10 +234,11 @@ export class RangeTransfer {
     return { major: place.major, minor: 0 };
   }
 
-  #delivered({ place, hasRows }: Chunk, cut: number, { affected, refused }: SyncAnswer): void {
+  #delivered({ place, hasRows }: Chunk, cut: number, { affected, expired, refused }: SyncAnswer): void {
     const { log, tally, settings } = this.#parts;
     tally.chunks++;
     if (hasRows) tally.rows += affected;
+    tally.expired += expired;
     log.note(this.#group, { end: this.#end, cut, place });
     for (const { path, reason } of refused) this.#refuse({ path: pathHere(path, settings.targetPath), reason });
   }

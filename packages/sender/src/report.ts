@@ -30,6 +30,8 @@ export function timeLeft(clock: Clock): (doneBytes: number, totalBytes: number) 
 export interface RoundReport {
   /** Rows that were new at the centre. */
   readonly rows: number;
+  /** Of these, the rows that were already older than their TTL at the centre. Absent when none was. */
+  readonly expired?: number;
   /** All that went over the link. */
   readonly sentBytes: number;
   readonly ranges: number;
@@ -50,6 +52,7 @@ export class Tally {
   readonly #sinceMs: number;
   readonly #refused = new Set<string>();
   rows = 0;
+  expired = 0;
   ranges = 0;
   rangesAhead = 0;
   chunks = 0;
@@ -74,7 +77,18 @@ export class Tally {
   report(sentBytes: number, isPaused = false): RoundReport {
     const { rows, ranges, rangesAhead, elsewhere } = this;
     const tookMs = this.#clock.monotonicMs() - this.#sinceMs;
-    return { rows, ranges, rangesAhead, elsewhere, refused: this.#refused.size, isPaused, sentBytes, tookMs };
+    const expired = this.expired > 0 && { expired: this.expired };
+    return {
+      rows,
+      ...expired,
+      ranges,
+      rangesAhead,
+      elsewhere,
+      refused: this.#refused.size,
+      isPaused,
+      sentBytes,
+      tookMs,
+    };
   }
 }
 

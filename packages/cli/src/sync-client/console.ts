@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from "@ringtide/common";
-import { bytesText, durationText, printable } from "@ringtide/common";
+import { bytesText, durationText, expiredRowsText, printable } from "@ringtide/common";
 import type { Progress, RoundReport } from "@ringtide/sender";
 
 /** How often progress is shown: on a terminal in one line, and else as lines of their own. */
@@ -13,11 +13,12 @@ export function progressText(progress: Progress): string {
   return `${group}: ${bytesText(doneBytes)}/${bytesText(totalBytes)}, ${bytesText(bytesPerSecond)}/s sent${left}`;
 }
 
-export function reportText({ rows, sentBytes, refused, elsewhere, tookMs }: RoundReport): string {
+export function reportText({ rows, expired, sentBytes, refused, elsewhere, tookMs }: RoundReport): string {
   const taken = `${rows.toLocaleString("en")} rows have arrived, ${bytesText(sentBytes)} in ${durationText(tookMs)}`;
   const others = elsewhere > 0 ? `; ${elsewhere} groups are sent beside other nodes` : "";
   const left = refused > 0 ? `; ${refused} series were not taken as a whole (see above)` : "";
-  return `${taken}${others}${left}`;
+  const hidden = expired === undefined ? "" : `; at the centre, ${expiredRowsText(expired)}`;
+  return `${taken}${others}${left}${hidden}`;
 }
 
 /** Lines for people, and one that changes while something is sent. */
