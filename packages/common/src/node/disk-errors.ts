@@ -19,14 +19,23 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 export function diskError(operation: string, path: string, error: unknown): RingtideError {
   if (error instanceof RingtideError) return error;
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return asRingtideError(error);
-  return new RingtideError(CODES[error.code] ?? "DISK_IO", `${operation} of ${path} failed: ${reasonOf(error.code)}`, {
-    details: { operation, path, errno: error.code },
-    cause: error,
-  });
+  return new RingtideError(
+    CODES[error.code] ?? "DISK_IO",
+    `${operation} of ${path} failed: ${reasonOf(operation, error.code)}`,
+    {
+      details: { operation, path, errno: error.code },
+      cause: error,
+    },
+  );
 }
 
 /** The system's name for the error. If users can do something about it, also what it means. */
-function reasonOf(errno: string): string {
+function reasonOf(operation: string, errno: string): string {
+  if (operation === "link" && /^(?:ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(errno))
+    return `the file system has no hard links (${errno})`;
+  // Linux gives the same error for both causes.
+  if (operation === "link" && errno === "EPERM")
+    return `the file system has no hard links (as with exFAT or FAT), or ${processUser()} does not own the file (EPERM)`;
   if (errno === "EROFS") return "the file system is mounted read-only (EROFS)";
   if (errno === "ENOTDIR") return "a part of that path is a file, not a directory (ENOTDIR)";
   return CODES[errno] === "DISK_DENIED" ? `${processUser()} has no permission (${errno})` : errno;
