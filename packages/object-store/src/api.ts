@@ -37,14 +37,22 @@ export interface ObjectStore {
   remove(name: string, signal?: AbortSignal): Promise<void>;
 }
 
+export interface BrowsableStore extends ObjectStore {
+  /** The names of the folders at the top, in no certain order. Unlike `list`, it does not look into them. */
+  folders(signal?: AbortSignal): Promise<readonly string[]>;
+}
+
 const MAX_NAME_LENGTH = 800;
 const PART = /^[\w=.-]+$/;
 
 /** Names are safe in paths, URLs and on every file system, whatever they were made of. */
-export function checkedName(name: string): string {
-  const parts = name.split("/");
+export function isSafeName(name: string): boolean {
   const isSafe = (part: string) => PART.test(part) && part !== "." && part !== "..";
-  if (parts.every(isSafe) && name.length <= MAX_NAME_LENGTH) return name;
+  return name.split("/").every(isSafe) && name.length <= MAX_NAME_LENGTH;
+}
+
+export function checkedName(name: string): string {
+  if (isSafeName(name)) return name;
   throw new RingtideError("PATH_INVALID", `no name for an object: ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}`);
 }
 

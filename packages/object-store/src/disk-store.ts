@@ -1,12 +1,14 @@
-import { type Disk, hasCode, makeDirectory, type Random, randomId } from "@ringtide/common";
-import { type Content, checkedName, type ObjectStore, type StoredObject } from "./api.ts";
+import { type Disk, hasCode, makeDirectory, type Random, RingtideError, randomId } from "@ringtide/common";
+import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
 /** File systems have it at their top, and only root may read it. */
 const OF_FILE_SYSTEM = "lost+found";
+/** How file systems refuse a hard link of a file that this process has just made. */
+const NO_HARD_LINKS: readonly unknown[] = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
 
 /** Objects are files below a folder. */
-export class DiskStore implements ObjectStore {
+export class DiskStore implements BrowsableStore {
   readonly url: string;
   readonly #directory: string;
   readonly #disk: Disk;
@@ -44,7 +46,12 @@ export class DiskStore implements ObjectStore {
       await this.#disk.link(part, path);
     } catch (error) {
       if (hasCode(error, "DISK_EXISTS")) return false;
-      throw error;
+      if (!hasCode(error, "DISK_DENIED", "DISK_IO") || !NO_HARD_LINKS.includes(error.details["errno"])) throw error;
+      throw new RingtideError(
+        "UNSUPPORTED",
+        `${this.url} is on a file system without hard links, such as exFAT, FAT or a mounted bucket (${error.details["errno"]}). Without them, two writers could overwrite each other's files: use a file system such as ext4, XFS or NFS, or s3://`,
+        { cause: error },
+      );
     } finally {
       await this.#disk.unlink(part);
     }
@@ -60,6 +67,15 @@ export class DiskStore implements ObjectStore {
 
   async *list(folder: string): AsyncGenerator<StoredObject> {
     yield* this.#list(folder === "" ? folder : checkedName(folder));
+  }
+
+  async folders(): Promise<readonly string[]> {
+    const isFolder = async (path: string) => (await this.#disk.stat(path))?.isDirectory === true;
+    if (!(await isFolder(this.#directory))) return [];
+    const found: string[] = [];
+    for (const name of await this.#disk.list(this.#directory))
+      if (await isFolder(`${this.#directory}/${name}`)) found.push(name);
+    return found;
   }
 
   /** Others may have put folders of any name there. */

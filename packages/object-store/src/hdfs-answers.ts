@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import type { HttpAnswer } from "./http-call.ts";
+import { type HttpAnswer, isTransient } from "./http-call.ts";
 
 interface RemoteException {
   readonly exception?: string;
@@ -23,7 +23,10 @@ export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
   if (exception === "StandbyException" || exception === "RetriableException" || exception === "SafeModeException")
     return new RingtideError("OVERLOADED", text);
   if (answer.status === 401 || exception === "SecurityException" || exception === "InvalidToken")
-    return new RingtideError("UNAUTHENTICATED", `${text}. Set HADOOP_USER_NAME, or a delegation token in HADOOP_TOKEN`);
+    return new RingtideError(
+      "UNAUTHENTICATED",
+      `${text}. Set HADOOP_USER_NAME, or put a valid delegation token into the file that HADOOP_TOKEN_FILE_LOCATION names. HADOOP_TOKEN, if set, is used instead of that file`,
+    );
   if (exception === "AccessControlException")
     return new RingtideError(
       "NO_PERMISSION",
@@ -32,6 +35,6 @@ export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
   if (exception === "DSQuotaExceededException" || exception === "NSQuotaExceededException")
     return new RingtideError("DISK_FULL", text);
   // Hadoop answers any IOException with 403, also while no data node has registered yet.
-  if (answer.status >= 500 || answer.status === 403) return new RingtideError("OVERLOADED", text);
+  if (isTransient(answer.status) || answer.status === 403) return new RingtideError("OVERLOADED", text);
   return new RingtideError("UNSUPPORTED", text);
 }

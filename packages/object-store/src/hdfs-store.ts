@@ -1,8 +1,8 @@
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, randomId, utf8Text } from "@ringtide/common";
-import { type Content, checkedName, type ObjectStore, type StoredObject } from "./api.ts";
+import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
 import { exceptionIn, hdfsRefusal } from "./hdfs-answers.ts";
-import { callHttp, type HttpAnswer } from "./http-call.ts";
+import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
 
 export interface HdfsPlace {
@@ -17,8 +17,8 @@ export interface HdfsPlace {
 export interface HdfsOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** What says who asks: `user.name` or `delegation`. */
-  readonly identity: Readonly<Record<string, string>>;
+  /** Gives `user.name` or `delegation`. Asked for each call: tokens expire. */
+  readonly identity: () => Promise<Parameters>;
 }
 
 type Parameters = Readonly<Record<string, string>>;
@@ -29,11 +29,14 @@ interface FileStatus {
   readonly length: number;
 }
 
+/** Without SYNC_BLOCK, data nodes acknowledge a file that a power failure can still take. */
+const CREATE = { op: "CREATE", overwrite: "true", createflag: "CREATE,SYNC_BLOCK" };
+
 /**
  * Files in HDFS, over WebHDFS. A rename that does not overwrite creates a file only if it is absent. Calls go to the name node
  * that answered last.
  */
-export class HdfsStore implements ObjectStore {
+export class HdfsStore implements BrowsableStore {
   readonly url: string;
   readonly #folder: string;
   readonly #options: HdfsOptions;
@@ -53,8 +56,13 @@ export class HdfsStore implements ObjectStore {
     const path = this.#pathOf(name);
     const size = await this.#sizeOf(path, signal);
     if (size === undefined || offset >= size) return size === undefined ? undefined : new Uint8Array();
-    const parameters = { op: "OPEN", offset: String(offset), length: String(Math.min(length, size - offset)) };
-    const answer = await this.#call("GET", path, parameters, { signal, expected: ["FileNotFoundException"] });
+    const wantedBytes = Math.min(length, size - offset);
+    const parameters = { op: "OPEN", offset: String(offset), length: String(wantedBytes) };
+    const answer = await this.#call("GET", path, parameters, {
+      signal,
+      wantedBytes,
+      expected: ["FileNotFoundException"],
+    });
     return answer.status < 300 ? answer.bytes : undefined;
   }
 
@@ -92,7 +100,7 @@ export class HdfsStore implements ObjectStore {
   async #write(path: string, content: Content, signal: AbortSignal | undefined): Promise<string> {
     const part = `${path}.${randomId(this.#options.random).toString(36)}.part`;
     try {
-      await this.#call("PUT", part, { op: "CREATE", overwrite: "true" }, { signal, body: content });
+      await this.#call("PUT", part, CREATE, { signal, body: content });
       return part;
     } catch (error) {
       // If this fails too, the first error says more.
@@ -111,7 +119,26 @@ export class HdfsStore implements ObjectStore {
   }
 
   async *list(folder: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
-    const path = folder === "" ? this.#folder || "/" : this.#pathOf(folder);
+    yield* this.#list(folder === "" ? folder : checkedName(folder), signal);
+  }
+
+  async *#list(folder: string, signal: AbortSignal | undefined): AsyncGenerator<StoredObject> {
+    for await (const { pathSuffix, type, length } of this.#entries(folder, signal)) {
+      const name = folder === "" ? pathSuffix : `${folder}/${pathSuffix}`;
+      if (type === "DIRECTORY") yield* this.#list(name, signal);
+      else yield { name, sizeBytes: length };
+    }
+  }
+
+  async folders(signal?: AbortSignal): Promise<readonly string[]> {
+    const entries = await Array.fromAsync(this.#entries("", signal));
+    return entries.flatMap(({ pathSuffix, type }) => (type === "DIRECTORY" ? [pathSuffix] : []));
+  }
+
+  async *#entries(folder: string, signal: AbortSignal | undefined): AsyncGenerator<FileStatus> {
+    // Others may have put folders of any name there.
+    const encoded = folder.replaceAll(/[^\w=./-]+/g, encodeURIComponent);
+    const path = folder === "" ? this.#folder || "/" : `${this.#folder}/${encoded}`;
     for (let startAfter: string | undefined = ""; startAfter !== undefined; ) {
       const parameters: Parameters = { op: "LISTSTATUS_BATCH", ...(startAfter !== "" && { startAfter }) };
       const answer = await this.#call("GET", path, parameters, { signal, expected: ["FileNotFoundException"] });
@@ -123,11 +150,7 @@ export class HdfsStore implements ObjectStore {
         };
       };
       const found = DirectoryListing.partialListing.FileStatuses.FileStatus;
-      for (const { pathSuffix, type, length } of found) {
-        const name = folder === "" ? pathSuffix : `${folder}/${pathSuffix}`;
-        if (type === "DIRECTORY") yield* this.list(name, signal);
-        else yield { name, sizeBytes: length };
-      }
+      yield* found;
       startAfter = DirectoryListing.remainingEntries > 0 ? found.at(-1)?.pathSuffix : undefined;
     }
   }
@@ -145,21 +168,16 @@ export class HdfsStore implements ObjectStore {
   }
 
   /** Asks one name node after the other. Data go to the node that it names. */
-  async #once(method: string, path: string, parameters: Parameters, { body, signal, expected = [] }: CallOptions) {
+  async #once(method: string, path: string, parameters: Parameters, options: CallOptions) {
+    const { signal, expected = [] } = options;
+    const identity = await this.#options.identity();
     let failure: RingtideError | undefined;
     for (const nameNode of this.#nameNodes) {
       const what = `${parameters["op"]} ${nameNode}${path}`;
       const url = new URL(`${nameNode}/webhdfs/v1${path}`);
-      for (const [name, value] of Object.entries({ ...this.#options.identity, ...parameters }))
-        url.searchParams.set(name, value);
+      for (const [name, value] of Object.entries({ ...identity, ...parameters })) url.searchParams.set(name, value);
       try {
-        const first = await callHttp({ method, url, headers: {}, signal });
-        const { location } = first.headers;
-        const headers = { "content-type": "application/octet-stream" };
-        const answer =
-          first.status === 307 && location !== undefined
-            ? await callHttp({ method, url: new URL(location), headers, body, signal })
-            : first;
+        const answer = await callRedirected(method, url, options);
         if (answer.status < 300 || expected.includes(exceptionIn(answer).exception ?? "")) {
           this.#nameNodes = [nameNode, ...this.#nameNodes.filter((one) => one !== nameNode)];
           return answer;
@@ -167,7 +185,7 @@ export class HdfsStore implements ObjectStore {
         failure = hdfsRefusal(what, answer);
       } catch (error) {
         signal?.throwIfAborted();
-        failure = hasCode(error, "FRAME_MALFORMED") ? error : unanswered(what, error);
+        failure = hasCode(error, "CONFIG_INVALID_VALUE") ? error : unanswered(what, error);
       }
       if (!failure.spec.retryable) throw failure;
     }
@@ -175,7 +193,22 @@ export class HdfsStore implements ObjectStore {
   }
 }
 
-interface CallOptions {
+async function callRedirected(method: string, url: URL, options: CallOptions): Promise<HttpAnswer> {
+  const { body, wantedBytes, signal } = options;
+  const first = await callHttp({ method, url, headers: {}, wantedBytes, signal });
+  const { location } = first.headers;
+  if (first.status !== 307 || location === undefined) return first;
+  const target = new URL(location);
+  if (url.protocol === "https:" && target.protocol !== "https:")
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `${url.origin} redirects to ${target.origin}, which would get the data and the token without TLS: set dfs.http.policy on the data nodes too`,
+    );
+  const headers = { "content-type": "application/octet-stream" };
+  return callHttp({ method, url: target, headers, body, wantedBytes, signal });
+}
+
+interface CallOptions extends Pick<HttpCall, "wantedBytes"> {
   readonly signal: AbortSignal | undefined;
   readonly body?: Content;
   /** Exceptions that the caller understands. */

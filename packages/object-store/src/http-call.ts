@@ -10,6 +10,8 @@ export interface HttpCall {
   readonly headers: Readonly<Record<string, string>>;
   /** Content is read a piece at a time, as fast as it is taken. */
   readonly body?: Uint8Array | Content | undefined;
+  /** The size of the data that the call asks for, if that may be more than the usual limit of answers. */
+  readonly wantedBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -22,11 +24,12 @@ export interface HttpAnswer {
 /** A slow link may need long for a call. It fails only when nothing has moved for this time. */
 const IDLE_MS = 60_000;
 const PIECE_BYTES = 1024 * 1024;
-/** Callers ask for parts that are smaller. */
+/** For listings and errors. */
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /** Makes a call, and reads the whole answer. `fetch` could limit only the time of a whole call. */
-export async function callHttp({ method, url, headers, body, signal }: HttpCall): Promise<HttpAnswer> {
+export async function callHttp({ method, url, headers, body, wantedBytes = 0, signal }: HttpCall): Promise<HttpAnswer> {
+  const maxBytes = Math.max(MAX_ANSWER_BYTES, wantedBytes);
   const open = url.protocol === "https:" ? requestHttps : requestHttp;
   const sizeBytes = body === undefined ? 0 : "sizeBytes" in body ? body.sizeBytes : body.length;
   const request = open(url, {
@@ -47,13 +50,18 @@ export async function callHttp({ method, url, headers, body, signal }: HttpCall)
   let answerBytes = 0;
   for await (const part of answer as AsyncIterable<Uint8Array>) {
     answerBytes += part.length;
-    if (answerBytes > MAX_ANSWER_BYTES) {
+    if (answerBytes > maxBytes) {
       request.destroy();
-      throw new RingtideError("FRAME_MALFORMED", `${url.host} answers with more than ${MAX_ANSWER_BYTES} bytes`);
+      throw new RingtideError("FRAME_MALFORMED", `${url.host} answers with more than ${maxBytes} bytes`);
     }
     parts.push(part);
   }
   return { status: answer.statusCode ?? 0, headers: answer.headers, bytes: concatBytes(parts) };
+}
+
+/** True for a status that may be another one in a moment. 501 and 505 say that the server lacks a feature. */
+export function isTransient(status: number): boolean {
+  return (status >= 500 && status !== 501 && status !== 505) || status === 429 || status === 408;
 }
 
 /** The content that was to be sent cannot be read. To call again would not help. */

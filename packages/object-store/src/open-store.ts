@@ -1,11 +1,13 @@
 import { isAbsolute, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Clock, type Disk, type Random, RingtideError } from "@ringtide/common";
-import type { ObjectStore } from "./api.ts";
+import type { BrowsableStore } from "./api.ts";
 import { DiskStore } from "./disk-store.ts";
-import { hdfsIdentityIn, hdfsPlaceIn } from "./hadoop-conf.ts";
+import type { Environment } from "./environment.ts";
+import { hdfsPlaceIn } from "./hadoop-conf.ts";
+import { hdfsIdentityIn } from "./hadoop-token.ts";
 import { HdfsStore } from "./hdfs-store.ts";
-import { credentialsIn, type Environment, placeIn } from "./s3-environment.ts";
+import { credentialsIn, placeIn } from "./s3-environment.ts";
 import { MachineRole } from "./s3-role.ts";
 import { S3Store } from "./s3-store.ts";
 
@@ -18,7 +20,7 @@ export interface StorePorts {
 }
 
 /** Opens what a user names: a folder, file:///folder, s3://bucket/folder or hdfs://host/folder. Makes no call yet. */
-export async function openStore(place: string, ports: StorePorts): Promise<ObjectStore> {
+export async function openStore(place: string, ports: StorePorts): Promise<BrowsableStore> {
   if (!/^[a-z][a-z\d+.-]*:\/\//i.test(place)) return new DiskStore(resolve(place), ports);
   if (!URL.canParse(place)) throw refused(place, "is no URL");
   const { environment } = ports;
@@ -32,11 +34,11 @@ export async function openStore(place: string, ports: StorePorts): Promise<Objec
     const credentials = () => credentialsIn(environment, role);
     return new S3Store(await placeIn(url.host, folder, environment), { ...ports, credentials });
   }
-  if (url.protocol === "hdfs:")
-    return new HdfsStore(await hdfsPlaceIn(url.host, `/${folder}`, environment), {
-      ...ports,
-      identity: hdfsIdentityIn(environment),
-    });
+  if (url.protocol === "hdfs:") {
+    const hdfs = await hdfsPlaceIn(url.host, `/${folder}`, environment);
+    const identity = () => hdfsIdentityIn(environment, new URL(hdfs.name).host, ports.clock);
+    return new HdfsStore(hdfs, { ...ports, identity });
+  }
   if (url.protocol !== "file:")
     throw refused(place, "is none of file:///folder, s3://bucket/folder and hdfs://host/folder");
   if (url.host !== "" || !isAbsolute(url.pathname)) throw refused(place, "names a machine: write file:///folder");

@@ -1,5 +1,5 @@
-import { asRingtideError, RingtideError } from "@ringtide/common";
-import { ContentError } from "./http-call.ts";
+import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
+import { ContentError, isTransient } from "./http-call.ts";
 
 /** The text of the first element of that name in an answer. S3's answers are flat, and are not read as XML in general. */
 export function elementIn(xml: string, name: string): string | undefined {
@@ -24,24 +24,25 @@ function plainText(text: string): string {
 
 /** They come with any status: a slow upload gets 400, and the end of one in parts says 200 before it knows. */
 const PASSING = [
-  ...["ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody"],
+  ...["ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "BadDigest"],
   ...["InternalError", "ServiceUnavailable", "SlowDown"],
 ];
-
-/** True for answers that may be others in a moment. */
-function mayPass(status: number, code: string): boolean {
-  return status >= 500 || status === 429 || status === 408 || PASSING.includes(code);
-}
+const BAD_CREDENTIALS = ["InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken"];
 
 /** The error for an answer that is none. It says what the store said, and what to do. */
 export function refusal(what: string, status: number, xml: string): RingtideError {
   const code = elementIn(xml, "Code") ?? `status ${status}`;
   const said = [code, elementIn(xml, "Message")].filter((text) => (text ?? "") !== "").join(": ");
   const text = `${what}: ${said}`;
-  if (mayPass(status, code)) return new RingtideError("OVERLOADED", text);
-  if (code.endsWith("QuotaExceeded")) return new RingtideError("DISK_FULL", text);
+  if (status === 507 || code.endsWith("QuotaExceeded")) return new RingtideError("DISK_FULL", text);
+  if (isTransient(status) || PASSING.includes(code)) return new RingtideError("OVERLOADED", text);
+  if (status === 501)
+    return new RingtideError(
+      "UNSUPPORTED",
+      `${text}. The server lacks a feature of S3, usually conditional writes (If-None-Match): use another store, or a newer release of it`,
+    );
   if (code === "NoSuchBucket") return new RingtideError("DISK_NOT_FOUND", `${text}. Create the bucket first`);
-  if (code === "InvalidAccessKeyId" || code === "SignatureDoesNotMatch" || code === "ExpiredToken")
+  if (BAD_CREDENTIALS.includes(code))
     return new RingtideError("UNAUTHENTICATED", `${text}. Check the credentials in the environment or the profile`);
   if (code === "RequestTimeTooSkewed")
     return new RingtideError("UNAUTHENTICATED", `${text}. Set the clock of this machine`);
@@ -52,8 +53,17 @@ export function refusal(what: string, status: number, xml: string): RingtideErro
   return new RingtideError("UNSUPPORTED", text);
 }
 
+const UNTRUSTED = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|^ERR_TLS_CERT_ALTNAME_INVALID$/;
+
 /** The error for a call that got no answer. */
 export function unanswered(what: string, error: unknown): RingtideError {
   if (error instanceof ContentError) return asRingtideError(error.cause);
-  return new RingtideError("NET_UNREACHABLE", `${what}: ${asRingtideError(error).message}`, { cause: error });
+  const text = `${what}: ${asRingtideError(error).message}`;
+  if (error instanceof Error && "code" in error && UNTRUSTED.test(String(error.code)))
+    return new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `${text}. The server's certificate has to name its host, and a private authority has to be in the PEM file that NODE_EXTRA_CA_CERTS names`,
+      { cause: error },
+    );
+  return new RingtideError(hasCode(error, "FRAME_MALFORMED") ? error.code : "NET_UNREACHABLE", text, { cause: error });
 }

@@ -1,75 +1,98 @@
-import { readFile } from "node:fs/promises";
-import { homedir } from "node:os";
-import { join } from "node:path";
 import { RingtideError } from "@ringtide/common";
+import { type Environment, variableIn } from "./environment.ts";
+import { type Profile, profileIn } from "./s3-profile.ts";
 import type { S3Credentials, S3Place } from "./s3-store.ts";
 
-/** The variables of the process. */
-export type Environment = Readonly<Record<string, string | undefined>>;
-type Section = Readonly<Record<string, string>>;
+/* Chooses region, endpoint and credentials in the order of the AWS SDKs. */
 
 const DEFAULT_REGION = "us-east-1";
+/** With one of these, a profile stands for another identity than that of any keys in it. */
+const OTHER_IDENTITY = ["role_arn", "sso_session", "sso_start_url"];
 
-/** Where a bucket is, as the variables and profiles say that all tools for S3 read. */
+/** Where a bucket is. */
 export async function placeIn(bucket: string, folder: string, environment: Environment): Promise<S3Place> {
-  const profile = await profileOf(environment);
-  const region = environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"] ?? profile["region"] ?? DEFAULT_REGION;
-  const endpoint =
-    environment["AWS_ENDPOINT_URL_S3"] ??
-    environment["AWS_ENDPOINT_URL"] ??
-    profile["endpoint_url"] ??
-    `https://s3.${region}.amazonaws.com`;
-  if (!URL.canParse(endpoint))
-    throw new RingtideError("CONFIG_INVALID_VALUE", `AWS_ENDPOINT_URL: ${endpoint} is no URL`);
+  const profile = await profileIn(environment);
+  const region =
+    variableIn(environment, "AWS_REGION") ??
+    variableIn(environment, "AWS_DEFAULT_REGION") ??
+    profile.settings["region"] ??
+    DEFAULT_REGION;
+  const domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
+  const [source, endpoint] = configuredEndpoint(environment, profile) ?? [
+    "the region",
+    `https://s3.${region}.${domain}`,
+  ];
+  if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint))
+    throw new RingtideError("CONFIG_INVALID_VALUE", `${source}: ${endpoint} is not a URL with http:// or https://`);
   return { endpoint: endpoint.replace(/\/+$/, ""), region, bucket, folder };
 }
 
-/** Credentials never come from a command line: others on the machine could see them. */
+function configuredEndpoint(
+  environment: Environment,
+  { name, settings, config }: Profile,
+): readonly [source: string, url: string] | undefined {
+  const ignores =
+    variableIn(environment, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ?? settings["ignore_configured_endpoint_urls"];
+  if (ignores?.toLowerCase() === "true") return undefined;
+  for (const variable of ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]) {
+    const url = variableIn(environment, variable);
+    if (url !== undefined) return [variable, url];
+  }
+  const title = settings["services"] && `services ${settings["services"]}`;
+  const services = title === undefined ? {} : config.get(title);
+  if (services === undefined)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `the AWS profile ${name} refers to [${title}], which does not exist`,
+    );
+  // The SDKs ignore the last one, but the manuals of several other S3 providers set it.
+  const url = services["s3.endpoint_url"] ?? settings["endpoint_url"] ?? settings["s3.endpoint_url"];
+  return url === undefined ? undefined : [`endpoint_url of the AWS profile ${name}`, url];
+}
+
+/**
+ * Key, secret and token all come from the first source that has a key. Credentials never come from a command line:
+ * others on the machine could see them.
+ */
 export async function credentialsIn(
   environment: Environment,
   role?: { credentials(): Promise<S3Credentials | undefined> },
 ): Promise<S3Credentials> {
-  const profile = await profileOf(environment);
-  const read = (name: string) => environment[name.toUpperCase()] ?? profile[name];
-  const accessKeyId = read("aws_access_key_id");
-  const secretAccessKey = read("aws_secret_access_key");
-  const sessionToken = read("aws_session_token");
-  if (accessKeyId !== undefined && secretAccessKey !== undefined)
-    return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+  const inEnvironment = keysIn(
+    (name) => variableIn(environment, name.toUpperCase()),
+    "AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY",
+  );
+  if (inEnvironment !== undefined) return inEnvironment;
+  const profile = await profileIn(environment);
+  refuseSettings(profile, OTHER_IDENTITY);
+  for (const { path, section } of profile.sources) {
+    const incomplete = `the profile ${profile.name} in ${path} has aws_access_key_id without aws_secret_access_key`;
+    const inFile = keysIn((name) => section[name], incomplete);
+    if (inFile !== undefined) return inFile;
+  }
+  refuseSettings(profile, ["credential_process"]);
   const ofRole = await role?.credentials();
   if (ofRole !== undefined) return ofRole;
   throw new RingtideError(
     "UNAUTHENTICATED",
-    "no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE with a profile in ~/.aws/credentials, or AWS_EC2_METADATA_SERVICE_ENDPOINT for the role of an instance",
+    `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE with a profile in ~/.aws/credentials, or AWS_EC2_METADATA_SERVICE_ENDPOINT for the role of an instance${profile.skipped}`,
   );
 }
 
-/** What the two files say of the chosen profile. */
-async function profileOf(environment: Environment): Promise<Section> {
-  const name = environment["AWS_PROFILE"] ?? "default";
-  const folder = join(environment["HOME"] ?? homedir(), ".aws");
-  const config = await sectionsIn(environment["AWS_CONFIG_FILE"] ?? join(folder, "config"));
-  const secrets = await sectionsIn(environment["AWS_SHARED_CREDENTIALS_FILE"] ?? join(folder, "credentials"));
-  const found = { ...config.get(`profile ${name}`), ...config.get(name), ...secrets.get(name) };
-  if (environment["AWS_PROFILE"] !== undefined && Object.keys(found).length === 0)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `AWS_PROFILE: there is no profile ${name} in ${folder}`);
-  return found;
+function keysIn(read: (name: string) => string | undefined, incomplete: string): S3Credentials | undefined {
+  const accessKeyId = read("aws_access_key_id");
+  if (accessKeyId === undefined) return undefined;
+  const [secretAccessKey, sessionToken] = [read("aws_secret_access_key"), read("aws_session_token")];
+  if (secretAccessKey === undefined) throw new RingtideError("UNAUTHENTICATED", `${incomplete}: set both, or neither`);
+  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }
 
-async function sectionsIn(path: string): Promise<ReadonlyMap<string, Section>> {
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return "";
-    throw new RingtideError("DISK_DENIED", `${path} cannot be read: ${error.message}`, { cause: error });
-  });
-  const sections = new Map<string, Record<string, string>>();
-  let section: Record<string, string> = {};
-  for (const line of text.replace(/^\uFEFF/, "").split(/\r?\n/)) {
-    const [, title] = /^\s*\[\s*(.+?)\s*\]/.exec(line) ?? [];
-    const [, key, value] = /^\s*([\w.-]+)\s*=\s*(.*?)\s*$/.exec(line) ?? [];
-    if (title !== undefined) {
-      section = sections.get(title) ?? {};
-      sections.set(title, section);
-    } else if (key !== undefined && value !== undefined) section[key.toLowerCase()] = value;
-  }
-  return sections;
+/** Going on to the next source would use an identity that the user has not chosen. */
+function refuseSettings({ name, settings }: Profile, keys: readonly string[]): void {
+  const key = keys.find((one) => settings[one] !== undefined);
+  if (key !== undefined)
+    throw new RingtideError(
+      "UNAUTHENTICATED",
+      `the AWS profile ${name} gets its credentials through ${key}, which Ringtide does not support: use a profile with keys, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
+    );
 }

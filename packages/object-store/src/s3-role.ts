@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { type Clock, RingtideError, utf8Text } from "@ringtide/common";
-import { callHttp } from "./http-call.ts";
+import { type Environment, variableIn } from "./environment.ts";
+import { callHttp, isTransient } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
-import type { Environment } from "./s3-environment.ts";
 import type { S3Credentials } from "./s3-store.ts";
 
 /** Where ECS answers the containers of a task. */
@@ -35,7 +35,7 @@ export class MachineRole {
   }
 
   async #ofContainer(): Promise<string | undefined> {
-    const read = (name: string) => this.#environment[`AWS_CONTAINER_${name}`];
+    const read = (name: string) => variableIn(this.#environment, `AWS_CONTAINER_${name}`);
     const path = read("CREDENTIALS_RELATIVE_URI");
     const url = path === undefined ? read("CREDENTIALS_FULL_URI") : `${ECS}${path}`;
     if (url === undefined) return undefined;
@@ -46,8 +46,9 @@ export class MachineRole {
 
   /** By version 2 of EC2's service for the metadata of instances. */
   async #ofInstance(): Promise<string | undefined> {
-    const endpoint = this.#environment["AWS_EC2_METADATA_SERVICE_ENDPOINT"]?.replace(/\/+$/, "");
-    if (endpoint === undefined) return undefined;
+    const endpoint = variableIn(this.#environment, "AWS_EC2_METADATA_SERVICE_ENDPOINT")?.replace(/\/+$/, "");
+    if (endpoint === undefined || this.#environment["AWS_EC2_METADATA_DISABLED"]?.toLowerCase() === "true")
+      return undefined;
     const lifetime = { "x-aws-ec2-metadata-token-ttl-seconds": String(TOKEN_SECONDS) };
     const headers = { "x-aws-ec2-metadata-token": await ask("PUT", `${endpoint}/latest/api/token`, lifetime) };
     const roles = `${endpoint}/latest/meta-data/iam/security-credentials/`;
@@ -72,7 +73,7 @@ async function ask(method: string, url: string, headers: Readonly<Record<string,
     throw unanswered(what, error);
   });
   if (status === 200) return utf8Text(bytes).trim();
-  if (status >= 500 || status === 429) throw new RingtideError("NET_UNREACHABLE", `${what}: status ${status}`);
+  if (isTransient(status)) throw new RingtideError("NET_UNREACHABLE", `${what}: status ${status}`);
   throw new RingtideError("UNAUTHENTICATED", `${what}: status ${status}. Give the machine a role that may use S3`);
 }
 

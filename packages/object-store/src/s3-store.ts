@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, utf8Bytes, utf8Text } from "@ringtide/common";
 import { AwsV4Signer } from "aws4fetch";
-import { type Content, checkedName, type ObjectStore, type StoredObject } from "./api.ts";
+import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
 import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { elementIn, elementsIn, refusal, unanswered } from "./s3-answers.ts";
@@ -28,7 +28,7 @@ export interface S3Options {
   readonly credentials: () => Promise<S3Credentials>;
 }
 
-interface Call {
+interface Call extends Pick<HttpCall, "wantedBytes"> {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** Undefined for calls about the bucket. */
   readonly name?: string;
@@ -48,12 +48,15 @@ interface Answer extends HttpAnswer {
 /** S3 takes parts of 5 MiB and more, and 10,000 of them. */
 const PART_BYTES = 8 * 1024 * 1024;
 const MAX_PARTS = 10_000;
+/** Consoles, and Hadoop on EMR, make an empty object with such a name for a folder. */
+const FOLDER_MARKER = /(?:\/|_\$folder\$)$/;
+const PARTIAL = 206;
 const NOT_FOUND = 404;
 const EXISTS = 412;
 const BEYOND_END = 416;
 
 /** Objects in a bucket of S3, or of another store with its protocol. */
-export class S3Store implements ObjectStore {
+export class S3Store implements BrowsableStore {
   readonly url: string;
   readonly #place: S3Place;
   readonly #options: S3Options;
@@ -67,10 +70,12 @@ export class S3Store implements ObjectStore {
   async read(name: string, offset: number, length: number, signal?: AbortSignal): Promise<Uint8Array | undefined> {
     const headers = { range: `bytes=${offset}-${offset + length - 1}` };
     const { status, bytes } = await this.#call({
-      ...{ method: "GET", name, headers, expected: [NOT_FOUND, BEYOND_END], signal },
+      ...{ method: "GET", name, headers, wantedBytes: length, expected: [NOT_FOUND, BEYOND_END], signal },
     });
     if (status === BEYOND_END) return new Uint8Array();
-    return status === NOT_FOUND ? undefined : bytes.subarray(0, length);
+    // A server may ignore the range, and send the whole object.
+    const start = status === PARTIAL ? 0 : offset;
+    return status === NOT_FOUND ? undefined : bytes.subarray(start, start + length);
   }
 
   async create(name: string, bytes: Uint8Array, signal?: AbortSignal): Promise<boolean> {
@@ -125,16 +130,33 @@ export class S3Store implements ObjectStore {
   }
 
   async *list(folder: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
-    const root = this.#place.folder === "" ? "" : `${this.#place.folder}/`;
-    const prefix = folder === "" ? root : `${root}${checkedName(folder)}/`;
-    const query = { "list-type": "2", "encoding-type": "url", prefix };
+    const prefix = folder === "" ? this.#root : `${this.#root}${checkedName(folder)}/`;
+    for await (const xml of this.#pages({ prefix }, signal))
+      for (const object of elementsIn(xml, "Contents")) {
+        const [key, sizeBytes] = [keyIn(object, "Key"), Number(elementIn(object, "Size"))];
+        if (sizeBytes !== 0 || !FOLDER_MARKER.test(key)) yield { name: key.slice(this.#root.length), sizeBytes };
+      }
+  }
+
+  async folders(signal?: AbortSignal): Promise<readonly string[]> {
+    const found: string[] = [];
+    for await (const xml of this.#pages({ prefix: this.#root, delimiter: "/" }, signal))
+      for (const one of elementsIn(xml, "CommonPrefixes"))
+        found.push(keyIn(one, "Prefix").slice(this.#root.length, -1));
+    return found;
+  }
+
+  /** The prefix of all keys. */
+  get #root(): string {
+    return this.#place.folder === "" ? "" : `${this.#place.folder}/`;
+  }
+
+  async *#pages(wanted: Call["query"], signal: AbortSignal | undefined): AsyncGenerator<string> {
+    const query = { "list-type": "2", "encoding-type": "url", ...wanted };
     for (let next: string | undefined = ""; next !== undefined; ) {
       const page: Readonly<Record<string, string>> = next === "" ? query : { ...query, "continuation-token": next };
       const xml = utf8Text((await this.#call({ method: "GET", query: page, signal })).bytes);
-      for (const object of elementsIn(xml, "Contents")) {
-        const key = decodeURIComponent((elementIn(object, "Key") ?? "").replaceAll("+", " "));
-        yield { name: key.slice(root.length), sizeBytes: Number(elementIn(object, "Size")) };
-      }
+      yield xml;
       next = elementIn(xml, "NextContinuationToken");
     }
   }
@@ -160,7 +182,7 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async #signed({ method, name, query, headers, body, signal }: Call): Promise<HttpCall> {
+  async #signed({ method, name, query, headers, body, wantedBytes, signal }: Call): Promise<HttpCall> {
     const { endpoint, region, bucket, folder } = this.#place;
     const key = [folder, name === undefined ? "" : checkedName(name)].filter((part) => part !== "").join("/");
     const url = new URL(`${endpoint}/${bucket}${name === undefined ? "" : `/${key}`}`);
@@ -168,12 +190,18 @@ export class S3Store implements ObjectStore {
     const digest = createHash("sha256")
       .update(body ?? new Uint8Array())
       .digest("hex");
+    // A bucket with Object Lock refuses objects and parts without it.
+    const checksum = body && { "content-md5": createHash("md5").update(body).digest("base64") };
     const signer = new AwsV4Signer({
       ...(await this.#options.credentials()),
       ...{ method, url: url.href, service: "s3", region },
-      headers: { ...headers, "x-amz-content-sha256": digest },
+      headers: { ...headers, ...checksum, "x-amz-content-sha256": digest },
     });
     const signed = await signer.sign();
-    return { method, url: signed.url, headers: Object.fromEntries(signed.headers), body, signal };
+    return { method, url: signed.url, headers: Object.fromEntries(signed.headers), body, wantedBytes, signal };
   }
+}
+
+function keyIn(xml: string, element: string): string {
+  return decodeURIComponent((elementIn(xml, element) ?? "").replaceAll("+", " "));
 }

@@ -11,6 +11,11 @@ it.each([
   [400, "XMinioAdminBucketQuotaExceeded", "DISK_FULL"],
   [403, "QuotaExceeded", "DISK_FULL"],
   [403, "AccessDenied", "NO_PERMISSION"],
+  [400, "BadDigest", "OVERLOADED"],
+  [400, "InvalidToken", "UNAUTHENTICATED"],
+  [507, "XMinioStorageFull", "DISK_FULL"],
+  [501, "NotImplemented", "UNSUPPORTED"],
+  [505, "HttpVersionNotSupported", "UNSUPPORTED"],
   [400, "InvalidArgument", "UNSUPPORTED"],
 ])("takes %i %s of S3 for %s", (status, said, code) => {
   expect(refusal("PUT", status, `<Error><Code>${said}</Code></Error>`).code).toBe(code);

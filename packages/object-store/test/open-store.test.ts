@@ -58,7 +58,8 @@ it("takes region, endpoint and credentials from where all tools for S3 take them
   const site = { ...files, AWS_PROFILE: "site" };
   expect(await placeIn("b", "", site)).toMatchObject({ endpoint: "http://store:9000", region: "us-east-1" });
   expect(await credentialsIn(site)).toEqual({ accessKeyId: "id", secretAccessKey: "a+b/c=" });
-  expect(await credentialsIn({ ...site, AWS_ACCESS_KEY_ID: "other" })).toMatchObject({ accessKeyId: "other" });
+  const keys = { AWS_ACCESS_KEY_ID: "other", AWS_SECRET_ACCESS_KEY: "x" };
+  expect(await credentialsIn({ ...site, ...keys })).toEqual({ accessKeyId: "other", secretAccessKey: "x" });
   await expect(credentialsIn({ ...files, AWS_PROFILE: "no" })).rejects.toThrow("there is no profile no");
 });
 

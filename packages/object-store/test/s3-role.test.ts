@@ -1,13 +1,13 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createDisk, holdingClock, systemRandom } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
 import { openStore } from "../src/index.ts";
 import { MachineRole } from "../src/s3-role.ts";
+import { temporaryDirectory } from "./support.ts";
 
 const HOUR_MS = 3_600_000;
 const ROLES = "/latest/meta-data/iam/security-credentials/";
@@ -22,12 +22,6 @@ async function serve(answer: (request: IncomingMessage) => string | number): Pro
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
-
-function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), "ringtide-role-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
 }
 
 const credentials = (id: string, endMs: number) =>
@@ -71,6 +65,7 @@ it("renews the credentials of a container before they end, with the token that i
 
 it.each([
   [404, "UNAUTHENTICATED", "Give the machine a role"],
+  [501, "UNAUTHENTICATED", "status 501"],
   [503, "NET_UNREACHABLE", "status 503"],
   ['{"SecretAccessKey": "secret', "UNAUTHENTICATED", "is no JSON"],
   ["null", "UNAUTHENTICATED", "has no credentials"],
@@ -81,4 +76,13 @@ it.each([
     .catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ code, message: expect.stringContaining(message) });
   expect(String(error)).not.toContain("secret");
+});
+
+it("asks no platform whose variable is empty, or that is switched off", async () => {
+  const url = await serve(() => 404);
+  for (const environment of [
+    { AWS_CONTAINER_CREDENTIALS_FULL_URI: "", AWS_EC2_METADATA_SERVICE_ENDPOINT: "" },
+    { AWS_EC2_METADATA_SERVICE_ENDPOINT: url, AWS_EC2_METADATA_DISABLED: "True" },
+  ])
+    await expect(new MachineRole(environment, holdingClock).credentials()).resolves.toBeUndefined();
 });

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import type { Content, ObjectStore } from "../src/api.ts";
+import type { BrowsableStore, Content } from "../src/api.ts";
 import { readWhole, requireConditions } from "../src/index.ts";
 
 import { bytesOf, namesIn } from "./support.ts";
@@ -7,9 +7,9 @@ import { bytesOf, namesIn } from "./support.ts";
 const MIB = 1024 * 1024;
 
 /** What every kind of store has to do. */
-export function describeStore(kind: string, open: () => ObjectStore): void {
+export function describeStore(kind: string, open: () => BrowsableStore): void {
   describe(kind, () => {
-    let store: ObjectStore;
+    let store: BrowsableStore;
     beforeAll(() => {
       store = open();
     });
@@ -17,6 +17,7 @@ export function describeStore(kind: string, open: () => ObjectStore): void {
     it("has nothing before something is stored", async () => {
       expect(await namesIn(store, "")).toEqual([]);
       expect(await store.read("a", 0, 10)).toBeUndefined();
+      expect(await store.folders()).toEqual([]);
       await store.remove("a");
     });
 
@@ -60,6 +61,11 @@ export function describeStore(kind: string, open: () => ObjectStore): void {
       };
       await expect(store.put("broken/x", content)).rejects.toThrow("the source is gone");
       expect(await namesIn(store, "broken")).toEqual([]);
+    });
+
+    it("names the folders at its top", async () => {
+      for (const name of ["root.a/x/1", "root.a/2", "root.b/1", "root.file"]) await store.create(name, bytesOf("x"));
+      expect((await store.folders()).filter((name) => name.startsWith("root")).sort()).toEqual(["root.a", "root.b"]);
     });
 
     it("takes no name that leads out of it", async () => {

@@ -21,7 +21,7 @@ if (minio !== undefined) describeStore("S3", () => s3(minio.port, "a/folder", { 
 if (hdfs !== undefined) {
   const down = `http://127.0.0.1:${await freePort()}`;
   const place = { name: "hdfs://service", nameNodes: [down, hdfs.nameNode], folder: "/a/folder" };
-  describeStore("HDFS", () => new HdfsStore(place, { ...ports, identity: { "user.name": "tester" } }));
+  describeStore("HDFS", () => new HdfsStore(place, { ...ports, identity: async () => ({ "user.name": "tester" }) }));
 }
 
 describe.runIf(minio !== undefined)("S3", () => {

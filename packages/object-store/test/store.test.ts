@@ -2,13 +2,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Clock } from "@ringtide/common";
+import { wrapDisk } from "@ringtide/common";
+import { asDiskError } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { afterAll, expect, it } from "vitest";
 import { DiskStore } from "../src/disk-store.ts";
 import { requireConditions } from "../src/index.ts";
 import { describeStore } from "./store-contract.ts";
-import { listening, namesIn, ports, s3 } from "./support.ts";
+import { fastClock, listening, namesIn, ports, s3 } from "./support.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "ringtide-store-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -38,10 +39,23 @@ it("lists more objects than one answer of S3 has", async () => {
 
 it("says where it got no answer, and why", async () => {
   const port = await freePort();
-  // Shortens the pauses between retries.
-  const clock: Clock = { ...ports.clock, setTimer: (ms, callback) => ports.clock.setTimer(ms / 100, callback) };
-  await expect(s3(port, "", { clock }).read("a", 0, 1)).rejects.toMatchObject({
+  await expect(s3(port, "", { clock: fastClock }).read("a", 0, 1)).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: `GET s3://bucket/a: connect ECONNREFUSED 127.0.0.1:${port}`,
   });
 });
+
+it.each(["EPERM", "ENOTSUP", "ENOSYS"])(
+  "refuses a folder whose file system answers a hard link with %s",
+  async (code) => {
+    const failure = (path: string) => asDiskError(Object.assign(new Error(code), { code, syscall: "link", path }));
+    expect(failure("/data/a").message).toContain("hard links");
+    const disk = wrapDisk(ports.disk, { link: (path) => Promise.reject(failure(path)) });
+    const store = new DiskStore(join(directory, code), { ...ports, disk });
+    await expect(requireConditions(store, "id")).rejects.toMatchObject({
+      code: "UNSUPPORTED",
+      message: expect.stringMatching(/without hard links.*exFAT/),
+    });
+    expect(await namesIn(store, "")).toEqual([]);
+  },
+);
