@@ -52,6 +52,11 @@ export class Load {
     return this.#writer.points;
   }
 
+  /** Acknowledged rows that were already older than their TTL. */
+  get expiredRows(): number {
+    return this.#writer.expiredRows;
+  }
+
   #miss(outcome: Exclude<Outcome, "loaded">, line: string): void {
     if (outcome === "partly") this.#partly.add(this.#number);
     this.#hasFailed ||= outcome === "failed";

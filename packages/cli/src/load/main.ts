@@ -7,6 +7,7 @@ import { EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { progressLines } from "../progress-lines.ts";
 import { storageGroupsOf } from "../storage-groups.ts";
+import { expiredRowsNote } from "../ttls.ts";
 import { dispose, shortName } from "./afterwards.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { Load, type Outcome } from "./load.ts";
@@ -50,32 +51,40 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
     passed: (bytes) => show(doneBytes + bytes, allBytes),
   });
   const outcomes: Outcome[] = [];
+  let firstExpired: number | undefined;
   for (const file of files) {
     const outcome = await load.next(file).catch((error: unknown) => {
+      if (load.expiredRows > 0) say(expiredRowsNote(load.expiredRows));
       say("the load has stopped. Start it again with the same arguments, and it goes on");
       throw error;
     });
+    if (load.expiredRows > 0) firstExpired ??= outcomes.length;
     outcomes.push(outcome);
     doneBytes += file.sizeBytes;
   }
   if (!outcomes.includes("failed")) await progress.end();
-  return { outcomes, points: load.points };
+  return { outcomes, points: load.points, expiredRows: load.expiredRows, firstExpired };
 }
 
 interface Loaded {
   readonly files: readonly FoundFile[];
   readonly outcomes: readonly Outcome[];
+  /** The number of the first file with rows that were already expired. */
+  readonly firstExpired: number | undefined;
 }
 
-async function disposeAll(disk: Disk, flags: Flags, { files, outcomes }: Loaded, signal: AbortSignal): Promise<void> {
+async function disposeAll(disk: Disk, flags: Flags, loaded: Loaded, signal: AbortSignal): Promise<void> {
+  const { files, outcomes, firstExpired = files.length } = loaded;
   const { onSuccess, successDir, onFail, failDir } = flags;
   // Loaded later and alone, a file that has failed would overwrite the values of those after it.
   const staysFrom = outcomes.includes("failed") && onSuccess !== "cp" ? outcomes.indexOf("failed") : files.length;
+  // The cluster will delete expired rows, so their file may be the last copy. Later files have to be loaded after it.
+  const keptFrom = onSuccess === "delete" ? firstExpired : files.length;
   const counts = new Map<string, number>();
   for (const [i, { path }] of files.entries()) {
     signal.throwIfAborted();
     const [action, directory] = outcomes[i] === "loaded" ? [onSuccess, successDir] : [onFail, failDir];
-    if (action === "none" || (outcomes[i] === "loaded" && i > staysFrom)) continue;
+    if (action === "none" || (outcomes[i] === "loaded" && (i > staysFrom || i >= keptFrom))) continue;
     const target = join(directory, shortName(path, sourcesOf(flags)));
     const done = action === "delete" ? "deleted" : `${action === "mv" ? "moved" : "copied"} to ${directory}`;
     if (await dispose(disk, path, action, target)) counts.set(done, (counts.get(done) ?? 0) + 1);
@@ -87,6 +96,11 @@ async function disposeAll(disk: Disk, flags: Flags, { files, outcomes }: Loaded,
   for (const [done, count] of counts) say(`${done}: ${counted(count, "file")}`);
   if (onSuccess !== "none" && outcomes.includes("loaded", staysFrom))
     say("the files after the first one that has failed stay: they have to be loaded again after it");
+  if (!outcomes.includes("loaded", keptFrom)) return;
+  say(
+    `not deleted: ${files[keptFrom]?.path} and the files after it, because it has expired rows. To keep these rows, set a longer TTL and load the files again; otherwise delete the files yourself`,
+  );
+  process.exitCode = 1;
 }
 
 function sourcesOf({ source, _: paths }: Flags): readonly string[] {
@@ -101,15 +115,16 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   // An insert that waits for a cluster without a majority ends with the session.
   signal.addEventListener("abort", () => void session.close());
   try {
-    const { outcomes, points } = await loadAll(disk, session, flags, files, signal);
+    const { outcomes, points, expiredRows, firstExpired } = await loadAll(disk, session, flags, files, signal);
     const missed = outcomes.filter((outcome) => outcome !== "loaded").length;
     const rest = missed === 0 ? "" : `; incomplete: ${counted(missed, "file")}`;
     process.stdout.write(`loaded ${counted(points, "point")} of ${counted(files.length, "file")}${rest}\n`);
+    if (expiredRows > 0) say(expiredRowsNote(expiredRows));
     const { series, leftOut } = await loadProperties(sourcesOf(flags), { disk, session, signal, say });
     if (series > 0)
       process.stdout.write(`loaded aliases, tags or attributes of ${series.toLocaleString("en-US")} series\n`);
     if (missed + leftOut > 0) process.exitCode = 1;
-    await disposeAll(disk, flags, { files, outcomes }, signal);
+    await disposeAll(disk, flags, { files, outcomes, firstExpired }, signal);
   } catch (error) {
     throw explainRefusal(error, credentials);
   } finally {

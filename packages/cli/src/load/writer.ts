@@ -37,6 +37,8 @@ export class Writer {
   readonly #types = new Map<string, DataType>();
   /** Acknowledged so far. */
   points = 0;
+  /** Acknowledged rows that were already older than their TTL. */
+  expiredRows = 0;
 
   constructor(session: Pick<Session, "insert" | "cluster">, leaveOut: (path: string, reason: string) => void) {
     this.#session = session;
@@ -104,8 +106,9 @@ export class Writer {
     const [first] = all;
     if (first === undefined) return;
     try {
-      await this.#session.insert(all.flatMap(tabletsOf), { aligned: first.isAligned === true });
+      const { expired = 0 } = await this.#session.insert(all.flatMap(tabletsOf), { aligned: first.isAligned === true });
       this.points += all.reduce((sum, rows) => sum + pointsOf(rows), 0);
+      this.expiredRows += expired;
     } catch (cause) {
       const error = asRingtideError(cause);
       // Of several devices, some groups may have taken theirs.

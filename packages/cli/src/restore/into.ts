@@ -28,6 +28,7 @@ import {
 } from "../backup/program.ts";
 import { openSession } from "../open-session.ts";
 import { progressLines } from "../progress-lines.ts";
+import { expiredRowsNote } from "../ttls.ts";
 import { PartWriter } from "./part-writer.ts";
 
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
@@ -99,10 +100,11 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
       if (piece.kind === "loss") lacksFiles = true;
       else await writer.take(piece);
     }
-    const { points, series, leftOut } = await writer.end();
+    const { points, expiredRows, series, leftOut } = await writer.end();
     const rest = leftOut === 0 ? "" : `; ${leftOut} series were left out, wholly or in part`;
     const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
     print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
+    if (expiredRows > 0) say(expiredRowsNote(expiredRows));
     if (series + leftOut === 0) say(`backup ${backup.number} has no series at ${path}`);
     if (leftOut > 0 || series === 0 || lacksFiles) process.exitCode = 1;
   } catch (error) {

@@ -3,13 +3,13 @@ import { type Session, sql } from "@ringtide/client";
 import {
   asRingtideError,
   assert,
-  durationText,
   FOREVER_MS,
   hasCode,
   isPrefixPath,
   type Precision,
   splitSeries,
   ttlsFor,
+  ttlText,
   ttlTopOf,
 } from "@ringtide/common";
 import { blockBatch, type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
@@ -75,10 +75,16 @@ export class PartWriter {
     if (piece.kind === "rows") await this.#write(piece);
   }
 
-  async end(): Promise<{ readonly points: number; readonly series: number; readonly leftOut: number }> {
+  async end(): Promise<{
+    readonly points: number;
+    readonly expiredRows: number;
+    readonly series: number;
+    readonly leftOut: number;
+  }> {
     await this.#createWaiting();
     await this.#writer.drain();
-    return { points: this.#writer.points, series: this.#series, leftOut: this.#leftOut.size };
+    const { points, expiredRows } = this.#writer;
+    return { points, expiredRows, series: this.#series, leftOut: this.#leftOut.size };
   }
 
   /** It is not set: the rows that somebody has asked for might vanish at once. */
@@ -89,9 +95,10 @@ export class PartWriter {
       : isPrefixPath(ttlTopOf(path), as)
         ? path
         : as;
-    const [text, value] = ttlMs === FOREVER_MS ? ["INF", "INF"] : [durationText(ttlMs), ttlMs];
+    // Milliseconds, because nodes of earlier releases accept no other unit.
+    const value = ttlMs === FOREVER_MS ? "INF" : ttlMs;
     const set = `SET TTL TO ${target.replace(/!$/, "")} ${value}`;
-    say(`${path} had a time to live of ${text}, which is not set: ${set}`);
+    say(`${path} had a time to live of ${ttlText(ttlMs)}, which is not set: ${set}`);
   }
 
   async #createStorageGroup({ path }: Of<"storageGroup">): Promise<void> {
@@ -114,7 +121,7 @@ export class PartWriter {
     const { session, say } = this.#options;
     try {
       for (const { path, ttlMs } of ttlsFor(await ttlsOf(session), target))
-        say(`${path} has a time to live of ${durationText(ttlMs)} in the cluster: older rows will not show`);
+        say(`${path} has a time to live of ${ttlText(ttlMs)} in the cluster: older rows will not show`);
     } catch (error) {
       if (!hasCode(error, "NO_PERMISSION")) throw error;
       say(`whether ${target} has a time to live is not known: ${error.message}`);
