@@ -27,7 +27,7 @@ export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
-export type { Consistency, Served } from "./coordinator/group-reader.ts";
+export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, QueriesQuestion } from "./coordinator/node-queries.ts";
 export type { RestorePlan } from "./formation/restored.ts";
 export type { ClusterFront } from "./front.ts";

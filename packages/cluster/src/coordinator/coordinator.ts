@@ -29,7 +29,8 @@ import type { Transport } from "../links/transport.ts";
 import { encodeMetaCommand, isOfCopies, type MetaCommand } from "../meta/command.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
-import { type Consistency, GroupReader, type Served } from "./group-reader.ts";
+import { AppliedIndexes } from "./applied-indexes.ts";
+import { type Consistency, GroupReader, type OnServed, type Served } from "./group-reader.ts";
 import { LeaderCall } from "./leader-call.ts";
 import { Leaders } from "./leaders.ts";
 import { MetaReader } from "./meta-reader.ts";
@@ -74,10 +75,8 @@ const TABLE_PAUSE_MS = 10;
 const CLOSE_NEWS_MS = 10_000;
 /** After a change of the meta state, the caller waits this long for its own node to apply the change. */
 const META_LAG_LIMIT_MS = 2000;
-/**
- * Deadline for catching up with the meta state before a write. At `mid`, a quarter of it is spent on the meta leader.
- */
-const META_CATCH_UP_MS = 4000;
+/** A write waits this long at most for this node to catch up with the meta state. */
+const META_CATCH_UP_MS = 1000;
 
 /** Sends writes and reads to the replicas that serve them. Every node has a coordinator. */
 export class Coordinator {
@@ -93,13 +92,20 @@ export class Coordinator {
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
     const { options } = parts;
-    const { clock } = options.ports;
-    this.#leaders = new Leaders(parts);
-    const leaderCall = new LeaderCall(this.#leaders, clock);
+    const { clock, logger, metrics } = options.ports;
+    const leaders = new Leaders(parts);
+    const leaderCall = new LeaderCall(leaders, clock, options.electionMaxMs);
+    this.#leaders = leaders;
     this.#leaderCall = leaderCall;
-    this.reader = new GroupReader({ ...parts, leaders: this.#leaders, leaderCall });
+    const appliedIndexes = new AppliedIndexes({ ...parts, clock, logger, leaders });
+    const fallbacks = metrics.counter({
+      name: "ringtide_read_fallbacks_total",
+      help: "Reads of a group at mid that no leader confirmed, so that a replica answered which may be behind",
+    });
+    const reading = { ...parts, clock, leaders, leaderCall, appliedIndexes, fallbacks };
+    this.reader = new GroupReader(reading);
     this.#metaRaft = parts.replicas.require(META_GROUP).raft;
-    this.#metaReader = new MetaReader({ ...parts, clock, metaRaft: this.#metaRaft, leaderCall });
+    this.#metaReader = new MetaReader({ ...reading, metaRaft: this.#metaRaft });
   }
 
   /** The leader of a group, as far as this node knows. 0: unknown. */
@@ -230,8 +236,13 @@ export class Coordinator {
   }
 
   /** Brings this node's meta state up to date, as a read at that consistency needs it; see MetaReader. */
-  catchUpMeta(consistency: Consistency, deadline: Deadline, signal: AbortSignal): Promise<Served> {
-    return this.#metaReader.catchUp(consistency, deadline, signal);
+  catchUpMeta(
+    consistency: Consistency,
+    deadline: Deadline,
+    signal: AbortSignal,
+    onServed: OnServed = () => {},
+  ): Promise<void> {
+    return this.#metaReader.catchUp(consistency, deadline, signal, onServed);
   }
 
   /** Brings this node's meta state up to what a majority has. Rejects when that cannot be known now. */
@@ -244,9 +255,8 @@ export class Coordinator {
    * For writes that need to know what other nodes created. When the meta leader does not answer, the write continues
    * with the state that this node has, and the result is "local".
    */
-  catchUpMetaForWrite(): Promise<Served> {
-    const deadline = new Deadline(this.#parts.options.ports.clock, META_CATCH_UP_MS);
-    return this.#metaReader.catchUp("mid", deadline, new AbortController().signal);
+  catchUpMetaForWrite(withinMs = META_CATCH_UP_MS): Promise<Served> {
+    return this.#metaReader.tryCatchUp(withinMs);
   }
 
   /**

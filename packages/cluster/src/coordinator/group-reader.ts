@@ -1,5 +1,6 @@
 import {
   asRingtideError,
+  type Counter,
   type Deadline,
   eachWithin,
   type GroupNumber,
@@ -15,6 +16,7 @@ import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { AppliedIndexes } from "./applied-indexes.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
 import { readConfirmed, withTaken } from "./read-confirmed.ts";
@@ -28,15 +30,23 @@ export type Consistency = "strong" | "mid" | "weak";
  */
 export type Served = "leader" | "local" | "replica";
 
+/** A group whose read at `mid` found no leader, and the log index that the replica had applied which answered instead. */
+export interface GroupFallback {
+  readonly group: GroupNumber;
+  readonly applied: number;
+}
+
+export type OnServed = (served: Served, fallback?: GroupFallback) => void;
+
 export interface FragmentOptions {
   readonly consistency: Consistency;
   /** Deadline of the whole query. */
   readonly deadline: Deadline;
   readonly signal: AbortSignal;
-  readonly onServed: (served: Served) => void;
+  readonly onServed: OnServed;
   /**
    * What replicas answered to this read so far: DISK_CORRUPT, each time as `read` threw it. Another one is asked then. At
-   * `strong` that is the next leader, because a damaged one hands over.
+   * `strong` and `mid` that is the next leader, because a damaged one hands over.
    */
   readonly damage?: readonly RingtideError[] | undefined;
   /** The epoch of the group for which the query was planned. The read fails with SLOT_NOT_OWNED when it has split since. */
@@ -49,6 +59,8 @@ interface GroupReaderParts {
   readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
   readonly leaderCall: LeaderCall;
+  readonly appliedIndexes: AppliedIndexes;
+  readonly fallbacks: Counter;
   readonly replicas: Replicas;
   readonly fitness: Pick<Fitness, "requireTrue">;
   readonly transport: Transport;
@@ -81,13 +93,14 @@ export class GroupReader {
 
   /**
    * Runs a fragment at one replica. `strong` reads at the leader once it has confirmed that it leads, or throws
-   * CONSISTENCY_UNAVAILABLE. `mid` tries that for a short time and then reads like `weak`: at this node's replica, or
-   * at another one.
+   * CONSISTENCY_UNAVAILABLE. So does `mid` while a majority can confirm a leader; otherwise it reads at the replica
+   * that has applied the most. `weak` reads at this node's replica, or at another one.
    */
   async *read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncGenerator<Uint8Array> {
-    const { node, isLeader, messages } =
+    const { node, isLeader, fallback, messages } =
       (await this.#readConfirmed(group, fragment, options)) ?? (await this.#readUnconfirmed(group, fragment, options));
-    options.onServed(isLeader ? "leader" : node === this.#parts.self ? "local" : "replica");
+    if (fallback !== undefined) this.#parts.fallbacks.add(1);
+    options.onServed(isLeader ? "leader" : node === this.#parts.self ? "local" : "replica", fallback);
     try {
       yield* messages;
     } catch (error) {
@@ -97,7 +110,8 @@ export class GroupReader {
 
   /** Undefined when the read may take any replica, and no leader has confirmed in time. */
   async #readConfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun | undefined> {
-    const { consistency, epoch } = options;
+    const { epoch } = options;
+    const consistency = this.#parts.leaders.levelFor(group, options.consistency);
     if (consistency === "weak") return undefined;
     return this.#parts.leaderCall.ask(group, { ...options, consistency }, async (node, withinMs) => {
       const asked = { group, epoch, fragment, confirmWithinMs: withinMs, beginWithinMs: withinMs };
@@ -113,14 +127,18 @@ export class GroupReader {
   }
 
   /**
-   * Reads at this node's replica, or at the first other one that answers. Each replica but the last gets half of the
-   * remaining time to begin its answer.
+   * Reads at the first replica that answers: at `mid` those that have applied the most come first, and among equals this
+   * node's. Each replica but the last gets half of the remaining time to begin its answer.
    */
   async #readUnconfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun> {
-    const { self, leaders, leaderCall } = this.#parts;
+    const { self, leaders, leaderCall, appliedIndexes } = this.#parts;
     const { deadline, signal, epoch, damage = [] } = options;
     const others = leaders.membersOf(group).filter((member) => member !== self);
-    const all = leaders.bestFirst(group, leaders.isHere(group) ? [self, ...others] : others);
+    const indexes = options.consistency === "mid" ? await appliedIndexes.of(group, deadline) : undefined;
+    const appliedAt = (node: NodeId) => indexes?.get(node) ?? 0;
+    const all = leaders
+      .bestFirst(group, leaders.isHere(group) ? [self, ...others] : others)
+      .toSorted((a, b) => appliedAt(b) - appliedAt(a));
     const unasked = all.filter((node) => !damage.some(({ details }) => details["node"] === node));
     const places =
       unasked.length > 0 || damage.length === 0
@@ -131,7 +149,8 @@ export class GroupReader {
       const beginWithinMs = position === places.length - 1 ? deadline.leftMs : deadline.leftMs / 2;
       try {
         const asked = { group, epoch, fragment, confirmWithinMs: 0, beginWithinMs };
-        return { node, isLeader: false, messages: await this.#begin(node, asked, options) };
+        const fallback = indexes && { group, applied: appliedAt(node) };
+        return { node, isLeader: false, fallback, messages: await this.#begin(node, asked, options) };
       } catch (error) {
         last = asRingtideError(error);
         if (signal.aborted || !last.spec.retryable || last.code === "SLOT_NOT_OWNED") throw last;
@@ -200,10 +219,8 @@ export class GroupReader {
     if (raft.stopped !== undefined) throw raft.stopped;
     if (storage === undefined) throw new RingtideError("FRAME_MALFORMED", `${groupName(group)} has no rows to read`);
     if (!raft.serves) {
-      throw new RingtideError(
-        "NO_LEADER",
-        `${groupName(group)} on node ${this.#parts.self} has not caught up since its start`,
-      );
+      const why = raft.awaitsSnapshot ? "waits for a snapshot" : "has not caught up since its start";
+      throw new RingtideError("NO_LEADER", `${groupName(group)} on node ${this.#parts.self} ${why}`);
     }
     this.#parts.fitness.requireTrue(group);
     // Its parts may have newer rows already.
@@ -218,6 +235,7 @@ export class GroupReader {
 interface Begun {
   readonly node: NodeId;
   readonly isLeader: boolean;
+  readonly fallback?: GroupFallback | undefined;
   readonly messages: AsyncIterable<Uint8Array>;
 }
 

@@ -19,6 +19,8 @@ export interface LeaderCallOptions {
   readonly signal: AbortSignal;
   /** DISK_CORRUPT, each time as a replica answered to this read. */
   readonly damage?: readonly RingtideError[] | undefined;
+  /** How long to look for a leader. Default: a share of the deadline. */
+  readonly withinMs?: number;
 }
 
 type AfterDamage = Pick<LeaderCallOptions, "deadline" | "signal"> & { readonly damage: readonly RingtideError[] };
@@ -35,7 +37,7 @@ const RETRY_PAUSE_MS = 40;
 /** After damage, the pause doubles with each attempt, up to this often. */
 const LONGEST_PAUSE_DOUBLINGS = 5;
 /**
- * Time for the first leader that is asked to confirm. At `strong` it doubles with each attempt, up to
+ * Time for a node to confirm. It doubles with every second time-out of a node that sends heartbeats, up to
  * LONGEST_ATTEMPT_DOUBLINGS times, so that a busy cluster has enough time in the end.
  */
 const FIRST_ATTEMPT_MS = 1000;
@@ -43,26 +45,35 @@ const LONGEST_ATTEMPT_DOUBLINGS = 6;
 /**
  * `strong` gives up shortly before the query's deadline, so that the caller gets an error that says what was missing.
  */
-const STRONG_SHARE = 0.95;
+export const STRONG_SHARE = 0.95;
+/** `mid` keeps the other half of the query's time for the read at a replica. */
+export const MID_SHARE = 0.5;
+/** A member counts as down after this many of the longest election time-outs without a heartbeat. It may be busy until then. */
+const DOWN_ELECTIONS = 2;
+/** Members that answer and have no leader after this many of those time-outs cannot elect one: too few have a vote. */
+const LEADERLESS_ELECTIONS = 5;
 
 /** Finds the leader of a group that confirms its leadership. */
 export class LeaderCall {
   readonly #leaders: Leaders;
   readonly #clock: Clock;
+  readonly #electionMaxMs: number;
   /** Since when no replica of a group was without a flaw, as far as reads have met that. */
   readonly #unfit = new Map<GroupNumber, { readonly sinceMs: number; readonly lastMs: number }>();
 
-  constructor(leaders: Leaders, clock: Clock) {
+  constructor(leaders: Leaders, clock: Clock, electionMaxMs: number) {
     this.#leaders = leaders;
     this.#clock = clock;
+    this.#electionMaxMs = electionMaxMs;
   }
 
   /**
    * Calls `attempt` with one node after the other, and returns the first result. `strong` looks for the leader until
-   * the query's time is nearly over, then throws CONSISTENCY_UNAVAILABLE. `mid` asks only nodes that seem to lead, each
-   * once, and for one second or a quarter of the time at most. It returns undefined when none confirmed.
+   * the query's time is nearly over, then throws CONSISTENCY_UNAVAILABLE. `mid` returns undefined once it has evidence that
+   * no majority can confirm a leader, and after half of the time at the latest. That this node knows no leader is no
+   * evidence: it may have been paused, or an election may be under way.
    *
-   * After damage, `strong` waits for a leader without it, and `mid` returns undefined.
+   * After damage, both wait for a leader without it.
    */
   async ask<T>(
     group: GroupNumber,
@@ -71,32 +82,65 @@ export class LeaderCall {
   ): Promise<T | undefined> {
     const { deadline, signal, damage = [] } = options;
     const isStrong = options.consistency === "strong";
-    const share = isStrong ? deadline.leftMs * STRONG_SHARE : Math.min(FIRST_ATTEMPT_MS, deadline.leftMs / 4);
-    const trial = deadline.part(share);
+    const trial = deadline.part(options.withinMs ?? deadline.leftMs * (isStrong ? STRONG_SHARE : MID_SHARE));
     if (damage.length > 0) {
-      if (!isStrong) return undefined;
-      await this.#handedOver(group, { damage, deadline: trial, signal });
+      const afterDamage = { damage, deadline: trial, signal };
+      if (isStrong) await this.#handedOver(group, afterDamage);
+      else if (!(await this.#hasFitLeader(group, afterDamage))) return undefined;
     }
     const tried = new Tried();
     for (let attempts = 0; !trial.isOver; attempts++) {
-      const node = isStrong ? this.#likelyLeader(group, attempts) : this.#knownLeader(group, attempts);
-      if (node === 0 || (!isStrong && tried.has(node))) break;
-      const patienceMs = FIRST_ATTEMPT_MS * 2 ** Math.min(attempts, LONGEST_ATTEMPT_DOUBLINGS);
+      const node = (isStrong ? undefined : this.#lastChance(group, tried)) ?? this.#likelyLeader(group, attempts);
+      if (node === 0) break;
       try {
-        return await attempt(node, Math.min(trial.leftMs, patienceMs));
+        return await attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
       } catch (error) {
         const known = asRingtideError(error);
         if (signal.aborted || !mayAskAgain(known)) throw known;
         this.#leaders.learn(group, known);
         tried.add(node, known);
       }
-      if (isStrong) await sleep(this.#clock, Math.min(RETRY_PAUSE_MS, trial.leftMs), signal);
+      if (!isStrong && this.#lastChance(group, tried) === 0) break;
+      await sleep(this.#clock, Math.min(RETRY_PAUSE_MS, trial.leftMs), signal);
     }
     if (!isStrong) return undefined;
     throw new RingtideError(
       "CONSISTENCY_UNAVAILABLE",
       `strong: no leader of ${groupName(group)} confirmed within ${msText(trial.timeoutMs)} that it leads (${tried})`,
     );
+  }
+
+  #attemptMs(node: NodeId, tried: Tried): number {
+    const doublings = this.#leaders.isAlive(node) ? Math.floor(tried.timeoutsOf(node) / 2) : 0;
+    return FIRST_ATTEMPT_MS * 2 ** Math.min(doublings, LONGEST_ATTEMPT_DOUBLINGS);
+  }
+
+  /**
+   * Undefined while a majority may still confirm a leader. Otherwise a member that is up and was not asked yet, because it
+   * may reach nodes that this one does not; 0 when there is none.
+   */
+  #lastChance(group: GroupNumber, tried: Tried): NodeId | undefined {
+    // Counted in answers, not in time: a slow node must not take its own delay for the group's.
+    if (tried.refusals * RETRY_PAUSE_MS >= LEADERLESS_ELECTIONS * this.#electionMaxMs) return 0;
+    const members = this.#leaders.membersOf(group);
+    const up = members.filter((node) => !this.#isDown(node, tried));
+    return up.length * 2 > members.length ? undefined : (up.find((node) => !tried.has(node)) ?? 0);
+  }
+
+  #isDown(node: NodeId, tried: Tried): boolean {
+    if (this.#leaders.silentMs(node) >= DOWN_ELECTIONS * this.#electionMaxMs) return true;
+    return tried.isClosed(node) && !this.#leaders.isAlive(node);
+  }
+
+  /** False when no leader without damage comes soon. Another replica may still have the damaged file whole. */
+  async #hasFitLeader(group: GroupNumber, options: AfterDamage): Promise<boolean> {
+    try {
+      await this.#handedOver(group, { ...options, deadline: options.deadline.part(REPAIR_PATIENCE_MS) });
+      return true;
+    } catch (error) {
+      if (hasCode(error, "DISK_CORRUPT")) return false;
+      throw error;
+    }
   }
 
   /** Waits until the group may have a leader without damage: a damaged one hands over, or is repaired. */
@@ -144,15 +188,6 @@ export class LeaderCall {
     const up = members.filter((member) => this.#leaders.isAlive(member));
     return up[attempts % up.length] ?? members[attempts % members.length] ?? 0;
   }
-
-  /**
-   * The leader that this node knows, or 0. A node without a replica of the group asks the members, because they know.
-   */
-  #knownLeader(group: GroupNumber, attempts: number): NodeId {
-    const known = this.#leaders.liveLeaderOf(group);
-    if (known !== 0 || this.#leaders.isHere(group)) return known;
-    return this.#likelyLeader(group, attempts);
-  }
 }
 
 function mayAskAgain(error: RingtideError): boolean {
@@ -160,14 +195,30 @@ function mayAskAgain(error: RingtideError): boolean {
   return error.spec.retryable || hasCode(error, "CONSISTENCY_UNAVAILABLE");
 }
 
-/** The nodes that were asked and the last answer of each, for the final error. */
+/** The nodes that were asked, and what they answered. */
 class Tried {
-  readonly #answers = new Map<NodeId, { readonly code: string; times: number }>();
+  readonly #answers = new Map<NodeId, { readonly code: string; readonly isClosed: boolean; readonly times: number }>();
+  readonly #timeouts = new Map<NodeId, number>();
+  /** Attempts that failed before their time was over. */
+  refusals = 0;
 
-  add(node: NodeId, { code }: RingtideError): void {
+  add(node: NodeId, error: RingtideError): void {
+    const { code, details } = error;
+    const isLate = hasCode(error, "NET_TIMEOUT", "CONSISTENCY_UNAVAILABLE") || details["isSilent"] === true;
+    if (isLate) this.#timeouts.set(node, this.timeoutsOf(node) + 1);
+    else this.refusals++;
     const known = this.#answers.get(node);
-    if (known?.code === code) known.times++;
-    else this.#answers.set(node, { code, times: 1 });
+    const times = known?.code === code ? known.times + 1 : 1;
+    this.#answers.set(node, { code, times, isClosed: code === "NET_UNREACHABLE" && !isLate });
+  }
+
+  timeoutsOf(node: NodeId): number {
+    return this.#timeouts.get(node) ?? 0;
+  }
+
+  /** True when the node's port refused the last connection. */
+  isClosed(node: NodeId): boolean {
+    return this.#answers.get(node)?.isClosed === true;
   }
 
   has(node: NodeId): boolean {

@@ -43,9 +43,19 @@ export class Leaders {
     return this.#parts.metaState.membersOf(group);
   }
 
+  /** The only replica of a group cannot lag, and confirms itself at no cost. So `weak` is no different from `mid` there. */
+  levelFor<Level extends string>(group: GroupNumber, asked: Level): Level | "mid" {
+    return asked === "weak" && this.membersOf(group).length === 1 ? "mid" : asked;
+  }
+
   /** False for a silent peer. A peer that never sent a heartbeat counts as alive. */
   isAlive(node: NodeId): boolean {
     return this.#parts.peers.isAlive(node);
+  }
+
+  /** See `Peers.silentMs`. */
+  silentMs(node: NodeId): number {
+    return this.#parts.peers.silentMs(node);
   }
 
   /** The same members: first those that are up, the fittest in front, then those that are silent. */

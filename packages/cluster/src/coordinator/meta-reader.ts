@@ -1,18 +1,35 @@
-import { asRingtideError, type Clock, type Deadline, hasCode, META_GROUP, type NodeId } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  type Counter,
+  Deadline,
+  hasCode,
+  META_GROUP,
+  type NodeId,
+  RingtideError,
+} from "@ringtide/common";
 import { decodeMessage, encodeMessage, ReadIndexRequest, ReadIndexResponse } from "@ringtide/proto";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { appliedWithin } from "../group/read-rounds.ts";
 import type { Transport } from "../links/transport.ts";
-import type { Consistency, Served } from "./group-reader.ts";
-import type { LeaderCall } from "./leader-call.ts";
+import type { AppliedIndexes } from "./applied-indexes.ts";
+import type { Consistency, OnServed, Served } from "./group-reader.ts";
+import { type LeaderCall, type LeaderCallOptions, MID_SHARE, STRONG_SHARE } from "./leader-call.ts";
+import type { Leaders } from "./leaders.ts";
 
 interface MetaReaderParts {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly metaRaft: RaftGroup;
+  readonly leaders: Leaders;
   readonly leaderCall: LeaderCall;
+  readonly appliedIndexes: AppliedIndexes;
+  readonly fallbacks: Counter;
   readonly transport: Transport;
 }
+
+/** At `mid`, a node that takes longer to apply what the leader has sends the client to another node. */
+const MID_APPLY_MS = 5000;
 
 /** Brings this node's copy of the meta state up to date for reads. */
 export class MetaReader {
@@ -23,18 +40,46 @@ export class MetaReader {
   }
 
   /**
-   * At `strong`: waits until this node has applied what was acknowledged before the call, or throws
-   * CONSISTENCY_UNAVAILABLE. At `mid`: tries that for a short time, and then accepts the present state. At `weak`:
-   * accepts the present state. Returns "leader" when the state is up to date, else "local".
+   * At `strong` and `mid`: waits until this node has applied what was acknowledged before the call. When no majority confirms
+   * a leader, `strong` throws CONSISTENCY_UNAVAILABLE and `mid` accepts the present state, as `weak` always does.
+   *
+   * Only this node's copy can be read. So where a data group would be read at another replica, this throws NO_LEADER, and
+   * clients ask another node.
    */
-  async catchUp(consistency: Consistency, deadline: Deadline, signal: AbortSignal): Promise<Served> {
-    if (consistency === "weak") return "local";
-    const { leaderCall } = this.#parts;
-    const done = await leaderCall.ask(META_GROUP, { consistency, deadline, signal }, async (node, withinMs) => {
-      await this.#applied(await this.#indexAt(node, withinMs), withinMs, signal);
-      return true;
-    });
-    return done === true ? "leader" : "local";
+  async catchUp(asked: Consistency, deadline: Deadline, signal: AbortSignal, onServed: OnServed): Promise<void> {
+    const { leaders, metaRaft, fallbacks } = this.#parts;
+    const consistency = leaders.levelFor(META_GROUP, asked);
+    const index = consistency === "weak" ? undefined : await this.#confirmedIndex({ consistency, deadline, signal });
+    if (index !== undefined) {
+      if (consistency === "strong") await this.#applied(index, deadline.leftMs * STRONG_SHARE, signal);
+      else if (!(await this.appliedHere(index, Math.min(MID_APPLY_MS, deadline.leftMs * MID_SHARE), signal)))
+        throw this.#behind("is behind the leader");
+      return onServed("leader");
+    }
+    if (metaRaft.awaitsSnapshot) throw this.#behind("waits for a snapshot");
+    if (asked === "weak") return onServed("local");
+    const indexes = await this.#parts.appliedIndexes.of(META_GROUP, deadline);
+    const { applied } = metaRaft.status();
+    for (const [node, other] of indexes)
+      if (other > applied) throw this.#behind(`has no leader and is behind node ${node}`);
+    fallbacks.add(1);
+    onServed("local", { group: META_GROUP, applied });
+  }
+
+  /** Tries to catch up for a limited time. Returns "leader" when the state is up to date, else "local". */
+  async tryCatchUp(withinMs: number): Promise<Served> {
+    const deadline = new Deadline(this.#parts.clock, withinMs);
+    const { signal } = new AbortController();
+    const index = await this.#confirmedIndex({ consistency: "mid", deadline, signal, withinMs });
+    return index !== undefined && (await this.appliedHere(index, deadline.leftMs)) ? "leader" : "local";
+  }
+
+  #confirmedIndex(options: LeaderCallOptions): Promise<number | undefined> {
+    return this.#parts.leaderCall.ask(META_GROUP, options, (node, withinMs) => this.#indexAt(node, withinMs));
+  }
+
+  #behind(how: string): RingtideError {
+    return new RingtideError("NO_LEADER", `the meta group on node ${this.#parts.self} ${how}: ask another node`);
   }
 
   async #applied(index: number, withinMs: number, signal: AbortSignal): Promise<void> {
@@ -50,12 +95,18 @@ export class MetaReader {
     return decodeMessage(ReadIndexResponse, reply, "read index").index;
   }
 
-  /** Waits until this node has applied an entry. Returns without an error when that takes longer than `withinMs`. */
-  async appliedHere(index: number, withinMs: number): Promise<void> {
+  /** Waits until this node has applied an entry. Returns false when that takes longer than `withinMs`. */
+  async appliedHere(
+    index: number,
+    withinMs: number,
+    signal: AbortSignal = new AbortController().signal,
+  ): Promise<boolean> {
     try {
-      await this.#applied(index, withinMs, new AbortController().signal);
+      await this.#applied(index, withinMs, signal);
+      return true;
     } catch (error) {
       if (!hasCode(asRingtideError(error), "CONSISTENCY_UNAVAILABLE")) throw error;
+      return false;
     }
   }
 }

@@ -2,7 +2,7 @@ import { type Deadline, type GroupNumber, type PathPattern, slotOf, ttlFinder } 
 import type { Expired } from "@ringtide/engine";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { Consistency, FragmentOptions, GroupReader, Served } from "./group-reader.ts";
+import type { Consistency, FragmentOptions, GroupReader, OnServed } from "./group-reader.ts";
 
 /** How a query reads. */
 export interface ReadOptions {
@@ -11,7 +11,7 @@ export interface ReadOptions {
   readonly deadline: Deadline;
   readonly signal: AbortSignal;
   /** Called for each group, with the place where it answered. */
-  readonly onServed: (served: Served) => void;
+  readonly onServed: OnServed;
   /** What the query may see: it answers as if there was nothing else. Undefined: everything. */
   readonly visible: VisiblePart | undefined;
 }

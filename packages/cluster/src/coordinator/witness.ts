@@ -13,7 +13,7 @@ export interface Witness {
 
 /** The term of this node's replica. 0: it bears no witness, for example because its log may have lost a vote. */
 export function witnessedTerm(raft: RaftGroup | undefined): number {
-  if (raft === undefined || !raft.serves || raft.isSuspended) return 0;
+  if (raft === undefined || !raft.serves) return 0;
   const { mayVote, term } = raft.status();
   return mayVote ? term : 0;
 }

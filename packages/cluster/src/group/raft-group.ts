@@ -32,7 +32,7 @@ export class RaftGroup {
   #generation = 0;
   readonly #appends: AppendQueue;
   #stopped: RingtideError | undefined;
-  #serving = new Serving();
+  readonly #serving = new Serving();
   #cutBelow = 0;
   readonly #trust: LogTrust;
   readonly #reconciliation: Reconciliation;
@@ -102,9 +102,13 @@ export class RaftGroup {
     return this.#suspended;
   }
 
-  /** False after a start until this replica has caught up; see Serving. */
+  /** False until this replica has caught up after its start, and while it needs a snapshot; see Serving. */
   get serves(): boolean {
-    return this.#serving.serves && this.#stopped === undefined;
+    return this.#serving.serves && this.#runs;
+  }
+
+  get awaitsSnapshot(): boolean {
+    return this.#serving.awaitsSnapshot || this.#suspended;
   }
 
   /** All members have everything. The group needs no ticks until a message, a call or `wake` comes. */
@@ -290,7 +294,10 @@ export class RaftGroup {
     if (ready.committed.length > 0) this.#apply(ready);
     for (const { context, index } of ready.readStates) this.#reads.confirmed(context, index);
     for (const { to } of ready.snapshotsNeeded) this.#offerSnapshot(to);
-    for (const { from, index } of ready.snapshotOffers) this.#options.onSnapshotOffer(this.group, from, index);
+    for (const { from, index } of ready.snapshotOffers) {
+      this.#serving.offered(index);
+      this.#options.onSnapshotOffer(this.group, from, index);
+    }
     if (ready.leaderChanged) this.#leaderChanged();
   }
 
@@ -390,7 +397,7 @@ export class RaftGroup {
     const { applied, mayVote } = core.status();
     this.#core = core;
     this.#trust.replaced(mayVote);
-    this.#serving = new Serving();
+    this.#serving.restart();
     this.#cutBelow = 0;
     this.#applier.reset(applied);
     this.#suspended = false;

@@ -2,23 +2,44 @@ import type { Message, RaftStatus } from "@ringtide/raft";
 
 /**
  * Tells whether the replica answers reads. After a start it first has to apply what was committed when it first heard
- * from a leader. Until then its reads would miss entries that it acknowledged itself.
+ * from a leader. Until then its reads would miss entries that it acknowledged itself. Nor does it answer while it waits for
+ * a snapshot: it is then further behind than the leader's log reaches.
  */
 export class Serving {
   /** Commit index in the first message from a leader since the start. 0 before that. */
   #commitAtStart = 0;
-  #serves = false;
+  #hasCaughtUp = false;
+  /** The index of the snapshot that the replica needs. 0: none. */
+  #snapshotIndex = 0;
 
   get serves(): boolean {
-    return this.#serves;
+    return this.#hasCaughtUp && !this.awaitsSnapshot;
+  }
+
+  get awaitsSnapshot(): boolean {
+    return this.#snapshotIndex > 0;
   }
 
   heard(message: Message): void {
+    // A leader that was forced on the group may have less than the one that offered the snapshot.
+    if (message.type === "append" && message.commit > 0)
+      this.#snapshotIndex = Math.min(this.#snapshotIndex, message.commit);
     if (this.#commitAtStart > 0) return;
     if (message.type === "append" || message.type === "heartbeat") this.#commitAtStart = message.commit;
   }
 
+  offered(snapshotIndex: number): void {
+    this.#snapshotIndex = snapshotIndex;
+  }
+
+  /** The replica continues as after a start: with the snapshot, or with its old state if installing failed. */
+  restart(): void {
+    this.#commitAtStart = 0;
+    this.#hasCaughtUp = false;
+  }
+
   look({ applied, leaderReady }: Pick<RaftStatus, "applied" | "leaderReady">): void {
-    this.#serves ||= leaderReady || (this.#commitAtStart > 0 && applied >= this.#commitAtStart);
+    if (leaderReady || applied >= this.#snapshotIndex) this.#snapshotIndex = 0;
+    this.#hasCaughtUp ||= leaderReady || (this.#commitAtStart > 0 && applied >= this.#commitAtStart);
   }
 }

@@ -21,6 +21,9 @@ export class Peers {
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
+  /** How long this node has listened: a stall of its own main loop counts as one tick. */
+  #listenedMs = 0;
+  readonly #lastHeardAtListenedMs = new Map<NodeId, number>();
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -30,6 +33,7 @@ export class Peers {
   /** A heartbeat of the peer came in at that port. */
   heard(peer: NodeId, port: GroupPort, proof: ProofOfLife): void {
     this.#lastHeartbeatMs[port].set(peer, this.#options.clock.monotonicMs());
+    this.#lastHeardAtListenedMs.set(peer, this.#listenedMs);
     this.#proofs.set(peer, proof);
     this.#hungDisks.note(peer, proof.oldestPendingSyncMs);
   }
@@ -50,6 +54,15 @@ export class Peers {
     if (node === this.#options.self) return true;
     const sinceMs = Math.min(this.sinceHeartbeatMs(node, "meta"), this.sinceHeartbeatMs(node, "data"));
     return sinceMs === Number.POSITIVE_INFINITY || sinceMs < this.#options.heartbeatMs * SILENT_HEARTBEATS;
+  }
+
+  tick(tickMs: number): void {
+    this.#listenedMs += tickMs;
+  }
+
+  /** How long a node has sent no heartbeat, without the time in which this node was paused and could not hear one. */
+  silentMs(node: NodeId): number {
+    return node === this.#options.self ? 0 : this.#listenedMs - (this.#lastHeardAtListenedMs.get(node) ?? 0);
   }
 
   /** The peer's last heartbeat told of a disk that hangs. */

@@ -61,7 +61,8 @@ export class GroupTicker {
 
   #tick(lateMs: number): void {
     if (this.#closed) return;
-    const { transport, pace, tickGroups } = this.#options;
+    const { transport, pace, peers, tickGroups } = this.#options;
+    peers.tick(pace.tickMs);
     if (this.#mustStepDown(lateMs)) this.#stepDownEverywhere();
     transport.heartbeatIfSilent(pace.heartbeatMs);
     this.#lookForSilence();

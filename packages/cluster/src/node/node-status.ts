@@ -1,14 +1,11 @@
-import { asRingtideError, hasCode, type Logger, type NodeId, VERSION } from "@ringtide/common";
-import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto";
+import { type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeSettings, NodeStatus } from "../base/status.ts";
-import type { Transport } from "../links/transport.ts";
+import { askStatus } from "../links/ask-status.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import type { Doubts } from "./doubts.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
 import type { Scrub } from "./scrub.ts";
-
-const STATUS_TIMEOUT_MS = 1000;
 
 /** What a node tells of itself, and what the others tell. */
 export class NodeStatuses {
@@ -83,20 +80,6 @@ export class NodeStatuses {
       return [id, id === self ? this.own() : await askStatus(transport, id, options.ports.logger)];
     });
     return new Map(await Promise.all(answers));
-  }
-}
-
-/** The status of another node. Undefined when it does not answer within a second. */
-async function askStatus(transport: Transport, node: NodeId, logger: Logger): Promise<NodeStatus | undefined> {
-  try {
-    const reply = await transport
-      .metaConnection(node)
-      .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
-    return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
-  } catch (error) {
-    if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
-      logger.warn("a member refuses status", { node, reason: asRingtideError(error).message });
-    return undefined;
   }
 }
 

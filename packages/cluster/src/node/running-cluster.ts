@@ -1,4 +1,4 @@
-import { Deadline, type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, IndexCache } from "@ringtide/engine";
 import { encodeMessage, ForceRequest } from "@ringtide/proto";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
@@ -45,7 +45,7 @@ import { StateWatch } from "./state-watch.ts";
 import { Whereabouts } from "./whereabouts.ts";
 
 /** An insert that creates series waits this long at most for news of templates. */
-const CATCH_UP_MS = 500;
+const CATCH_UP_MS = 125;
 
 /** A replica is opened again meanwhile. */
 const FORCE_TIMEOUT_MS = 60_000;
@@ -126,8 +126,7 @@ export class RunningCluster implements ClusterFront {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
       },
-      catchUpMeta: () =>
-        coordinator.catchUpMeta("mid", new Deadline(parts.clock, CATCH_UP_MS), new AbortController().signal),
+      catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
       indexCache: new IndexCache(options.indexCacheBytes),
       cleaningTurns: new CleaningTurns(),
       shares: currentShares(options, () => replicas.dataGroups),

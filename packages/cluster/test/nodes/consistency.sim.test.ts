@@ -9,7 +9,6 @@ import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 async function startThree(nodes: VirtualNodes, changesOfFirst: Partial<ClusterOptions> = {}) {
   await nodes.form(3, { runFragment: readLast }, (id) => (id === 1 ? { changes: changesOfFirst } : {}));
   await nodes.untilNode1Leads();
-  // A mid read asks no leader where none is known.
   await nodes.until("all nodes know it", () => nodes.all.every((node) => statusOf(node)?.leader === 1));
   return [nodes.node(1), nodes.node(2), nodes.node(3)] as const;
 }

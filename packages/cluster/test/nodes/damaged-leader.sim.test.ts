@@ -89,11 +89,14 @@ it("answers every read while the leader has a damaged file, and leads elsewhere 
     expect(nodes.replica(1).storage.damagedFiles()).toEqual([]);
   }));
 
-it.each(["mid", "weak"] as const)("asks another replica at %s when the first one meets the damage", (level) =>
+it.each([
+  ["mid", "leader"],
+  ["weak", "replica"],
+] as const)("asks another replica at %s when the first one meets the damage", (level, served) =>
   simulate(async (nodes) => {
     const file = await withFile(nodes);
     nodes.files(1).flipBit(file);
-    expect(await count(nodes, 1, level)).toEqual({ rows: ROWS, served: "replica" });
+    expect(await count(nodes, 1, level)).toEqual({ rows: ROWS, served });
   }),
 );
 

@@ -1,0 +1,20 @@
+import { asRingtideError, hasCode, type Logger, type NodeId } from "@ringtide/common";
+import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto";
+import type { NodeStatus } from "../base/status.ts";
+import type { Transport } from "./transport.ts";
+
+const STATUS_TIMEOUT_MS = 1000;
+
+/** The status of another node. Undefined when it does not answer within a second. */
+export async function askStatus(transport: Transport, node: NodeId, logger: Logger): Promise<NodeStatus | undefined> {
+  try {
+    const reply = await transport
+      .metaConnection(node)
+      .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
+    return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
+  } catch (error) {
+    if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
+      logger.warn("a member refuses status", { node, reason: asRingtideError(error).message });
+    return undefined;
+  }
+}
