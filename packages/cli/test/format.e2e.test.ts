@@ -190,12 +190,11 @@ describe("table", () => {
 });
 
 describe("the note about the replica that answered", () => {
-  it("is printed unless the leader answered; csv and json print it unless weak consistency was asked for", async () => {
-    const sql = "SELECT s FROM root.t.a";
-    expect((await print(sql, "table", { consistency: "mid" })).rest).not.toContain("served");
-    expect((await print(sql, "table", { consistency: "weak" })).rest).toMatch(
-      /^2 rows, [\d.]+ ms, served by this node's own copy, which may be behind the leader\n$/,
-    );
-    expect((await print(sql, "csv", { consistency: "weak" })).rest).toBe("");
+  it("is not printed on a single node, which cannot be behind", async () => {
+    for (const sql of ["SELECT s FROM root.t.a", "SHOW VERSION", "SHOW ALL TTL"])
+      for (const consistency of ["mid", "weak"] as const) {
+        expect((await print(sql, "table", { consistency })).rest).not.toContain("served");
+        expect((await print(sql, "csv", { consistency })).rest).toBe("");
+      }
   });
 });

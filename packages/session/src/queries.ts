@@ -1,4 +1,4 @@
-import { requireFeature, type Served } from "@ringtide/cluster";
+import { type Consistency, requireFeature } from "@ringtide/cluster";
 import { type ByteCache, type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
 import {
   batchBytes,
@@ -15,6 +15,7 @@ import { notesOn } from "./access/view.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import type { QueryGate, QueryPlace } from "./query-gate.ts";
 import { queryLog } from "./query-log.ts";
+import { ReadPlaces } from "./read-places.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { Session } from "./session.ts";
 import { RunningQueries } from "./upkeep/running-queries.ts";
@@ -163,11 +164,6 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
   return { [Symbol.asyncIterator]: () => iterator };
 }
 
-/**
- * The order of the places that can answer, the best first. A query over several groups reports the worst of its places.
- */
-const RANK: Record<Served, number> = { leader: 0, local: 1, replica: 2 };
-
 /** Statements that show storage groups. */
 const READS_STORAGE_GROUPS: ReadonlySet<QueryStatement["kind"]> = new Set([
   "showStorageGroup",
@@ -189,7 +185,7 @@ interface AskedQuery {
 interface BegunQuery {
   readonly rows: QueryResult;
   readonly options: QueryOptions;
-  readonly served: () => Served | "";
+  readonly places: ReadPlaces;
   readonly turns: Turns;
 }
 
@@ -233,30 +229,51 @@ export class Queries {
     watch: QueryWatch,
   ): Promise<StatementResult> {
     const { takesPoints } = request;
-    return this.#begin({ session, statement, request, now, watch, takesPoints }, ({ rows, served, turns }) => {
+    return this.#begin({ session, statement, request, now, watch, takesPoints }, ({ rows, places, turns }) => {
+      const { served, fallback } = places;
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
       const tells = statement.kind === "select" && statement.traces === true;
       const batches = readInTurns(rows, turns);
-      return { kind: "rows", rows: { ...rows, notes, batches }, served, ...(tells && { told: rows }) };
+      return { kind: "rows", rows: { ...rows, notes, batches }, served, fallback, ...(tells && { told: rows }) };
     });
   }
 
-  /** Runs a query whose rows stay on this node. It works, and is listed and can be ended, until `act` is done. */
+  /** Calls `read` once this node's copy of the meta state is as new as the request's consistency asks. */
+  async withMeta<T>(request: StatementRequest, read: (places: ReadPlaces) => T | Promise<T>): Promise<T> {
+    const { cluster, clock, defaultConsistency, queryTimeoutMs } = this.#options;
+    const { consistency = defaultConsistency, timeoutMs, signal } = request;
+    const places = new ReadPlaces();
+    const deadline = new Deadline(clock, timeoutMs > 0 ? timeoutMs : queryTimeoutMs);
+    try {
+      await cluster.coordinator.catchUpMeta(consistency, deadline, signal, places.onServed);
+      return await read(places);
+    } catch (error) {
+      throw places.explain(error);
+    }
+  }
+
+  /**
+   * Runs a query whose rows stay on this node. It works, and is listed and can be ended, until `act` is done. It reads at
+   * `strong` whatever the request says: `act` stores the rows, and what a lagging replica lacks would be missing for good.
+   */
   use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
-    return this.#begin(asked, async ({ rows, options, turns }) => {
-      const { deadline, signal } = options;
-      const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
-      const check = () => {
-        signal.throwIfAborted();
-        turns.check();
-      };
-      try {
-        return await act({ rows, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
-      } finally {
-        turns.finish();
-        await rows.batches[Symbol.asyncIterator]().return?.();
-      }
-    });
+    return this.#begin(
+      { ...asked, request: { ...asked.request, consistency: "strong" } },
+      async ({ rows, options, turns }) => {
+        const { deadline, signal } = options;
+        const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
+        const check = () => {
+          signal.throwIfAborted();
+          turns.check();
+        };
+        try {
+          return await act({ rows, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
+        } finally {
+          turns.finish();
+          await rows.batches[Symbol.asyncIterator]().return?.();
+        }
+      },
+    );
   }
 
   /** Calls `goOn` when the columns are known. */
@@ -278,6 +295,8 @@ export class Queries {
     const end = this.running.begin(now, request.sql, abort, () => rows?.heldBytes() ?? 0);
     let place: QueryPlace | undefined;
     let rows: QueryResult | undefined;
+    const places = new ReadPlaces();
+    const { onServed } = places;
     const isTraced = this.traces;
     const log = queryLog(this.#options, { sql: request.sql, deadline, isTraced });
     const finish = () => {
@@ -294,14 +313,11 @@ export class Queries {
       if (request.timeoutMs === 0) time.queue();
       place = await this.#gate.enter(session, request.sql, abort.signal);
       time.work();
-      let served: Served | "" = "";
-      const onServed = (place: Served) => {
-        if (served === "" || RANK[place] > RANK[served]) served = place;
-      };
       const what = newerPartOf(statement);
       if (what !== undefined) await requireFeature(this.#options.cluster, "seriesProperties", `${what} works`);
+      if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {
-        onServed(await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal));
+        await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);
         await this.#options.cluster.time.known;
       }
       // A door whose client went away may never read the rows, so the abort has to end the bookkeeping.
@@ -316,10 +332,10 @@ export class Queries {
       rows = await this.#options.cluster.data.read(how, (cluster) => executeQuery(statement, cluster, options));
       const failure = (error: unknown) => endOf(error, abort.signal, deadline);
       const turns = { clock, gate: this.#gate, place, time, signal, finish, check, failure };
-      return await goOn({ rows, options, served: () => served, turns });
+      return await goOn({ rows, options, places, turns });
     } catch (error) {
       finish();
-      throw endOf(error, abort.signal, deadline);
+      throw places.explain(endOf(error, abort.signal, deadline));
     }
   }
 
@@ -336,13 +352,30 @@ export class Queries {
 
   /**
    * True for queries that depend on this node's copy of the meta state, which may lag behind the meta leader's. A time
-   * to live that was removed must no longer hide rows. A new one that this node does not know yet hides none, which
-   * does no harm.
+   * to live that was removed must no longer hide rows.
    */
-  #needsMeta({ kind }: QueryStatement): boolean {
-    const reads = kind === "select" || kind === "explain";
-    return READS_STORAGE_GROUPS.has(kind) || (reads && this.#options.cluster.metaState.ttls.length > 0);
+  #needsMeta(statement: QueryStatement): boolean {
+    const hasTtls = this.#options.cluster.metaState.ttls.length > 0;
+    return READS_STORAGE_GROUPS.has(statement.kind) || (readsRows(statement) && hasTtls);
   }
+
+  /**
+   * Where this node knows no time to live, queries save the round trip to the meta leader. Only a session that may itself have
+   * set the first one makes it.
+   */
+  #mayMissTtl({ session, statement }: AskedQuery, consistency: Consistency): boolean {
+    return session.mayBeAhead && consistency !== "weak" && readsRows(statement) && !this.#needsMeta(statement);
+  }
+
+  /** Rows do not depend on the meta group otherwise, so the query goes on when that has no leader. */
+  async #catchUpWith(session: Session): Promise<void> {
+    const { changes } = session;
+    if ((await this.#options.cluster.coordinator.catchUpMetaForWrite()) === "leader") session.caughtUpTo(changes);
+  }
+}
+
+function readsRows({ kind }: QueryStatement): boolean {
+  return kind === "select" || kind === "explain";
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Consistency, ExpiredRows, Served } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import type { QueryResult, ResultSet } from "@ringtide/query";
+import type { Fallback } from "./read-places.ts";
 
 /**
  * The number of a request within its session: a repeated request takes effect only once. Callers that do not repeat
@@ -36,6 +37,8 @@ export type StatementResult =
       readonly kind: "rows";
       readonly rows: ResultSet;
       readonly served: () => Served | "";
+      /** Left out when nothing that is replicated was read. */
+      readonly fallback?: Fallback;
       /** Only for TRACING SELECT. */
       readonly told?: Told;
       /** Only for SELECT INTO; see `Written`. */

@@ -159,6 +159,7 @@ export class SessionService {
   }
 
   async execute(session: Session, request: StatementRequest): Promise<StatementResult> {
+    session.noteStatement(request.statementId);
     return this.perform(session, await this.parse(session, request.sql), request);
   }
 

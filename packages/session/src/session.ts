@@ -12,6 +12,10 @@ export class Session {
   readonly dialect: Dialect;
   #zone: string;
   #sequence = 0;
+  #lastStatementId = 0;
+  /** Starts ahead, because the client may come from another node. */
+  #changes = 1;
+  #appliedChanges = 0;
   lastUsedMs: number;
   readonly #statements = new Map<number, AbortController>();
 
@@ -52,6 +56,30 @@ export class Session {
   nextRequest(): RequestId {
     const sequence = ++this.#sequence;
     return { session: this.id, sequence, acknowledged: sequence - 1, retry: false, waitsForRoom: true };
+  }
+
+  /** Counts the occasions on which the client may have changed the meta state. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** True when this node may not have applied all of those changes. */
+  get mayBeAhead(): boolean {
+    return this.#appliedChanges < this.#changes;
+  }
+
+  noteChange(): void {
+    this.#changes++;
+  }
+
+  /** Clients number their statements, so a gap shows that some went to other nodes. */
+  noteStatement(statementId: number): void {
+    if (statementId !== this.#lastStatementId + 1) this.noteChange();
+    this.#lastStatementId = statementId;
+  }
+
+  caughtUpTo(changes: number): void {
+    this.#appliedChanges = Math.max(this.#appliedChanges, changes);
   }
 
   /** Registers a statement so that it can be cancelled. The query gate limits how many there are. */

@@ -18,7 +18,7 @@ import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
 import type { TemplateChanges } from "./templates/changes.ts";
-import { catchUpFor, onlyPaths, showTemplates } from "./templates/listings.ts";
+import { onlyPaths, requireListed, showTemplates } from "./templates/listings.ts";
 import { devicesUsing } from "./templates/search.ts";
 import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
 import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cluster-shows.ts";
@@ -49,8 +49,22 @@ interface Execution extends Executors {
 
 type Execute<Asked> = (statement: Asked, execution: Execution) => StatementResult | Promise<StatementResult>;
 
+/** Rows about nodes and sessions. No replica is read for them, so they cannot be behind a leader. */
 function shown(rows: ResultSet): StatementResult {
-  return { kind: "rows", rows, served: () => "local" };
+  return { kind: "rows", rows, served: () => "" };
+}
+
+/** Rows from the meta state, read at the request's consistency. */
+function fromMeta(
+  { queries, request }: Execution,
+  list: () => ResultSet | Promise<ResultSet>,
+): Promise<StatementResult> {
+  return queries.withMeta(request, async ({ served, fallback }) => ({
+    kind: "rows",
+    rows: await list(),
+    served,
+    fallback,
+  }));
 }
 
 function done(affected = 0): StatementResult {
@@ -65,11 +79,11 @@ function extensions({ kind }: { readonly kind: Extension }, { session }: Executi
   return shown(showExtensions(kind, session.dialect.lists));
 }
 
-async function list(
+function list(
   statement: Extract<AccessStatement, { kind: "listUsers" | "listRoles" | "listPrivileges" }>,
-  { session, access }: Execution,
+  execution: Execution,
 ): Promise<StatementResult> {
-  return { kind: "rows", rows: await access.list(statement, session.dialect.lists), served: () => "leader" };
+  return fromMeta(execution, () => execution.access.list(statement, execution.session.dialect.lists));
 }
 
 type Changed = Partial<Written> & { readonly notes?: readonly string[] };
@@ -103,7 +117,11 @@ function numbered<Asked extends Statement>(
   act: (statement: Asked, request: RequestId | undefined, execution: Execution) => Promise<Changed>,
   how?: typeof IN_ANY_MODE,
 ): Execute<Asked> {
-  return change((statement, execution) => act(statement, requestOf(execution), execution), how);
+  return change(
+    (statement, execution) =>
+      act(statement, requestOf(execution), execution).finally(() => execution.session.noteChange()),
+    how,
+  );
 }
 
 function requestOf({ session, request }: Execution): RequestId | undefined {
@@ -133,10 +151,13 @@ const template = numbered<TemplateChange>(async (statement, request, { session, 
 }));
 
 async function listTemplates(listing: TemplateListing, execution: Execution): Promise<StatementResult> {
-  const { session, cluster, guard } = execution;
-  await catchUpFor(listing, cluster);
+  const { session, request, queries, cluster, guard } = execution;
   if (listing.kind !== "showTemplateDevices")
-    return shown(showTemplates(listing, cluster, session.dialect, guard.viewOf(session.principal, listing)));
+    return fromMeta(execution, () => {
+      requireListed(listing, cluster);
+      return showTemplates(listing, cluster, session.dialect, guard.viewOf(session.principal, listing));
+    });
+  await queries.withMeta(request, () => requireListed(listing, cluster));
   const result = await query(devicesUsing(listing.template, listing.devices), execution);
   return result.kind === "rows" ? { ...result, rows: onlyPaths(result.rows, session.dialect) } : result;
 }
@@ -186,11 +207,13 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   countNodes: query,
   countDevices: query,
   countStorageGroups: query,
-  showTtl: async (statement, { session, guard, storageGroups }) => {
-    const view = guard.viewOf(session.principal, statement);
-    const rows = await storageGroups.showTtl(statement.paths, session.dialect, view);
-    return shown({ ...rows, notes: notesOn(view, session.principal) });
-  },
+  showTtl: (statement, execution) =>
+    fromMeta(execution, () => {
+      const { session, guard, storageGroups } = execution;
+      const view = guard.viewOf(session.principal, statement);
+      const rows = storageGroups.showTtl(statement.paths, session.dialect, view);
+      return { ...rows, notes: notesOn(view, session.principal) };
+    }),
   showVersion: (_, { session }) => shown(showVersion(session.dialect)),
   showDataNodes: async (_, { session, cluster }) =>
     shown(showDataNodes(await cluster.clusterStatus(), session.dialect.lists)),
@@ -292,7 +315,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   dropContinuousQuery: numbered(async ({ name }, id, { continuous }) => ({
     affected: await continuous.drop(id, name),
   })),
-  showContinuousQueries: async (_, { session, request, continuous }) => shown(await continuous.show(session, request)),
+  showContinuousQueries: (_, execution) => fromMeta(execution, () => execution.continuous.show(execution.session)),
 
   createUser: access,
   dropUser: access,

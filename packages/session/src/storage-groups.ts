@@ -101,14 +101,12 @@ export class StorageGroupStatements {
    * SHOW TTL: storage groups of the view with what holds for them, and the other paths that have a time to live. Shows all
    * of them, or those at and below the paths (wildcards allowed).
    */
-  async showTtl(
+  showTtl(
     paths: readonly PathText[] | undefined,
     { syntax: { ttlReach }, lists }: Dialect,
     view: View | undefined,
-  ): Promise<ResultSet> {
-    const { metaState, coordinator } = this.#cluster;
-    await coordinator.catchUpMetaForWrite();
-    const { storageGroups, ttls } = metaState;
+  ): ResultSet {
+    const { storageGroups, ttls } = this.#cluster.metaState;
     const ttlMsOf = ttlFinder(ttls);
     // From release 1.0 on, a path without `.**` is one device.
     const spelled = (path: string) =>

@@ -34,6 +34,7 @@ export async function* sendRows(
         descending: rows.descending,
         operation: rows.operation,
         notes: [...(rows.notes ?? [])],
+        fallback: result.fallback ?? {},
         lastNames: rows.lastNames === undefined ? null : sentNames(rows.lastNames, request, newestEncoder),
       },
     });

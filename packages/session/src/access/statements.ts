@@ -94,10 +94,8 @@ export class AccessStatements {
   }
 
   /** With the columns of the release for which the client was made. */
-  async list(statement: Listing, { isLater }: ListStyle): Promise<ResultSet> {
-    const { metaState, coordinator } = this.#options.cluster;
-    await coordinator.catchUpMetaForWrite();
-    const { access } = metaState;
+  list(statement: Listing, { isLater }: ListStyle): ResultSet {
+    const { access } = this.#options.cluster.metaState;
     switch (statement.kind) {
       case "listUsers": {
         const { role } = statement;

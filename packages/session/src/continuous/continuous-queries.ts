@@ -1,11 +1,10 @@
 import { MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
-import { Deadline, knows, type RequestId, RingtideError, saltOf } from "@ringtide/common";
+import { type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { Definitions } from "./definition.ts";
 import { Runner, type RunnerParts } from "./runner.ts";
@@ -57,15 +56,9 @@ export class ContinuousQueries {
   }
 
   /** Queries name paths. So a user sees those of others only if he looks after them, or after the cluster. */
-  async show(session: Session, { consistency, signal }: StatementRequest): Promise<ResultSet> {
-    const { cluster, clock, defaultConsistency, queryTimeoutMs, precision } = this.#options;
+  async show(session: Session): Promise<ResultSet> {
+    const { cluster, precision } = this.#options;
     const { metaState } = cluster;
-    if (knows(metaState, "continuousQueries"))
-      await cluster.coordinator.catchUpMeta(
-        consistency ?? defaultConsistency,
-        new Deadline(clock, queryTimeoutMs),
-        signal,
-      );
     const asksNodes = session.dialect.name === "ringtide" && metaState.continuousQueries.length > 0;
     const states = await this.states(asksNodes ? (await cluster.clusterStatus()).values() : []);
     const { name } = session.principal;

@@ -10,9 +10,8 @@ import { requireTemplate } from "./changes.ts";
 
 const { TEXT } = DataType;
 
-/** Brings this node's copy of the templates up to date. TEMPLATE_NOT_FOUND when the listing names none of them. */
-export async function catchUpFor(listing: TemplateListing, { coordinator, metaState }: ClusterFront): Promise<void> {
-  await coordinator.catchUpMetaForWrite();
+/** TEMPLATE_NOT_FOUND when the listing names a template that does not exist. */
+export function requireListed(listing: TemplateListing, { metaState }: ClusterFront): void {
   if ("template" in listing && listing.template !== undefined)
     requireTemplate(metaState.templates.named(listing.template), listing.template);
 }

@@ -1,0 +1,40 @@
+import type { OnServed, Served } from "@ringtide/cluster";
+import { type GroupNumber, RingtideError } from "@ringtide/common";
+
+/** How far a read at `mid` fell back. Clients compare it between nodes; see `Fallback` in client.proto. */
+export interface Fallback {
+  readonly groups: number;
+  readonly applied: number;
+}
+
+/** The order of the places that can answer, the best first. */
+const RANK: Record<Served, number> = { leader: 0, local: 1, replica: 2 };
+
+/** Where the groups of one statement were read. */
+export class ReadPlaces {
+  #worst: Served | "" = "";
+  readonly #fallbacks = new Map<GroupNumber, number>();
+
+  readonly onServed: OnServed = (place, fallback) => {
+    if (this.#worst === "" || RANK[place] > RANK[this.#worst]) this.#worst = place;
+    if (fallback !== undefined) this.#fallbacks.set(fallback.group, fallback.applied);
+  };
+
+  /** The worst of the places so far. */
+  readonly served = (): Served | "" => this.#worst;
+
+  get fallback(): Fallback {
+    return { groups: this.#fallbacks.size, applied: this.#fallbacks.values().reduce((sum, index) => sum + index, 0) };
+  }
+
+  /** What a replica does not find after a fallback may exist nevertheless. The error then says so. */
+  explain(error: unknown): unknown {
+    if (this.#fallbacks.size === 0 || !(error instanceof RingtideError) || !error.code.endsWith("_NOT_FOUND"))
+      return error;
+    const { groups: fallbackGroups, applied: fallbackApplied } = this.fallback;
+    return new RingtideError(error.code, `${error.message} (answered by a replica that may be behind the leader)`, {
+      details: { ...error.details, fallbackGroups, fallbackApplied },
+      cause: error,
+    });
+  }
+}
