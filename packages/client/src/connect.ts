@@ -16,7 +16,10 @@ export interface ConnectOptions extends NetworkOptions {
   readonly clientName?: string;
   /** How long `connect` asks again while some node neither accepts nor refuses the connection. Default: 5 s. */
   readonly openTimeoutMs?: number;
-  /** Longest wait for the answer to one attempt. Default: 10 s. */
+  /**
+   * Longest wait for a node that does not respond, before the request goes to another one. A statement may take longer while
+   * its node answers pings. Default: 10 s.
+   */
   readonly requestTimeoutMs?: number;
   /** How long a request is repeated before it fails. Default: 30 s. */
   readonly retryTimeoutMs?: number;

@@ -7,6 +7,7 @@ import {
   type Connection,
   Deadline,
   hasCode,
+  msText,
   type Net,
   parseAddress,
   type Random,
@@ -16,6 +17,7 @@ import {
   sleep,
 } from "@ringtide/common";
 import {
+  CancelRequest,
   CLIENT_PROTOCOL,
   CLIENT_SERVICE,
   CloseSessionRequest,
@@ -206,8 +208,8 @@ export class NodePool {
   }
 
   /**
-   * Chooses the node at `preferred`, else home, else the next node. Passes over nodes that are down, and over
-   * `failedLast`. If no node is left, returns the one that may be tried again soonest.
+   * Chooses the node at `preferred`, else home, or the node after `failedLast`: so the attempts of a request come to every
+   * node. Passes over nodes that are down. If no node is left, returns the one that may be tried again soonest.
    */
   pick(preferred?: string, failedLast?: NodeLink): NodeLink {
     const now = this.#clock.monotonicMs();
@@ -218,16 +220,24 @@ export class NodePool {
       const at = (this.#home + i) % links.length;
       const link = links[at];
       if (link === undefined || link.downUntilMs > now) continue;
-      if (i > 0 && this.#isDown(links[this.#home], now)) this.#home = at;
-      if (link !== failedLast) return link;
+      this.#home = at;
+      if (failedLast === undefined || (failedLast === wanted && link !== wanted)) return link;
+      return this.after(failedLast).find(({ downUntilMs }) => downUntilMs <= now) ?? link;
     }
     const soonest = links.toSorted((a, b) => a.downUntilMs - b.downUntilMs)[0];
     assert(soonest !== undefined, "a session knows at least one node");
     return soonest;
   }
 
-  #isDown(link: NodeLink | undefined, now: number): boolean {
-    return link === undefined || link.downUntilMs > now;
+  /** All other nodes, beginning with the one that follows `link`. */
+  after(link: NodeLink): readonly NodeLink[] {
+    const { links } = this;
+    const at = links.indexOf(link);
+    return [...links.slice(at + 1), ...links.slice(0, at)];
+  }
+
+  makeHome(link: NodeLink): void {
+    this.#home = this.links.indexOf(link);
   }
 
   /** Has `pick` pass over the node for a moment. */
@@ -328,6 +338,43 @@ export class NodeLink {
       throw new RingtideError("UNSUPPORTED", `${this.address} speaks protocol ${opened.protocol}: update the client`);
     this.takesPlainRows = opened.takesPlainRows;
     return opened;
+  }
+
+  /**
+   * Finds out whether the node responds. It cancels statement 0, which does not exist: nodes of every release answer that
+   * at once, however many queries wait.
+   */
+  async ping(timeoutMs: number): Promise<"answers" | "silent" | "unreachable"> {
+    const request = encodeMessage(CancelRequest, { session: this.#settings.session, statementId: 0 });
+    try {
+      await this.calls.unary("Cancel", request, { timeoutMs });
+      return "answers";
+    } catch (error) {
+      if (hasCode(error, "NET_TIMEOUT")) return "silent";
+      return hasCode(error, "NET_UNREACHABLE", "NET_CLOSED") ? "unreachable" : "answers";
+    }
+  }
+
+  /**
+   * Calls `onSilent` when the node has not responded for `requestTimeoutMs`. A statement may take far longer than that, so
+   * the node is pinged meanwhile. Returns the function that ends the watch.
+   */
+  watch(onSilent: (error: RingtideError) => void): () => void {
+    const { clock, requestTimeoutMs } = this.#settings;
+    const pauseMs = Math.ceil(requestTimeoutMs / 4);
+    let isOver = false;
+    const look = async () => {
+      const found = await this.ping(Math.max(1, requestTimeoutMs - pauseMs));
+      if (isOver) return;
+      if (found !== "silent") timer = clock.setTimer(pauseMs, () => void look());
+      else
+        onSilent(new RingtideError("NET_TIMEOUT", `${this.address} did not respond for ${msText(requestTimeoutMs)}`));
+    };
+    let timer = clock.setTimer(pauseMs, () => void look());
+    return () => {
+      isOver = true;
+      timer.cancel();
+    };
   }
 
   /** Makes the next use open the session again. For a node that was restarted and no longer knows the session. */

@@ -110,7 +110,7 @@ export class Result implements AsyncIterable<Row> {
     return this.#reader.done?.expired ?? 0;
   }
 
-  /** Which replica answered a read ("leader", "local", ...). Empty until the result was read to its end. */
+  /** Which replica answered a read ("leader", "local", ...). Empty until the result was read to its end, and if none was read. */
   get served(): string {
     return this.#reader.done?.served ?? "";
   }

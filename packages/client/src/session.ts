@@ -1,8 +1,9 @@
-import { assert, type Clock, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
+import { assert, type Clock, Deadline, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Insertable, type Inserted, Inserts } from "./inserts.ts";
 import { KeptLastNames } from "./last-names.ts";
+import { type Answer, answerOfError, hasFallenBack, newestAnswer } from "./newest-answer.ts";
 import { type LinkSettings, type NodeLink, NodePool, openFirst, withRetries } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
 import { Sequences } from "./sequences.ts";
@@ -101,7 +102,7 @@ export class Session {
    *
    * A write is repeated until it is answered and takes effect at most once. It is complete when this resolves.
    * OUTCOME_UNKNOWN means that nobody knows whether it took effect. A query is repeated, also on other nodes, until its
-   * first rows arrive.
+   * first rows arrive. When its node falls back to replicas that may be behind, other nodes are asked for a newer answer.
    *
    * ```ts
    * await session.execute("SELECT * FROM root.home.kitchen WHERE door = ?", { parameters: ["open"] });
@@ -113,14 +114,22 @@ export class Session {
     const sql = this.#bound(statement, options.parameters);
     const isRead = onlyReads(sql);
     const sequence = isRead ? 0 : this.#sequences.next();
+    const deadline = options.timeoutMs ? new Deadline(policy.clock, options.timeoutMs) : undefined;
+    const ask = (link: NodeLink) => {
+      const timeoutMs = deadline === undefined ? 0 : Math.max(1, Math.floor(deadline.leftMs));
+      return this.#statement(link, sql, { ...options, timeoutMs }, sequence, true);
+    };
     try {
-      return await withRetries(policy, {
+      const first = await withRetries(policy, {
         preferred: () => undefined,
         // Nodes refuse some repeats of SELECT INTO. An attempt that was turned away does not count for that.
         attempt: (link, retry, isOpen) =>
           this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
       });
+      const { outcome } = hasFallenBack(first) ? await newestAnswer(first, { ...policy, ask, deadline }) : first;
+      if (outcome instanceof RingtideError) throw outcome;
+      return outcome;
     } finally {
       if (!isRead) this.#sequences.answered(sequence);
     }
@@ -141,7 +150,7 @@ export class Session {
     options: ExecuteOptions,
     sequence: number,
     retry: boolean,
-  ): Promise<Result> {
+  ): Promise<Answer> {
     const statementId = ++this.#lastStatement;
     const timeoutMs = options.timeoutMs ?? 0;
     const { session, clock } = this.#settings;
@@ -163,15 +172,24 @@ export class Session {
     const signals = [late.signal, ...(options.signal === undefined ? [] : [options.signal])];
     const call = { timeoutMs: LONGEST_CALL_MS, signal: AbortSignal.any(signals) };
     const reader = new ResultReader(link.calls.serverStream("Execute", request, call), options.signal);
-    const beginMs = timeoutMs === 0 ? LONGEST_CALL_MS : timeoutMs + TIMEOUT_MARGIN_MS;
-    const timer = clock.setTimer(beginMs, () =>
-      late.abort(new RingtideError("NET_TIMEOUT", `${link.address} did not begin to answer within ${msText(beginMs)}`)),
-    );
-    const beginning = await reader.begin(last).finally(() => timer.cancel());
-    return new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
-      const cancel = encodeMessage(CancelRequest, { session, statementId });
-      await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
-    });
+    const beginMs = timeoutMs + TIMEOUT_MARGIN_MS;
+    const giveUp = () =>
+      late.abort(new RingtideError("NET_TIMEOUT", `${link.address} did not begin to answer within ${msText(beginMs)}`));
+    const timer = timeoutMs === 0 ? undefined : clock.setTimer(beginMs, giveUp);
+    const endWatch = link.watch((error) => late.abort(error));
+    try {
+      const beginning = await reader.begin(last);
+      const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
+        const cancel = encodeMessage(CancelRequest, { session, statementId });
+        await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
+      });
+      return { link, outcome, fallback: beginning.header.fallback, discard: () => reader.close() };
+    } catch (error) {
+      return answerOfError(link, error);
+    } finally {
+      timer?.cancel();
+      endWatch();
+    }
   }
 
   /**
