@@ -46,7 +46,7 @@ it("a second SIGTERM ends a node that does not come to a clean stop, and nothing
   node.start();
   await cluster?.ready();
   const session = await connect({ addresses: cluster?.addresses ?? [] });
-  const result = await session.execute("SELECT s FROM root.a.d WHERE time = 1", { consistency: "strong" });
+  const result = await session.execute("SELECT s FROM root.a.d WHERE time = 1");
   let rows = 0;
   for await (const batch of result.batches()) rows += batch.rows;
   expect(rows).toBe(1);

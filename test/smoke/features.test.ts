@@ -24,8 +24,7 @@ import { SecuredNode } from "./support/secured-node.ts";
 
 describe("smoke: three nodes", () => {
   const cluster = new Cluster();
-  // Some programs cannot choose a consistency level, and have to see what a scenario has just written.
-  beforeAll(() => cluster.create(3, { consistency_level: "strong" }));
+  beforeAll(() => cluster.create(3));
   afterAll(() => cluster.destroy());
 
   describe("client", () => clientScenarios(cluster));

@@ -66,7 +66,7 @@ export async function compareWithWriters(
     const counts: number[] = [];
     for (const [i, { device, acknowledged }] of writers.entries()) {
       const sql = `SELECT count(v), sum(v), max_time(v) FROM ${device}`;
-      const [row] = await (await session.execute(sql, { consistency: "strong" })).toArray();
+      const [row] = await (await session.execute(sql)).toArray();
       const [count = 0, sum = 0, last = 0] = row?.values.map(Number) ?? [];
       const noted = acknowledged.values().take(count);
       const wanted = noted.reduce((total, value) => total + value, 0);

@@ -17,12 +17,6 @@ interface TestClusterOptions {
   readonly within?: string;
 }
 
-/**
- * Flags for tests that read what they have just written, with clients that cannot choose a consistency level. At the default
- * level, a node falls back to its own replica when the leader takes over a second, and so may miss the write.
- */
-export const STRONG_READS = { consistency_level: "strong" } as const;
-
 /** Starts real node processes on free ports, in a temporary directory. */
 export async function startTestCluster(options: TestClusterOptions = {}) {
   const nodes = options.nodes ?? 3;

@@ -29,7 +29,7 @@ export class CountingQuery {
 
   /** The node that runs it. */
   async node(): Promise<number> {
-    const result = await this.#session.execute("SHOW CONTINUOUS QUERIES", { consistency: "strong" });
+    const result = await this.#session.execute("SHOW CONTINUOUS QUERIES");
     const [row] = await result.toArray();
     return Number(row?.values[result.columns.findIndex(({ name }) => name === "node")]);
   }

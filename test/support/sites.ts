@@ -71,7 +71,7 @@ export class Sites {
 async function countAt(cluster: LocalClusterState, path: string): Promise<number> {
   const session = await connect({ addresses: rpcAddresses(cluster) });
   try {
-    const rows = await (await session.execute(`SELECT count(s0) FROM ${path}`, { consistency: "strong" })).toArray();
+    const rows = await (await session.execute(`SELECT count(s0) FROM ${path}`)).toArray();
     return Number(rows[0]?.values[0] ?? 0);
   } finally {
     await session.close();

@@ -24,7 +24,7 @@ async function as(user: string, password: string, node = 0): Promise<Session> {
 }
 
 beforeAll(async () => {
-  state = await startTestCluster({ flags: { consistency_level: "strong" } });
+  state = await startTestCluster();
 });
 
 afterAll(async () => {

@@ -58,7 +58,7 @@ it("a running cluster gets passwords and TLS, node by node, without a failed wri
   onTestFinished(() => session.close());
   for (const { device, acknowledged, longestPauseMs } of [plain, encrypted]) {
     console.log(`${device}: ${acknowledged.size} rows, none refused; longest wait ${Math.round(longestPauseMs)} ms`);
-    const rows = await (await session.execute(`SELECT v FROM ${device}`, { consistency: "strong" })).toArray();
+    const rows = await (await session.execute(`SELECT v FROM ${device}`)).toArray();
     expect(rows.length).toBe(acknowledged.size);
     expect(rows.length).toBeGreaterThan(0);
   }

@@ -22,7 +22,7 @@ async function as(user: string, password = PASSWORD): Promise<Session> {
 const replicated = () => caughtUp(state === undefined ? [] : rpcAddresses(state));
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2, flags: { consistency_level: "strong" } });
+  state = await startTestCluster({ nodes: 2 });
   root = await as("root", "root");
   for (const device of ["root.pay.eu.d1", "root.pay.eu.d2", "root.pay.us.d1", "root.hidden.eu.d1", "root.open.d1"])
     await root.execute(`INSERT INTO ${device}(time, s, t) VALUES (1, 1, 2), (2, 3, 4)`);

@@ -28,14 +28,13 @@ import {
   positionsOf,
   Target,
 } from "../../support/bad-input/target.ts";
-import { endTestCluster, rpcAddresses, STRONG_READS, startTestCluster, statusWhen } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, startTestCluster, statusWhen } from "../../support/cluster.ts";
 
 /*
  * Sends bad input to a real cluster of three nodes. Each case must get an error with a stable code, all nodes must keep
  * running, and no log may grow by an unexpected entry. Afterwards all nodes are killed and started again.
  */
 const FLAGS = {
-  ...STRONG_READS,
   max_concurrent_client_num: String(MAX_CONNECTIONS),
   raft_log_buffer_size: String(MAX_WRITE_BYTES),
   // Elections would disturb the counts of log entries: a new leader adds an entry.

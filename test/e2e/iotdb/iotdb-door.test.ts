@@ -4,7 +4,7 @@ import { amount, checksSpeed, eventually, letTimePass, SEED } from "@ringtide/te
 import { encodeCall } from "@ringtide/thrift";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { rssMb } from "../../../bench/support/usage.ts";
-import { endTestCluster, rpcAddresses, STRONG_READS, startTestCluster, statusOf } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { fuzz } from "../../support/iotdb-fuzz.ts";
 
@@ -15,7 +15,7 @@ const addresses = () => state?.nodes.map(({ iotdb = "" }) => iotdb) ?? [];
 const at = (node: number): string => addresses()[node] ?? "";
 
 beforeAll(async () => {
-  state = await startTestCluster({ flags: STRONG_READS });
+  state = await startTestCluster();
 });
 
 afterAll(() => endTestCluster(state));

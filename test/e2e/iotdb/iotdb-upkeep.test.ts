@@ -3,7 +3,7 @@ import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Ask, throughDoor } from "../../manuals/answers.ts";
-import { endTestCluster, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
 /* The statements that look after a cluster, as programs made for IoTDB send them. */
@@ -34,7 +34,7 @@ async function table(ask: Ask, sql: string): Promise<readonly (readonly string[]
 const lines = async (ask: Ask, sql: string) => (await table(ask, sql)).map((row) => row.join(" "));
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2, flags: STRONG_READS });
+  state = await startTestCluster({ nodes: 2 });
   session = await connect({ addresses: [state.nodes[1]?.rpc ?? ""] });
   [earlier, later] = [await client("V_0_13"), await client("V_1_0")];
   await table(later, "INSERT INTO root.a.d(time, s) VALUES (1, 1)");

@@ -2,7 +2,7 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync 
 import type { NodePorts } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { caughtUp, STRONG_READS } from "../../support/cluster.ts";
+import { caughtUp } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { portsFor } from "../../support/ports.ts";
 import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
@@ -39,7 +39,7 @@ beforeAll(async () => {
       "max_number_of_logs_per_fetch_on_disk=500",
     ];
     writeFileSync(`${confOf(i)}/iotdb-cluster.properties`, `${lines.join("\n")}\n`);
-    const flags = { home: `${home}/${i}`, rpc_port: "0", http_port: "0", ...STRONG_READS };
+    const flags = { home: `${home}/${i}`, rpc_port: "0", http_port: "0" };
     mkdirSync(flags.home);
     nodes.push(new Script("start-node.sh", [confOf(i), ...Object.entries(flags).flatMap(([k, v]) => [`--${k}`, v])]));
   }

@@ -213,7 +213,7 @@ it("removes a node, whose data the others have then", async () => {
   const session = await connect({ addresses: rpcAddresses(state).slice(0, 3) });
   for (const device of DEVICES) {
     let count = 0;
-    for await (const _ of await session.execute(`SELECT note FROM ${device}`, { consistency: "strong" })) count++;
+    for await (const _ of await session.execute(`SELECT note FROM ${device}`)) count++;
     expect(count, device).toBe(ROWS);
   }
   await session.close();

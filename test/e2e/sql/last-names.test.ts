@@ -26,7 +26,7 @@ const CHANGES = [
 ];
 
 async function rowsOf(session: Session, sql: string) {
-  return await (await session.execute(sql, { consistency: "strong" })).toArray();
+  return await (await session.execute(sql)).toArray();
 }
 
 it("sessions get the last points of now, and only those that their users may read", async () => {

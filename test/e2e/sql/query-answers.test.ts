@@ -103,7 +103,7 @@ describe("a condition on several devices", () => {
 
 it("a name that finds nothing is noted beside the empty result", async () => {
   for (const session of sessions) {
-    const result = await session.execute("SELECT * FROM root.fil", { consistency: "strong" });
+    const result = await session.execute("SELECT * FROM root.fil");
     expect(await result.toArray()).toEqual([]);
     expect(result.notes).toEqual(["no series below root.fil, did you mean root.fill?"]);
   }

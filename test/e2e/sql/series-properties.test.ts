@@ -43,7 +43,7 @@ async function iotdb(release: string): Promise<IotdbClient> {
 
 async function read(sql: string): Promise<unknown[][]> {
   const rows: unknown[][] = [];
-  for await (const { values } of await root.execute(sql, { consistency: "strong" })) rows.push([...values]);
+  for await (const { values } of await root.execute(sql)) rows.push([...values]);
   return rows;
 }
 
@@ -168,7 +168,7 @@ describe("an alias", () => {
     const [some, every] = [await as("some", "secret"), await as("every", "secret")];
     onTestFinished(async () => void (await Promise.all([some.close(), every.close()])));
     const firsts = async (session: Session, sql: string) =>
-      (await (await session.execute(sql, { consistency: "strong" })).toArray()).map(({ values }) => values[0]);
+      (await (await session.execute(sql)).toArray()).map(({ values }) => values[0]);
     const finding = ["SELECT open FROM root.r.*", "SHOW TIMESERIES root.r.d.open", "SHOW TIMESERIES WHERE hall = 7"];
     const deleting = ["DELETE FROM root.r.d.open WHERE time = 1", "DELETE TIMESERIES root.r.d.open"];
     for (const sql of finding) expect(await firsts(some, sql), sql).toEqual([]);

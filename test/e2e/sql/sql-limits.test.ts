@@ -139,7 +139,7 @@ it("a client that knows only the first encoder gets what it can read", async () 
   const raw = await RawClient.open(addressOf(addresses[0] ?? ""));
   const sizes = [];
   for (const encoderVersion of [0, 2]) {
-    const rows = await raw.execute("SELECT s FROM root.waves.d", { encoderVersion, consistency: "strong" });
+    const rows = await raw.execute("SELECT s FROM root.waves.d", { encoderVersion });
     expect(rows).toHaveLength(1000);
     sizes.push(raw.lastBlockBytes);
   }
@@ -202,8 +202,7 @@ describe("long results", () => {
       // without a gap.
       const least = next - 100;
       let rows = 0;
-      for await (const { time } of await session.execute("SELECT s FROM root.long.d", { consistency: "strong" }))
-        if (time === rows) rows++;
+      for await (const { time } of await session.execute("SELECT s FROM root.long.d")) if (time === rows) rows++;
       expect(rows).toBeGreaterThanOrEqual(least);
     } finally {
       running = false;

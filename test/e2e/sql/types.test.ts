@@ -2,7 +2,7 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { connect, rawTabletFromArrays, type Session, sql, tabletFromArrays, type WriteFailure } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Ask, throughDoor } from "../../manuals/answers.ts";
-import { endTestCluster, rpcAddresses, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { ReleasedPrograms } from "../../upgrade/support/released-programs.ts";
 
@@ -13,7 +13,7 @@ let session: Session;
 const NEW_YEARS_EVE = 1_798_646_400_000;
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 3, flags: { default_replica_num: "1", ...STRONG_READS } });
+  state = await startTestCluster({ nodes: 3, flags: { default_replica_num: "1" } });
   session = await connect({ addresses: rpcAddresses(state), zone: "+08:00" });
   for (const device of ["d1", "d2"])
     for (const series of ["string STRING", "date DATE", "due TIMESTAMP", "blob BLOB"])

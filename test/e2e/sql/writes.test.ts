@@ -56,7 +56,7 @@ const first = (precision: Precision = "ms"): Session => of(precision)[0] as Sess
 
 async function read(session: Session, sql: string): Promise<unknown[][]> {
   const rows: unknown[][] = [];
-  for await (const { time, values } of await session.execute(sql, { consistency: "strong" }))
+  for await (const { time, values } of await session.execute(sql))
     rows.push(time === undefined ? [...values] : [time, ...values]);
   return rows;
 }

@@ -8,7 +8,7 @@ import { EDGE, greet, syncConnection } from "../../support/sync-client.ts";
 let state: LocalClusterState;
 let session: Session;
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2, replicas: 1, flags: { consistency_level: "strong" } });
+  state = await startTestCluster({ nodes: 2, replicas: 1 });
   session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
   await session.execute("CREATE USER factory 'factory7'");
 });

@@ -9,7 +9,7 @@ import { chunkOf, compressedChunk, greet, rowsOf, Sender, syncConnection } from 
 let state: LocalClusterState;
 let session: Session;
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2, replicas: 1, flags: { consistency_level: "strong" } });
+  state = await startTestCluster({ nodes: 2, replicas: 1 });
   session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
 });
 afterAll(async () => {

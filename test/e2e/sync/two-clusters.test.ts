@@ -18,7 +18,7 @@ let to: Session;
 beforeAll(async () => {
   [edge, centre] = await Promise.all([
     startTestCluster({ nodes: 1 }),
-    startTestCluster({ nodes: 3, flags: { cluster_name: "centre", consistency_level: "strong" } }),
+    startTestCluster({ nodes: 3, flags: { cluster_name: "centre" } }),
   ]);
   from = await connect({ addresses: edge.nodes.map(({ rpc }) => rpc) });
   to = await connect({ addresses: centre.nodes.map(({ rpc }) => rpc) });

@@ -17,7 +17,7 @@ async function senderTo({ nodes }: LocalClusterState): Promise<Sender> {
 }
 
 it("waits while a group has no leader, and then takes the rows once", async () => {
-  const state = await startTestCluster({ nodes: 2, replicas: 2, flags: { consistency_level: "strong" } });
+  const state = await startTestCluster({ nodes: 2, replicas: 2 });
   onTestFinished(() => endTestCluster(state));
   const sender = await senderTo(state);
   expect((await sender.range(RANGE)).error).toBeNull();

@@ -45,7 +45,7 @@ async function succeeds(script: string, ...words: readonly string[]): Promise<st
 }
 
 async function rowsOf(sql: string): Promise<readonly (readonly unknown[])[]> {
-  const rows = await (await session.execute(sql, { consistency: "strong" })).toArray();
+  const rows = await (await session.execute(sql)).toArray();
   return rows.map(({ time, values }) => (time === undefined ? values : [time, ...values]));
 }
 

@@ -11,7 +11,6 @@ import { sharedCluster } from "../../support/shared-cluster.ts";
 
 const WRITERS = `${FIXTURES}/writers`;
 const SERVERS = `${FIXTURES}/servers`;
-const STRONG = { consistency: "strong" } as const;
 let state: LocalClusterState;
 let session: Session;
 let cwd: string;
@@ -37,13 +36,13 @@ function flags(...words: readonly string[]): readonly string[] {
 const load = (...words: readonly string[]) => runScript("load-tsfile.sh", flags(...words), { cwd });
 
 async function column(statement: string, place = 0): Promise<readonly string[]> {
-  return (await (await session.execute(statement, STRONG)).toArray()).map(({ values }) => String(values[place]));
+  return (await (await session.execute(statement)).toArray()).map(({ values }) => String(values[place]));
 }
 
 /** All points of the cluster. */
 async function stored(): Promise<Series> {
   const series: Series = new Map();
-  const result = await session.execute("SELECT ** FROM root", STRONG);
+  const result = await session.execute("SELECT ** FROM root");
   for await (const { time, values } of result)
     for (const [i, value] of values.entries()) {
       const { name: path = "", type } = result.columns[i] ?? {};
@@ -75,7 +74,7 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
 it("brings the types, aliases, tags and attributes of a data folder, and which devices are aligned", async () => {
   const { out } = await load(`${SERVERS}/2.0.1-beta-properties/data`);
   expect(out).toContain("aliases, tags or attributes of 4 series");
-  const rows = await (await session.execute("SHOW TIMESERIES root.plant", STRONG)).toArray();
+  const rows = await (await session.execute("SHOW TIMESERIES root.plant")).toArray();
   expect(
     rows.map(({ values: [path, alias, , type, , , tags, attributes] }) => [path, alias, type, tags, attributes]),
   ).toEqual([

@@ -75,7 +75,7 @@ function startNode(home: string, flags: readonly string[]): Script {
 const isReady = (node: Script) => eventually(`ready: ${node.err}`, () => node.err.includes("ready: "));
 
 async function sql(port: number, statement: string): Promise<string> {
-  const args = ["-p", `${port}`, "--format", "csv", "--consistency", "strong", "-e", statement];
+  const args = ["-p", `${port}`, "--format", "csv", "-e", statement];
   const { code, out, err } = await runScript("start-cli.sh", args);
   expect(code, err).toBe(0);
   return out;

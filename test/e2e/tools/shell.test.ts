@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { connect, tabletFromArrays } from "@ringtide/client";
 import { amount, checksSpeed, eventually, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, STRONG_READS, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { PROJECT, Script, temporaryDirectory } from "../../support/scripts.ts";
 import { LONG_ROWS, type Shared } from "./shell/shared.ts";
 import { bash, statementCases } from "./shell/statement-cases.ts";
@@ -23,7 +23,7 @@ let shared: Shared;
 let slowReads: Promise<PromiseSettledResult<number>[]>;
 
 beforeAll(async () => {
-  const cluster = await startTestCluster({ flags: STRONG_READS });
+  const cluster = await startTestCluster();
   const rpc = cluster.nodes[0]?.rpc ?? "";
   const session = await connect({ addresses: [rpc] });
   shared = { cluster, port: rpc.split(":")[1] ?? "", session, directory: temporaryDirectory() };
@@ -108,8 +108,7 @@ describe("a long result", () => {
 
   it("says how to give a query more time", async () => {
     const slow = "SELECT count(s) FROM root.long.sines GROUP BY ([0, 9000000), 1ms) OFFSET 8999999";
-    // At `strong`, the time could run out while the leader is confirmed, which is another error.
-    const { code, err } = await bash(`SHELL --timeout 1 --consistency mid -e '${slow}'`, shared);
+    const { code, err } = await bash(`SHELL --timeout 1 -e '${slow}'`, shared);
     expect(code).toBe(1);
     expect(err).toMatch(/^QUERY_TIMEOUT: .*; --timeout MS gives a statement more time\n$/);
   });

@@ -27,7 +27,7 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
   /** The number of rows that one node finds of each device. */
   async function read(node: number): Promise<unknown[]> {
     const counts = DEVICES.map((device) => `SELECT count(value) FROM ${device}`);
-    const flags = ["--consistency", "strong", "--format", "csv"];
+    const flags = ["--format", "csv"];
     const output = await cluster.run(node, "sql", ...flags, ...counts.flatMap((count) => ["-e", count]));
     return output.match(/^\d+$/gm)?.map(Number) ?? [];
   }

@@ -92,8 +92,8 @@ let rows = 1;
 async function write(): Promise<void> {
   await session.execute(`INSERT INTO root.home.kitchen(time, temperature) VALUES (${rows++}, 1)`);
 }
-/** The rows that one machine finds. At `mid` it could answer from an older replica while its group elects a leader. */
-async function rowsAt({ address }: Machine, consistency: "strong" | "weak" = "strong"): Promise<number> {
+/** The rows that one machine finds. */
+async function rowsAt({ address }: Machine, consistency: "mid" | "weak" = "mid"): Promise<number> {
   const reader = await connect({ addresses: [`${address}:${CLIENT_PORT}`] });
   const found = await (await reader.execute("SELECT temperature FROM root.home.kitchen", { consistency })).toArray();
   await reader.close();

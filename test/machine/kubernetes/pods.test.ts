@@ -33,7 +33,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
   }
 
   const sql = (pod: number, statements: readonly string[]) =>
-    ringtide(pod, "sql", "--consistency", "strong", "--format", "csv", ...statements.flatMap((one) => ["-e", one]));
+    ringtide(pod, "sql", "--format", "csv", ...statements.flatMap((one) => ["-e", one]));
 
   async function write(pod: number): Promise<void> {
     rounds++;

@@ -60,7 +60,9 @@ export function crashScenarios(cluster: Cluster): void {
 
     const select = "SELECT s FROM root.minority.d";
     const write = db.run("INSERT INTO root.minority.d(time, s) VALUES (2, 2)").then(() => "acknowledged");
-    const read = db.rows(select, { timeoutMs: READ_TIMEOUT_MS }).catch((error: unknown) => asRingtideError(error).code);
+    const read = db
+      .rows(select, { consistency: "strong", timeoutMs: READ_TIMEOUT_MS })
+      .catch((error: unknown) => asRingtideError(error).code);
     // A node that is paused just before it gives up on the leader reports the timeout of the query instead.
     expect(await Promise.race([write, read])).toBeOneOf(["CONSISTENCY_UNAVAILABLE", "QUERY_TIMEOUT"]);
 

@@ -20,9 +20,8 @@ export function upgradeScenarios(): void {
     onTestFinished(() => node.end());
     await printed(node, "ready: clients on");
     const db = await cluster.connect();
-    // LIST ignores the consistency level, and lacks recent users until the meta group has a leader.
-    await expect.poll(() => db.rows("LIST USER")).toContainEqual(["keeper"]);
-    expect(await sameAgain(db.session, released.answers, { consistency: "strong" })).toEqual(released.answers);
+    expect(await db.rows("LIST USER")).toContainEqual(["keeper"]);
+    expect(await sameAgain(db.session, released.answers)).toEqual(released.answers);
 
     // Tags and the type DATE came with 0.3.0.
     await db.run(
@@ -36,6 +35,6 @@ export function upgradeScenarios(): void {
     expect(await db.rows("SELECT day FROM root.upgraded.d")).toEqual([[1, "2026-12-31"]]);
     expect(await db.series("root WHERE since = '0.3.0'")).toEqual(["root.upgraded.d.day DATE"]);
     const devices = released.answers.filter(({ statement }) => statement.startsWith("SELECT * FROM"));
-    expect(await sameAgain(db.session, devices, { consistency: "strong" })).toEqual(devices);
+    expect(await sameAgain(db.session, devices)).toEqual(devices);
   });
 }

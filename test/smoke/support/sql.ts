@@ -24,9 +24,8 @@ export class Sql {
     for (const statement of statements) await this.session.execute(statement);
   }
 
-  /** Reads at `strong` unless the options name another level. */
   async rows(statement: string, options?: ExecuteOptions): Promise<Cells[]> {
-    const result = await this.session.execute(statement, { consistency: "strong", ...options });
+    const result = await this.session.execute(statement, options);
     return (await result.toArray()).map(({ time, values }) => (time === undefined ? values : [time, ...values]));
   }
 

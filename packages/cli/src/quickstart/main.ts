@@ -72,8 +72,7 @@ async function quickstart(directory: string): Promise<void> {
   heading(`Killing node ${VICTIM} with SIGKILL: queries and inserts go on`);
   await killNode(directory, VICTIM);
   sql(first, "INSERT INTO root.weather.seattle(time, temp_max, temp_min) VALUES (2016-01-01, 7.2, 1.1)");
-  // During the election that may follow the kill, a read at the default level could miss the new row.
-  sql(first, "SELECT temp_max, temp_min FROM root.weather.seattle WHERE time >= 2015-12-30", "--consistency", "strong");
+  sql(first, "SELECT temp_max, temp_min FROM root.weather.seattle WHERE time >= 2015-12-30");
 
   heading(`Starting node ${VICTIM} again: it catches up by itself`);
   const restarted = nodeOf(await restartNode(directory, VICTIM), VICTIM);

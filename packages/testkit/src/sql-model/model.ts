@@ -73,11 +73,10 @@ export interface Question {
   readonly expected: Answer;
 }
 
-/** Only `strong` promises the last write: `mid` takes any replica when the leader is busy for a second. */
 export async function ask(
   session: Session,
   sql: string,
-  consistency: "strong" | "mid" | "weak" = "strong",
+  consistency: "strong" | "mid" | "weak" = "mid",
 ): Promise<Answer> {
   const result = await session.execute(sql, { consistency });
   const rows: Cell[][] = [];

@@ -46,7 +46,7 @@ export function statementCases(shared: () => Shared): void {
 
     it("takes several, and SQL that begins with a comment; csv is nothing else, and notes stand beside it", async () => {
       const all = ["-e", `-- first;\n${COUNT} -- one`, "-e", sql, "-e", "select * from root.plent"];
-      expect(await shell(shared(), ["--format", "csv", "--consistency", "strong", ...all])).toEqual({
+      expect(await shell(shared(), ["--format", "csv", ...all])).toEqual({
         code: 0,
         out: `${COUNTED}Time,root.plant.hall.t,root.plant.hall.name\n1970-01-01T00:00:00.001Z,20.5,a\n1970-01-01T00:00:00.002Z,,"b, ""c"""\nTime\n`,
         err: "note: no series below root.plent, did you mean root.plant?\n",
