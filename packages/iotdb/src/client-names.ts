@@ -1,5 +1,5 @@
 import type { ResultSet } from "@ringtide/query";
-import { type Statement, type Syntax, spelledName } from "@ringtide/sql";
+import { type Statement, type Syntax, spelledName, spellingsIn } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnFromValues, DataType, valuesIn } from "@ringtide/tsfile";
 
 /** Columns with paths or names in their cells, whatever the release calls them. */
@@ -20,16 +20,18 @@ export class ClientNames {
   readonly #pathColumns: readonly number[];
   /** Aliases are shown as they were typed. */
   readonly #aliases: ReadonlySet<unknown>;
+  readonly #spellings: ReadonlyMap<string, string> | undefined;
 
-  constructor(statement: Statement, result: ResultSet, syntax: Syntax) {
+  constructor(statement: Statement, result: ResultSet, syntax: Syntax, sql = "") {
     this.#syntax = syntax;
+    this.#spellings = syntax.namesKeepQuotes && sql.includes('"') ? spellingsIn(sql) : undefined;
     this.#aliases = new Set(statement.kind === "select" ? statement.items.map(({ alias }) => alias) : []);
     this.#pathColumns = syntax.hasBackQuotes ? pathColumnsOf(statement, result) : [];
     this.columns = result.columns.map((column) => ({ ...column, name: this.#spell(column.name) }));
   }
 
   #spell(name: string): string {
-    return this.#aliases.has(name) ? name : spelledName(name, this.#syntax);
+    return this.#aliases.has(name) ? name : spelledName(name, this.#syntax, this.#spellings);
   }
 
   inCells(batch: ColumnBatch): ColumnBatch {

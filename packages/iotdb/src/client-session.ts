@@ -14,7 +14,7 @@ import {
   type StatementResult,
   withEarlierTypes,
 } from "@ringtide/session";
-import { ownPath, type Statement, textLiteral } from "@ringtide/sql";
+import { ownPath, type Statement, textLiteral, withOwnQuotes } from "@ringtide/sql";
 import { type SeriesTypeName, storedType, typeName } from "@ringtide/tsfile";
 import { CallNotes } from "./call-notes.ts";
 import type { Cursor } from "./cursor.ts";
@@ -24,6 +24,9 @@ import { typeOfCode } from "./tablets.ts";
 
 /** Results that a client has open at once. The oldest is closed for one more. */
 const MAX_CURSORS = 1000;
+
+/** Only names with one of these are spelled differently here. */
+const QUOTES = /[`'"]/;
 
 interface ClientSessionParts {
   readonly sessions: SessionService;
@@ -99,12 +102,13 @@ export class ClientSession {
 
   /** A path as the client has it, as ours are. */
   ownPath(path: string): string {
-    return ownPath(path, this.#parts.sessions.quotesKeywords);
+    const hasQuotes = this.dialect.syntax.namesKeepQuotes && QUOTES.test(path);
+    return ownPath(hasQuotes ? withOwnQuotes(path) : path, this.#parts.sessions.quotesKeywords);
   }
 
   /** The device and the measurements of rows, named as ours are. */
   ownNames(device: string, measurements: readonly string[]) {
-    const isOwn = !measurements.some((name) => name.includes("`"));
+    const isOwn = !measurements.some((name) => QUOTES.test(name));
     return {
       device: this.ownPath(device),
       measurements: isOwn ? measurements : measurements.map((name) => this.ownPath(name)),

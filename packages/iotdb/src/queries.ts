@@ -55,7 +55,7 @@ async function firstPage(client: ClientSession, execution: Execution, timeoutMs:
   const { told } = result;
   const openedMs = times?.nowMs() ?? 0;
   const rows = client.shown(result.rows);
-  const names = new ClientNames(statement, rows, client.dialect.syntax);
+  const names = new ClientNames(statement, rows, client.dialect.syntax, sql);
   const cursor = new Cursor(rows, names, counts);
   const query = client.keep(statementId, cursor);
   try {

@@ -71,8 +71,10 @@ export interface QueryOptions {
   readonly lastNames?: ByteCache<unknown> | undefined;
   /** The caller takes a result with `lastNames`. */
   readonly takesPoints?: boolean;
-  /** For tests: replicas only send rows, and the asked node does everything else. Answers are the same. */
+  /** Replicas only send rows, and the asked node does everything else. Slower, with the same answers. */
   readonly computesHere?: boolean;
+  /** Paths without wildcards that stand for the series below them. See `selectsBelow`. */
+  readonly parentPaths?: ReadonlySet<string>;
 }
 
 export interface ResultColumn extends Typed {
@@ -190,8 +192,14 @@ export interface AnswerStyle {
   readonly fixesDepth: boolean;
   /** Only in SELECT, `d*` stands for several names. */
   readonly partialNamesInSelectOnly: boolean;
-  /** ALIGN BY DEVICE: a `*` at the end of a path after FROM stands for devices at any depth. */
+  /** A name in SELECT or WHERE that is no series, such as that of a device, stands for all series below it. */
+  readonly selectsBelow: boolean;
+  /** ALIGN BY DEVICE: a path after FROM also stands for the devices below it, at any depth. */
   readonly findsDeepDevices: boolean;
+  /** ALIGN BY DEVICE: a name in single quotes that no device has is a column with that text in each row. */
+  readonly hasConstantColumns: boolean;
+  /** `min_value` and `max_value` also take TEXT and BOOLEAN. */
+  readonly ranksAnyType: boolean;
   /** A name without wildcards that finds nothing is an error. Otherwise it is left out, like one with wildcards. */
   readonly requiresSeries: boolean;
   /** Remarks for people stand beside the result. */
@@ -216,9 +224,12 @@ export interface AnswerStyle {
   readonly cutsBackwards: boolean;
   /**
    * Whether FILL takes values from outside of the result, too. `within a distance`: with GROUP BY, only if the statement
-   * says how far away they may be.
+   * says how far away they may be. `last points`: always, and windows of `last_value` follow the rules of IoTDB 0.12
+   * (`coordinator/last-value-fill.ts`).
    */
-  readonly fillsFromOutside: "always" | "within a distance" | "never";
+  readonly fillsFromOutside: "always" | "last points" | "within a distance" | "never";
+  /** FILL at one time: `previousUntilLast` is `previous`, and needs no later point. */
+  readonly fillsPastLast: boolean;
   /** FILL at one time also fills series of types that it does not name. */
   readonly fillsOtherTypes: boolean;
   /** SELECT LAST takes conditions like `time < 5`, which leave out series whose last point is later. */
@@ -249,7 +260,10 @@ export interface AnswerStyle {
 export const OWN_ANSWERS: AnswerStyle = {
   fixesDepth: false,
   partialNamesInSelectOnly: false,
+  selectsBelow: false,
   findsDeepDevices: false,
+  hasConstantColumns: false,
+  ranksAnyType: false,
   requiresSeries: true,
   hasNotes: true,
   keepsColumns: false,
@@ -261,6 +275,7 @@ export const OWN_ANSWERS: AnswerStyle = {
   mixesDevices: false,
   cutsBackwards: false,
   fillsFromOutside: "always",
+  fillsPastLast: false,
   fillsOtherTypes: false,
   lastHasEnd: false,
   lastColumns: ["timeseries", "value", "dataType"],

@@ -1,5 +1,5 @@
 export * from "./ast.ts";
-export { ownPath, spelledName } from "./back-quotes.ts";
+export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, monthAdder } from "./calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";

@@ -1,8 +1,9 @@
+import { quotedNode } from "@ringtide/common";
 import type { Call, Expression, ParseOptions, PathText, Place, SelectItem } from "./ast.ts";
 import { inputOf } from "./calls.ts";
 import { seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
-import { type Operand, pathOf } from "./operand.ts";
+import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
 import { Fault, quote } from "./tokens.ts";
 
 function refuse(place: Place, message: string): never {
@@ -13,6 +14,8 @@ function refuse(place: Place, message: string): never {
 export function selectedOf(operand: Operand, options: ParseOptions): Expression {
   const path = pathOf(operand);
   if (path !== undefined) return { kind: "series", path };
+  if (operand.kind === "string" && options.syntax?.selectsTexts === true)
+    return { kind: "series", path: suffixAt(operand.place, quotedNode(`'${unquote(operand.token)}'`)) };
   const { expression } = inputOf(operand, options);
   if (seriesIn(expression).length > 0) return expression;
   return refuse(operand.place, "SELECT takes series and what is made of them; this has no series");

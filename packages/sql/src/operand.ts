@@ -51,7 +51,7 @@ function suffixOf(token: IToken): PathText {
   return suffixAt(placeOf(token), token.image);
 }
 
-function suffixAt(place: Place, text: string): PathText {
+export function suffixAt(place: Place, text: string): PathText {
   locate(place, () => new PathPattern(`root.${text}`));
   return { text, place };
 }

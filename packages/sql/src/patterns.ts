@@ -1,5 +1,5 @@
 import { QUOTED_CHAR } from "@ringtide/common";
-import { ownPath } from "./back-quotes.ts";
+import { IN_SINGLE_QUOTES, ownPath, withOwnQuotes } from "./back-quotes.ts";
 import type { Syntax } from "./syntax.ts";
 
 /*
@@ -12,6 +12,8 @@ const BEYOND_ASCII = String.raw`(?!\s)[\u0080-\uffff]`;
 const NODE_START = String.raw`(?:[A-Za-z0-9_:@#$%*]|${BEYOND_ASCII}|\/(?!\*))`;
 /** The other characters of a node. Two dashes, two ampersands and the beginning of a comment end the node. */
 const NODE_CHAR = String.raw`(?:[A-Za-z0-9_:@#$%*+]|${BEYOND_ASCII}|-(?!-)|&(?!&)|\/(?!\*))`;
+/** A character of a name in double quotes, where a backslash may stand before any other. */
+const ESCAPED_CHAR = String.raw`(?:[^"\\\n]|""|\\.)`;
 /** A name that ends at each sign. */
 const NAME = `(?:[A-Za-z0-9_:@#$]|${BEYOND_ASCII})+`;
 /** Words behind which no value of the same expression stands. */
@@ -63,12 +65,14 @@ export interface Patterns {
   readonly own: (written: string, quotesKeywords?: boolean) => string;
 }
 
-function patternsOf({ hasBackQuotes, keepsBackslashes }: Syntax, signsEndNames: boolean): Patterns {
+function patternsOf({ hasBackQuotes, keepsBackslashes, namesKeepQuotes }: Syntax, signsEndNames: boolean): Patterns {
   const backQuoted = hasBackQuotes ? "`(?:[^`]|``)+`|" : "";
-  const quotedChar = keepsBackslashes ? `(?:[^"\\n]|"")` : QUOTED_CHAR;
+  const quotedChar = keepsBackslashes ? `(?:[^"\\n]|"")` : namesKeepQuotes ? ESCAPED_CHAR : QUOTED_CHAR;
+  const singleQuoted = namesKeepQuotes ? `${IN_SINGLE_QUOTES}|` : "";
+  const respelled = keepsBackslashes ? escaped : namesKeepQuotes ? withOwnQuotes : (path: string) => path;
   const start = signsEndNames ? NODE_WITHOUT_SIGNS : `${NODE_START}${NODE_CHAR}*`;
   const node = signsEndNames ? `(?:"${quotedChar}*"|${NODE_WITHOUT_SIGNS})?` : `(?:"${quotedChar}*"|${NODE_CHAR})*`;
-  const moreNodes = String.raw`(?:\.(?:${backQuoted}${node}))`;
+  const moreNodes = String.raw`(?:\.(?:${backQuoted}${singleQuoted}${node}))`;
   const flags = signsEndNames ? "iuy" : "uy";
   const target = `(?:${backQuoted}"${quotedChar}*"|(?:${NODE_CHAR}|[{}])+)`;
   return {
@@ -76,7 +80,7 @@ function patternsOf({ hasBackQuotes, keepsBackslashes }: Syntax, signsEndNames: 
     word: new RegExp(`(?:${backQuoted}${start})${moreNodes}*`, flags),
     quoted: new RegExp(`"${quotedChar}+"${moreNodes}+`, flags),
     numeric: numericPattern(signsEndNames),
-    own: (written, quotesKeywords) => ownPath(keepsBackslashes ? escaped(written) : written, quotesKeywords),
+    own: (written, quotesKeywords) => ownPath(respelled(written), quotesKeywords),
   };
 }
 

@@ -43,18 +43,21 @@ export function scan(text: string, options: ScanOptions): IToken[] {
 /** Words of SELECT behind which a value begins, although they are also names of series. */
 const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.WHEN, K.THEN, K.ELSE]);
 
-const { SELECT, FROM, INTO, LAST } = K;
+const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 
 class Scanner {
   readonly #text: string;
   readonly #texts: TextSyntax;
   readonly #quotesKeywords: boolean | undefined;
+  readonly #namesKeepQuotes: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
   readonly #tokens: IToken[] = [];
   /** In a SELECT, values are computed everywhere but behind FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
+  /** Between INSERT and VALUES, where there are no texts. */
+  #isInColumns = false;
   /** Between INTO and FROM: outside of a list of measurements, or in one. */
   #target: "path" | "list" | undefined;
 
@@ -63,6 +66,7 @@ class Scanner {
     this.#text = text;
     this.#texts = endsAtBackslashes === undefined ? syntax : { ...syntax, endsAtBackslashes };
     this.#quotesKeywords = quotesKeywords;
+    this.#namesKeepQuotes = syntax.namesKeepQuotes;
     this.#paths = paths;
     this.#expressions = expressions;
   }
@@ -81,6 +85,7 @@ class Scanner {
 
   /** Notes where values are computed. */
   #follow(type: TokenType): void {
+    if (type === INSERT || type === VALUES) this.#isInColumns = type === INSERT && this.#tokens.length === 1;
     if (this.#isSelect) this.#followTargets(type);
     if (!this.#isSelect) {
       this.#isSelect = this.#isComputed =
@@ -164,8 +169,16 @@ class Scanner {
       const message = `the string that begins here has no closing ${text[at]}`;
       throw new Fault("SQL_SYNTAX", { offset: at, length: 1 }, message);
     }
-    return tokenOf(ownText(text.slice(at, end), this.#texts), isDouble ? DoubleQuoted : SingleQuoted, at, end - at);
+    const written = text.slice(at, end);
+    if (this.#namesKeepQuotes && this.#isInColumns) return tokenOf(own(written), DoubleQuoted, at, end - at);
+    // A doubled quote means the same in a text, and also fits a name.
+    const image = this.#namesKeepQuotes && isDouble ? withDoubledQuotes(written) : ownText(written, this.#texts);
+    return tokenOf(image, isDouble ? DoubleQuoted : SingleQuoted, at, end - at);
   }
+}
+
+function withDoubledQuotes(quoted: string): string {
+  return quoted.replaceAll(/\\./gs, (pair) => (pair === '\\"' ? '""' : pair));
 }
 
 function numericAt(text: string, at: number, { numeric }: Patterns): IToken | undefined {

@@ -6,6 +6,13 @@ export interface Syntax {
   readonly escapesQuotes: boolean;
   /** Names may stand in back quotes. */
   readonly hasBackQuotes: boolean;
+  /**
+   * A name may stand in single or double quotes, with backslashes before quotes inside of it. Back quotes around such a
+   * name only say that it is no text: `"a,b"` in back quotes is "a,b".
+   */
+  readonly namesKeepQuotes: boolean;
+  /** A text in single quotes may be an item of SELECT. It is read as a name, with its quotes. */
+  readonly selectsTexts: boolean;
   /** Names with signs, and those that look like numbers, need back quotes. */
   readonly quotesSigns: boolean;
   /** In expressions, `+ - * / %` end a name: `a-b` is a difference. Elsewhere they belong to names. */
@@ -38,6 +45,8 @@ export const OWN_SYNTAX: Syntax = {
   keepsBackslashes: false,
   escapesQuotes: true,
   hasBackQuotes: true,
+  namesKeepQuotes: false,
+  selectsTexts: false,
   quotesSigns: false,
   signsEndNames: false,
   allowsTwins: false,

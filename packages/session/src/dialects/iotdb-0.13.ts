@@ -10,6 +10,7 @@ export const IOTDB_0_13: Dialect = {
   release: "0.13.4",
   syntax: {
     ...IOTDB_SYNTAX,
+    namesKeepQuotes: true,
     signsEndNames: true,
     yearsHaveDays: true,
     hasDisableAlign: true,

@@ -31,6 +31,7 @@ export const IOTDB_ANSWERS: AnswerStyle = {
   keepsColumns: true,
   namesAsTyped: true,
   countsMeasurementsTogether: true,
+  fillsPastLast: true,
   fillsOtherTypes: true,
   cutsBackwards: true,
 };
