@@ -16,7 +16,7 @@ export {
 } from "./api.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
-export { executeQuery } from "./coordinator/execute.ts";
+export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";

@@ -1,7 +1,8 @@
 import { type Rows, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "../operators/asked-run.ts";
 import { fillRows, ruleFor } from "../operators/fill-rows.ts";
-import { fillRules } from "../plan/select.ts";
+import { fillRules } from "../plan/fill-rules.ts";
+import { lastValueFill } from "./last-value-fill.ts";
 import { type RunRows, valuesOutside } from "./outside.ts";
 import type { QueryRun } from "./reply.ts";
 
@@ -13,15 +14,19 @@ export function fillResult(
   runRows: RunRows,
 ): Rows {
   const { byDevice } = source;
-  const all = fillRules(items, query.cluster);
+  const all = fillRules(items, query.cluster, query.options);
   const rules = columns.map(({ type, item }) =>
     item === WHOLE || counts.includes(item) ? undefined : ruleFor(all, type),
   );
-  const outside = valuesOutside(query, source, { columns, rules, above }, runRows);
+  const filled = { columns, rules, above };
+  const how = lastValueFill(query, source, filled, runRows) ?? {
+    rules,
+    outside: valuesOutside(query, source, filled, runRows),
+  };
   const types = columns.map(({ type }) => type);
   return {
     ...rows,
     columns,
-    batches: fillRows(batches, { types, rules, descending, byDevice, budget, pacer, outside }),
+    batches: fillRows(batches, { ...how, types, descending, byDevice, budget, pacer }),
   };
 }

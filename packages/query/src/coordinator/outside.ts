@@ -28,7 +28,7 @@ const GROWTH = 8n;
 /** Runs a plan. Handed in, because running a plan leads here. */
 export type RunRows = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
 
-interface Filled {
+export interface Filled {
   readonly columns: readonly RowColumn[];
   /** For each column. */
   readonly rules: readonly (ColumnFill | undefined)[];
@@ -62,12 +62,8 @@ function valuesIn(
   search: OutsideSearch,
   { rules, answers: { fillsFromOutside } }: Filled & Pick<Source, "answers">,
 ): ValuesOutside {
-  const isLookedFor = (at: number, side: Side) => {
-    const rule = rules[at];
-    // Whether any value follows does not depend on a distance.
-    const isLast = side === "after" && rule?.method === "untilLast";
-    return fillsFromOutside === "always" || isLast || rule?.[side] !== undefined;
-  };
+  const isLookedFor = (at: number, side: Side) =>
+    fillsFromOutside !== "within a distance" || rules[at]?.[side] !== undefined;
   return (side, wanted) =>
     search.find(
       side,
@@ -76,12 +72,17 @@ function valuesIn(
 }
 
 /** The same items of one device, without what is below it. */
-function ofOneDevice(source: Source, device: string): Source {
+export function ofOneDevice(source: Source, device: string): Source {
   const patterns = source.items.map(({ text }) => `${device}.${text}${text.includes("*") ? "!" : ""}`);
   const items = source.items.map((item, at) => ({ ...item, patterns: [at] }));
   // The device may be gone by now.
   const answers = { ...source.answers, requiresSeries: false };
   return { ...source, answers, items, patterns, ordersByFrom: false };
+}
+
+/** The same items without the condition on values. */
+export function withoutFilter(source: Source): Source {
+  return { ...source, predicate: undefined, compared: [], filterPatterns: [], filterGroup: undefined };
 }
 
 interface OutsideRow {
@@ -163,7 +164,7 @@ class OutsideSearch {
   async #nearestTimes(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
     const source = this.#source;
     if (source.predicate === undefined) return await this.#times(source, range, side);
-    const unfiltered = { ...source, predicate: undefined, compared: [], filterPatterns: [], filterGroup: undefined };
+    const unfiltered = withoutFilter(source);
     const there = [
       ...(await this.#times(unfiltered, range, "before")),
       ...(await this.#times(unfiltered, range, "after")),
@@ -245,30 +246,36 @@ class OutsideSearch {
     }
   }
 
-  /** Runs the same query over other times. Groups may have split since the query began. */
   #ask(source: Source, steps: readonly Step[]): Promise<OutsideRows> {
-    const { cluster } = this.#run;
-    if (cluster.askLater === undefined) return this.#askNow(cluster, source, steps);
-    return cluster.askLater((now) => this.#askNow(now, findAgain(source, now), steps));
+    return askOutside(this.#run, source, steps, this.#runRows);
   }
+}
 
-  async #askNow(cluster: QueryCluster, source: Source, steps: readonly Step[]): Promise<OutsideRows> {
-    const { options, budget, signal } = this.#run;
+/** Runs the same query over other times. Groups may have split since the query began. */
+export function askOutside(
+  query: QueryRun,
+  source: Source,
+  steps: readonly Step[],
+  runRows: RunRows,
+): Promise<OutsideRows> {
+  const { options, budget, signal } = query;
+  const ask = async (cluster: QueryCluster, asked: Source): Promise<OutsideRows> => {
     const run = new QueryRun(cluster, { ...options, signal, maxMemoryBytes: budget.maxBytes - budget.usedBytes });
     try {
-      const plan = windowRows(source, steps);
+      const plan = windowRows(asked, steps);
       const above = plan.above.filter(({ kind }) => kind !== "notes");
-      const { columns, batches } = await this.#runRows(run, { ...plan, above });
+      const { columns, batches } = await runRows(run, { ...plan, above });
       const rows: OutsideRow[] = [];
       for await (const batch of batches) for (let row = 0; row < batch.rows; row++) rows.push(rowOf(batch, row));
       return { columns, rows };
     } finally {
       await run.close();
     }
-  }
+  };
+  return query.cluster.askLater?.((now) => ask(now, findAgain(source, now))) ?? ask(query.cluster, source);
 }
 
-function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
+export function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
   return `${item} ${key}`;
 }
 

@@ -3,7 +3,7 @@ import { type ColumnStatistics, greater, lesser, type Value } from "@ringtide/ts
 import { type CollectedName, isCollected } from "./collectors.ts";
 import { type Fold, outermost, pairwise, spreadFold, summed } from "./folds.ts";
 import type { Spread } from "./spread.ts";
-import { greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
+import { extremeOf, greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
 import type { ValueCounts } from "./value-counts.ts";
 
 /** All points of a series in a window. The first and the last time each count from the start of their own era. */
@@ -26,7 +26,7 @@ export interface Aggregate {
   readonly value: (window: Gathered) => Value | undefined;
   /** It is made from this, too. Left out: the statistics of blocks are enough. */
   readonly madeFrom?: PointsPart;
-  /** The same for a STRING. */
+  /** The same for texts and BOOLEAN. */
   readonly ofStrings?: PointsPart;
   /** Its value in a window without points. Left out: none. */
   readonly withoutPoints?: Value;
@@ -54,6 +54,7 @@ export interface Composed {
 function ofNumbers(join: <T extends number | bigint>(a: T, b: T) => T | undefined, joinTexts?: typeof lesserText) {
   return pairwise((a, b) => {
     if (typeof a === "string" && typeof b === "string") return joinTexts?.(a, b);
+    if (typeof a === "boolean") return join(Number(a), Number(b)) === 1;
     return typeof a === "bigint" && typeof b === "bigint" ? join(a, b) : join(Number(a), Number(b));
   });
 }
@@ -109,12 +110,12 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
     byLevel: { parts: ["sum", "count"], compose: ([sum, count]) => Number(sum) / Number(count) },
   },
   min_value: {
-    value: ({ statistics, texts }) => texts?.least ?? statistics.min,
+    value: ({ statistics, texts }) => extremeOf(texts, "least") ?? statistics.min,
     ofStrings: "texts",
     byLevel: { fold: ofNumbers(lesser, lesserText) },
   },
   max_value: {
-    value: ({ statistics, texts }) => texts?.greatest ?? statistics.max,
+    value: ({ statistics, texts }) => extremeOf(texts, "greatest") ?? statistics.max,
     ofStrings: "texts",
     byLevel: { fold: ofNumbers(greater, greaterText) },
   },

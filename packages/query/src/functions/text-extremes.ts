@@ -1,10 +1,22 @@
-import { type Column, isPresent, valueAt } from "@ringtide/tsfile";
+import { type Column, DataType, isPresent, SeriesType, type Value, valueAt } from "@ringtide/tsfile";
 import { comesBefore, comparerOf } from "./order.ts";
 
-/** The least and the greatest value of a STRING. The statistics of blocks do not have them. */
+/** The least and the greatest value of a column, as texts. */
 export interface TextExtremes {
   readonly least: string;
   readonly greatest: string;
+  /** The texts are `false` and `true`, which sort as those values do. */
+  readonly isBoolean: boolean;
+}
+
+/** True for types whose least and greatest value the statistics of blocks do not have. */
+export function isRankedByRows(type: SeriesType): boolean {
+  return type === SeriesType.STRING || type === DataType.TEXT || type === DataType.BOOLEAN;
+}
+
+/** One of the two, in the type of its column. */
+export function extremeOf(texts: TextExtremes | undefined, which: "least" | "greatest"): Value | undefined {
+  return texts?.isBoolean === true ? texts[which] === "true" : texts?.[which];
 }
 
 export function lesserText(a: string, b: string): string {
@@ -25,6 +37,6 @@ export function withTextsOf(before: TextExtremes | undefined, column: Column, fr
     if (greatestRow < 0 || compare(row, greatestRow) > 0) greatestRow = row;
   }
   const [least, greatest] = [String(valueAt(column, leastRow)), String(valueAt(column, greatestRow))];
-  if (before === undefined) return { least, greatest };
-  return { least: lesserText(before.least, least), greatest: greaterText(before.greatest, greatest) };
+  if (before === undefined) return { least, greatest, isBoolean: column.type === DataType.BOOLEAN };
+  return { ...before, least: lesserText(before.least, least), greatest: greaterText(before.greatest, greatest) };
 }

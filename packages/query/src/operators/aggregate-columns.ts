@@ -2,6 +2,7 @@ import { asRingtideError, RingtideError, splitPath } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { SeriesType, typeName } from "@ringtide/tsfile";
 import { partsOf } from "../functions/aggregates.ts";
+import { isRankedByRows } from "../functions/text-extremes.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
 
 /** The name of a device in GROUP BY LEVEL. Root and the nodes at these levels stay, all others become `*`. */
@@ -39,13 +40,18 @@ export function keyedColumns(
 
 /**
  * The columns of an answer about these series: each once, in order of items, then series. With `parts`, functions are
- * split into the parts that GROUP BY LEVEL folds.
+ * split into the parts that GROUP BY LEVEL folds. `ranksAnyType` is that of the answer style.
  */
 export function aggregateColumns(
   items: readonly AggregateItem[],
   series: readonly ResolvedSeries[],
   parts: boolean,
+  ranksAnyType = false,
 ): AggregateColumn[] {
+  const typeOf = (name: AggregateName, one: ResolvedSeries) =>
+    ranksAnyType && (name === "min_value" || name === "max_value") && isRankedByRows(one.type)
+      ? one.type
+      : resultType(name, one);
   const columns: AggregateColumn[] = [];
   /** By item and function: 1 for each series that already has its column. */
   const made = new Map<string, Uint8Array>();
@@ -60,12 +66,12 @@ export function aggregateColumns(
     const isChecked: boolean[] = [];
     series.forEach((one, at) => {
       if (!one.patterns.includes(item.pattern)) return;
-      if (isChecked[one.type] !== true) resultType(item.name, one);
+      if (isChecked[one.type] !== true) typeOf(item.name, one);
       isChecked[one.type] = true;
       for (const { name, isMade, types } of functions) {
         if (isMade[at] === 1) continue;
         isMade[at] = 1;
-        types[one.type] ??= resultType(name, one);
+        types[one.type] ??= typeOf(name, one);
         columns.push({ name, item: owner, series: at, type: types[one.type] as SeriesType });
       }
     });

@@ -25,6 +25,11 @@ export interface ColumnFill extends Omit<FillRule, "method"> {
   readonly method: FillRule["method"] | "value";
   /** Only for the method `value`. */
   readonly value?: Literal;
+  /**
+   * Only for distances of calendar months, whose length depends on the row. `before` and `after` are then upper bounds,
+   * and this tells whether a point is near enough.
+   */
+  readonly isNear?: (pointTime: bigint, rowTime: bigint) => boolean;
 }
 
 /** The nearest points with a value, before the earliest row of a batch and after the latest. */
@@ -99,7 +104,7 @@ function withConstant(column: Column, value: Value | undefined): Column {
 function withPrevious(
   { batch, descending }: FilledRows,
   column: Column,
-  { method, before: distance }: ColumnFill,
+  { method, before: distance, isNear }: ColumnFill,
   { before, after }: Edges,
 ): Column {
   const { rows, times } = batch;
@@ -119,16 +124,22 @@ function withPrevious(
       filled = i;
     }
     sources[row] = offset <= reach ? source : row;
+    if (isNear !== undefined && sources[row] !== row) {
+      const from = source === rows ? (before?.time ?? 0n) : timeOf(batch, source);
+      if (!isNear(from, timeOf(batch, row))) sources[row] = row;
+    }
   }
-  if (method === "untilLast" && after === undefined)
+  if (method === "untilLast") {
+    const last = after === undefined ? Number.NEGATIVE_INFINITY : Number(after.time - (times?.base ?? 0n));
     for (let i = filled; i < rows; i++) {
       const row = descending ? rows - 1 - i : i;
-      sources[row] = row;
+      if ((times?.offsets[row] ?? 0) > last) sources[row] = row;
     }
+  }
   return takeFrom(column, [before?.value], sources);
 }
 
-interface Line extends FillRule {
+interface Line extends ColumnFill {
   readonly type: SeriesType;
   readonly method: "weighted" | "linear";
 }
@@ -153,12 +164,13 @@ function withLines({ batch, descending }: FilledRows, column: Column, rule: Line
 }
 
 function valueBetween(
-  { type, method, before, after }: Line,
+  { type, method, before, after, isNear }: Line,
   [from, to]: readonly [Point, Point],
   time: bigint,
 ): Value | undefined {
   if (before !== undefined && time - from.time > before) return undefined;
   if (after !== undefined && to.time - time > after) return undefined;
+  if (isNear !== undefined && !(isNear(from.time, time) && isNear(to.time, time))) return undefined;
   return interpolate(type, method, [from, to], time);
 }
 

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { nameOfNode, RingtideError } from "@ringtide/common";
 import { entryOf } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
@@ -20,6 +20,12 @@ import { checkAlias, noRows } from "./columns.ts";
 type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
 
 const DEVICE: RowColumn = { name: "Device", type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: "Device" };
+
+/** The node that the parser makes of a text in SELECT; see `Syntax.selectsTexts`. */
+const TEXT_AS_NAME = /^"'.*'"$/s;
+
+/** With `constant`, each row has that text. */
+type MeasurementColumn = RowColumn & { readonly constant?: string };
 
 /** ALIGN BY DEVICE: one stream of the rows of all devices, with a column for each measurement of each item. */
 export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: AskedRun): Promise<Rows> {
@@ -50,8 +56,8 @@ function inOrderOfFrom(items: readonly PlannedItem[], devices: readonly DeviceRo
 async function columnsOf(
   { source, pacer, inOrder }: AskedRun,
   devices: readonly DeviceRows[],
-): Promise<readonly RowColumn[]> {
-  const columns: RowColumn[] = [];
+): Promise<readonly MeasurementColumn[]> {
+  const columns: MeasurementColumn[] = [];
   for (const [at, item] of source.items.entries()) {
     const seen = new Map<string, { type: SeriesType; path: string }>();
     for (const pattern of item.patterns) {
@@ -73,6 +79,11 @@ async function columnsOf(
     }
     const { aggregate, called, alias, text } = item;
     const isMissing = seen.size === 0;
+    if (isMissing && aggregate === undefined && source.answers.hasConstantColumns && TEXT_AS_NAME.test(text)) {
+      const constant = nameOfNode(text);
+      columns.push({ name: alias ?? constant, aggregate, item: at, key: text, type: DataType.TEXT, constant });
+      continue;
+    }
     if (isMissing && (source.answers.keepsColumns || isExact(`root.x.${text}`)))
       seen.set(text, { type: typeOfMissing(item), path: "" });
     checkAlias(alias, seen.size);
@@ -107,7 +118,7 @@ function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
 async function* deviceRows(
   { source, pacer }: AskedRun,
   devices: readonly DeviceRows[],
-  columns: readonly RowColumn[],
+  columns: readonly MeasurementColumn[],
   { items, hasTime }: MeasurementsStep,
 ): AsyncGenerator<ColumnBatch> {
   for (const part of devices) {
@@ -118,6 +129,7 @@ async function* deviceRows(
       places ??= placesOf(source.items, part, columns, rows.columns ?? aggregateColumns(items, part.series, false));
       const { batch } = rows;
       const values: Column[] = columns.map((column, at) => {
+        if (column.constant !== undefined) return constantText(column.constant, batch.rows);
         const place = places?.[at];
         return place === undefined ? emptyColumn(column.type, batch.rows) : columnAt(batch, place);
       });

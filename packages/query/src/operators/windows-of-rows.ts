@@ -23,7 +23,7 @@ export function windowsOfRows(
 ): Rows {
   const { windows } = step;
   const series = rows.columns.flatMap((column) => column.series ?? []);
-  const columns = gatheredColumns(step, series, keyOf);
+  const columns = gatheredColumns(step, series, keyOf, source.answers.ranksAnyType);
   const grid = windows === undefined ? wholeRange(source.range) : windowGrid(windows);
   return {
     columns: columns.map(({ name: aggregate, item, type, series: at }) => {
@@ -39,8 +39,9 @@ function gatheredColumns(
   { items, levels }: WindowsStep,
   series: readonly ResolvedSeries[],
   keyOf: (series: ResolvedSeries) => string,
+  ranksAnyType: boolean,
 ): readonly GatheredColumn[] {
-  const columns = aggregateColumns(items, series, levels !== undefined);
+  const columns = aggregateColumns(items, series, levels !== undefined, ranksAnyType);
   if (levels === undefined) return columns.map((column) => ({ ...column, sources: [column.series] }));
   const groups = Map.groupBy(columns, ({ name, item, series: at }) =>
     columnKey(item, name, gathersTogether(name) ? keyOf(series[at] as ResolvedSeries) : at),

@@ -10,13 +10,13 @@ import {
   eraOf,
   lowerBound,
   reverseBatch,
-  SeriesType,
   sharedMemory,
   type TimeVector,
   type Value,
 } from "@ringtide/tsfile";
 import { aggregateOf, type Gathered, madeFrom, type PointsPart } from "../functions/aggregates.ts";
 import { Gatherer, type KeptPoints } from "../functions/gatherer.ts";
+import { isRankedByRows } from "../functions/text-extremes.ts";
 import type { AggregateColumn, AggregateItem, ResolvedSeries } from "../model.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { firstWhere, type WindowEdges, type WindowGrid } from "./window-grid.ts";
@@ -230,12 +230,12 @@ export function statesOf(
   series: readonly ResolvedSeries[],
   items: readonly AggregateItem[],
 ): readonly WindowState[] {
-  const hasStrings = series.some(({ type }) => type === SeriesType.STRING);
+  const hasStrings = series.some(({ type }) => isRankedByRows(type));
   const demanding = items.filter(({ name }) => madeFrom([{ name }], hasStrings).size > 0);
   if (demanding.length === 0) return series.map(() => new WindowState(chunk));
   return series.map(({ patterns, type }) => {
     const own = demanding.filter(({ pattern }) => patterns.includes(pattern));
-    return new WindowState(chunk, madeFrom(own, type === SeriesType.STRING));
+    return new WindowState(chunk, madeFrom(own, isRankedByRows(type)));
   });
 }
 
