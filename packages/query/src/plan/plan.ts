@@ -21,9 +21,10 @@ import type { ColumnFill } from "../operators/fill-column.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { isDoneAbove } from "./above.ts";
 import { clauseSteps, limited, needsAllRows, rowClauses } from "./clauses.ts";
+import { fillRulesAt } from "./fill-rules.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow } from "./range.ts";
-import { aggregateItems, fillRules, semantic, sourceOf } from "./select.ts";
+import { aggregateItems, semantic, sourceOf } from "./select.ts";
 import { tagPlan } from "./tags.ts";
 
 /**
@@ -89,14 +90,14 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
     const rows =
       ofRows === undefined
         ? functionRows(source, reads.descending)
-        : aggregatedRows(source, reads, { ...ofRows, cutsBack }, cluster);
+        : aggregatedRows(source, reads, { ...ofRows, cutsBack });
     return finished(rows, steps, { ...answer, operation });
   }
   if (isFilled && singleTime(statement.where) !== undefined && source.answers.fillsFromOutside !== "never") {
     const rows = oneTimeRows(source, statement, cluster, options);
     return finished(rows, steps, { ...answer, descending: false, operation: "FILL" });
   }
-  const rows = seriesRows(source, reads, cluster);
+  const rows = seriesRows(source, reads);
   return finished(rows, steps, { ...answer, operation: isFilled ? "FILL" : "QUERY" });
 }
 
@@ -158,12 +159,11 @@ function aggregatedRows(
   source: Source,
   statement: SelectStatement,
   { cutsBack, ...ofRows }: OfRows & { readonly cutsBack: boolean },
-  cluster: QueryCluster,
 ): RowsPlan {
   const { descending } = statement;
   const { compute } = ofRows;
   const readsBack = cutsBack && !needsAscending(compute);
-  const rows = seriesRows(source, { ...statement, descending: readsBack, fill: [] }, cluster);
+  const rows = seriesRows(source, { ...statement, descending: readsBack, fill: [] });
   const above: Step[] = [...rows.above, compute];
   if (cutsBack && !readsBack) above.push({ kind: "turn" });
   above.push(gathered(ofRows, statement, source));
@@ -213,12 +213,10 @@ function turnedForLimit(step: Step, at: number, above: readonly Step[]): Step {
 }
 
 /** The series of the result: side by side, or one device after the other. */
-function seriesRows(source: Source, statement: SelectStatement, cluster: QueryCluster): RowsPlan {
+function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const { descending, offset, limit, fill } = statement;
   // A value to fill with may be in a later row than the last one that is wanted.
-  const looksAhead = fillRules(fill, cluster).some(
-    ({ method }) => method !== "value" && (descending || method !== "previous"),
-  );
+  const looksAhead = fill.some(({ method }) => method !== "value" && (descending || method !== "previous"));
   const mostRows = limit === undefined || looksAhead ? undefined : offset + limit;
   // Replicas send no more rows than the result could need. Which devices are the first, they know only in path order.
   const sendsAll = looksAhead || source.ordersByFrom;
@@ -280,7 +278,7 @@ function oneTimeRows(
   if (source.range.to !== time || source.predicate !== undefined) {
     throw semantic("FILL needs WHERE time = one time, and no other condition");
   }
-  const rules = fillRules(statement.fill, cluster, { time, calendar: options }).map(ruleBelow);
+  const rules = fillRulesAt(time, statement.fill, cluster, options).map(ruleBelow);
   const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
   if (isNew && !knows(cluster, "newFills")) {
     const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";

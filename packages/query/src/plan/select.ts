@@ -1,21 +1,15 @@
 import { assert, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
 import {
-  type CalendarOptions,
-  type Duration,
   type Expression,
-  type FillItem,
   isAggregate,
   isDevice,
-  monthAdder,
   type SelectItem,
   type SelectStatement,
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { SeriesType } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { AggregateItem, Source } from "../model.ts";
-import type { ColumnFill } from "../operators/fill-column.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isDoneAbove } from "./above.ts";
 import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
@@ -75,36 +69,6 @@ export function devicesBelow(path: string): PathPattern[] {
   return [...devicesOf(path), below, `${below}.**`].map((device) => new PathPattern(device));
 }
 
-/**
- * Fill rules with distances in ticks. The length of a calendar month depends on the time that is filled. GROUP BY fills
- * many times, so it refuses months.
- */
-export function fillRules(
-  items: readonly FillItem[],
-  cluster: QueryCluster,
-  at?: { readonly time: bigint; readonly calendar: CalendarOptions },
-): ColumnFill[] {
-  return items.map((item) => ({
-    type: item.type === "ALL" ? undefined : SeriesType[item.type],
-    method: item.method === "linear" && !knows(cluster, "exactLines") ? "weighted" : item.method,
-    before: distance(item.before, -1, at),
-    after: distance(item.after, 1, at),
-    ...(item.value !== undefined && { value: item.value }),
-  }));
-}
-
-function distance(
-  duration: Duration | undefined,
-  sign: 1 | -1,
-  at: { readonly time: bigint; readonly calendar: CalendarOptions } | undefined,
-): bigint | undefined {
-  if (duration === undefined) return undefined;
-  if (duration.months === 0) return duration.ticks;
-  if (at === undefined) throw semantic("FILL takes ranges with calendar months only with WHERE time = T");
-  const moved = monthAdder(at.calendar)(at.time, sign * duration.months);
-  return (moved - at.time) * BigInt(sign) + duration.ticks;
-}
-
 /** ALIGN BY DEVICE: SQL_SEMANTIC for a filter on anything but single measurements. */
 function checkByDevice(statement: SelectStatement): void {
   const path = seriesIn(statement.where).find(({ text }) => text.includes("*") || text === "root");
@@ -118,7 +82,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   const isAbove = isDoneAbove(statement, cluster, options);
   if (statement.alignByDevice) checkByDevice(statement);
   const prefixes = prefixesOf(statement, answers);
-  const checked = (path: string) => seriesPattern(path, answers);
+  const patternsOf = (path: string) => seriesPatterns(path, statement, options);
   const patterns = new PatternList();
   const items = statement.items.map((item) => {
     const { text } = selectedSeries(item);
@@ -126,12 +90,12 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
       ...functionOf(item, answers),
       text,
       alias: item.alias,
-      patterns: (isFull(text) ? [text] : prefixes.map((prefix) => joinPath(prefix, text))).map((path) =>
-        patterns.indexOf(checked(path)),
-      ),
+      patterns: (isFull(text) ? [text] : prefixes.map((prefix) => joinPath(prefix, text)))
+        .flatMap(patternsOf)
+        .map((pattern) => patterns.indexOf(pattern)),
     };
   });
-  const expand = (series: string) => [...new Set(prefixes.map((prefix) => checked(joinPath(prefix, series))))];
+  const expand = (series: string) => [...new Set(prefixes.flatMap((prefix) => patternsOf(joinPath(prefix, series))))];
   const { range, rest } = conditionOf(statement, options.now, expand);
   const compared = statement.alignByDevice || rest === undefined ? [] : leafSeries(rest);
   const named = [...new Set(compared.flat())];
@@ -188,14 +152,24 @@ export function findAgain(source: Source, cluster: QueryCluster): Source {
 }
 
 function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices }: AnswerStyle): string[] {
-  const isDeep = alignByDevice && findsDeepDevices;
-  return from.map(({ text }) => (isDeep ? text.replace(/\.\*$/, ".**") : text));
+  if (!alignByDevice || !findsDeepDevices) return from.map(({ text }) => text);
+  return from.flatMap(({ text }) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
 }
 
-/** Throws PATH_INVALID for a text that is no path pattern. */
-function seriesPattern(path: string, { fixesDepth }: AnswerStyle): string {
-  const pattern = new PathPattern(path);
-  return fixesDepth && !pattern.isExact ? `${path}!` : path;
+/** True when the last node stands for any names at any depth. */
+function endsWithAny(path: string): boolean {
+  return path.endsWith(".*") || path.endsWith(".**");
+}
+
+/** The patterns that find the series of a path. Throws PATH_INVALID for a text that is no path pattern. */
+function seriesPatterns(
+  path: string,
+  { alignByDevice }: SelectStatement,
+  { answers = OWN_ANSWERS, parentPaths }: QueryOptions,
+): readonly string[] {
+  if (new PathPattern(path).isExact) return [parentPaths?.has(path) === true ? `${path}.*` : path];
+  if (answers.fixesDepth) return [`${path}!`];
+  return answers.selectsBelow && !alignByDevice && !endsWithAny(path) ? [path, `${path}.*`] : [path];
 }
 
 function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {
