@@ -51,7 +51,7 @@ const TIMEOUT_MARGIN_MS = 1000;
 /**
  * Matches statements that only read. All others are sent with a sequence number, so that they take effect at most once.
  */
-const READS = /^[\s(]*(select|show|count|describe|explain)\b/i;
+const READS = /^[\s(]*(select|show|list|count|describe|explain)\b/i;
 
 function onlyReads(sql: string): boolean {
   return READS.test(sql) && !hasInto(sql);
