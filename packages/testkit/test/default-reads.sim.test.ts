@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
 import { clientAddress } from "../src/sim/sim-config.ts";
 import type { SimNode } from "../src/sim/sim-node.ts";
+import { isFull } from "../src/testing/index.ts";
 
 const DEVICE = "root.plant.d";
 const COUNT = `SELECT count(v) FROM ${DEVICE}`;
@@ -108,30 +109,37 @@ const CHANGES = [
 ] as const;
 
 describe("while a majority can confirm a leader", () => {
-  it.each([2500, 10_000])("a follower that was paused for %i ms answers with all writes", async (pauseMs) => {
-    const scene = await Scene.of(3);
-    const { cluster } = scene;
-    const [leader, other, follower] = scene.roles();
-    const [writer, reader] = [await scene.sessionAt(leader), await scene.sessionAt(follower, { isAlone: true })];
-    follower.pause();
-    await cluster.run(pauseMs);
-    await scene.write(writer, ROWS);
-    for (const [change] of CHANGES) await scene.ask(writer, change);
-    // The queries reach the follower before the heartbeats that wait for it.
-    for (const { name } of [leader, other]) cluster.world.network.cut(name, follower.name);
-    for (const { name } of [leader, other]) cluster.world.network.reset(name, follower.name);
-    follower.resume();
-    const questions = [COUNT, `SELECT LAST v FROM ${DEVICE}`, ...CHANGES.map(([, show]) => show)];
-    const failed = (error: unknown): Answer => ({ rows: [], served: String(error) });
-    const asked = Promise.all(questions.map((sql) => answerOf(reader, sql).catch(failed)));
-    await cluster.run(300);
-    cluster.world.network.healAll();
-    const [count, last, ...shown] = await cluster.runFor(asked, LIMIT_MS);
-    expect(count).toEqual(counted(1 + ROWS, "leader"));
-    expect(last).toMatchObject({ rows: [[`${DEVICE}.v`, expect.stringMatching(/^21/), "DOUBLE"]], served: "leader" });
-    for (const [i, [, show, text]] of CHANGES.entries())
-      expect([show, String(shown[i]?.rows), shown[i]?.served]).toEqual([show, expect.stringContaining(text), "leader"]);
-  });
+  it.each(isFull ? [2500, 10_000] : [2500])(
+    "a follower that was paused for %i ms answers with all writes",
+    async (pauseMs) => {
+      const scene = await Scene.of(3);
+      const { cluster } = scene;
+      const [leader, other, follower] = scene.roles();
+      const [writer, reader] = [await scene.sessionAt(leader), await scene.sessionAt(follower, { isAlone: true })];
+      follower.pause();
+      await cluster.run(pauseMs);
+      await scene.write(writer, ROWS);
+      for (const [change] of CHANGES) await scene.ask(writer, change);
+      // The queries reach the follower before the heartbeats that wait for it.
+      for (const { name } of [leader, other]) cluster.world.network.cut(name, follower.name);
+      for (const { name } of [leader, other]) cluster.world.network.reset(name, follower.name);
+      follower.resume();
+      const questions = [COUNT, `SELECT LAST v FROM ${DEVICE}`, ...CHANGES.map(([, show]) => show)];
+      const failed = (error: unknown): Answer => ({ rows: [], served: String(error) });
+      const asked = Promise.all(questions.map((sql) => answerOf(reader, sql).catch(failed)));
+      await cluster.run(300);
+      cluster.world.network.healAll();
+      const [count, last, ...shown] = await cluster.runFor(asked, LIMIT_MS);
+      expect(count).toEqual(counted(1 + ROWS, "leader"));
+      expect(last).toMatchObject({ rows: [[`${DEVICE}.v`, expect.stringMatching(/^21/), "DOUBLE"]], served: "leader" });
+      for (const [i, [, show, text]] of CHANGES.entries())
+        expect([show, String(shown[i]?.rows), shown[i]?.served]).toEqual([
+          show,
+          expect.stringContaining(text),
+          "leader",
+        ]);
+    },
+  );
 
   it("a read waits for an election, and for a leader that is slow", async () => {
     const scene = await Scene.of(3);

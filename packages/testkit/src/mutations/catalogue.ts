@@ -10,7 +10,7 @@ import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
 import { QUERY_MUTATIONS } from "./catalogue/queries.ts";
 import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
-import { LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
+import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import type { Mutation } from "./mutation.ts";
@@ -34,6 +34,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPORT_MUTATIONS,
   ...BACKUP_MUTATIONS,
   ...CONTINUOUS_MUTATIONS,
+  ...FALLBACK_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];

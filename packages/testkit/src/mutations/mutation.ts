@@ -10,7 +10,7 @@ export interface Mutation {
   /** The bug, in one line. */
   readonly what: string;
   /** Only seeds with this flag of the simulator can show it. */
-  readonly scenario?: "sync" | "export" | "backup" | "continuous";
+  readonly scenario?: "sync" | "export" | "backup" | "continuous" | "reads";
 }
 
 /**

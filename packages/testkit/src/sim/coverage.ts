@@ -133,6 +133,18 @@ export const CONTINUOUS_FLOORS: Floors = {
   "late write refused": 15,
 };
 
+/** The same for seeds that read at the default consistency level. */
+export const READS_FLOORS: Floors = {
+  pause: 90,
+  "isolated node": 35,
+  "majority lost": 50,
+  "read at a paused node": 90,
+  "read of LAST": 5500,
+  "read of meta state": 8500,
+  fallback: 2500,
+  "fallback with the write within reach": 1400,
+};
+
 /** With fewer seeds, chance decides what happens at all. */
 const SEEDS_FOR_FLOORS = 100;
 

@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import { BACKUP_FLOORS, CONTINUOUS_FLOORS, Coverage, EXPORT_FLOORS, SYNC_FLOORS } from "./coverage.ts";
+import { BACKUP_FLOORS, CONTINUOUS_FLOORS, Coverage, EXPORT_FLOORS, READS_FLOORS, SYNC_FLOORS } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
@@ -15,6 +15,7 @@ const FLOORS_BY_FLAG = {
   export: EXPORT_FLOORS,
   backup: BACKUP_FLOORS,
   continuous: CONTINUOUS_FLOORS,
+  reads: READS_FLOORS,
   compare: undefined,
 };
 
@@ -30,6 +31,8 @@ const args = yargs(process.argv.slice(2))
   .option("export", { type: "boolean", describe: "a cluster a seed, whose rows are exported to tables" })
   .option("backup", { type: "boolean", describe: "a cluster a seed, of which backups are made, tidied and restored" })
   .option("continuous", { type: "boolean", describe: "a cluster a seed, which runs continuous queries" })
+  .option("reads", { type: "boolean", describe: "a cluster a seed, which is read at the default consistency level" })
+  .conflicts("reads", ["sync", "compare", "export", "backup", "continuous"])
   .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
   .conflicts("continuous", ["sync", "compare", "export", "backup"])
   .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
@@ -52,7 +55,9 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export", "backup", "continuous"] as const).find((name) => args[name] === true);
+const flagged = (["sync", "compare", "export", "backup", "continuous", "reads"] as const).find(
+  (name) => args[name] === true,
+);
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);

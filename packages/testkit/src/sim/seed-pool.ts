@@ -2,7 +2,7 @@ import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import type { SeedResult } from "./run-seed.ts";
 
 /** What a seed runs. But for `cluster`, each has a flag of that name. */
-export type Scenario = "cluster" | "compare" | "sync" | "export" | "backup" | "continuous";
+export type Scenario = "cluster" | "compare" | "sync" | "export" | "backup" | "continuous" | "reads";
 
 export interface SeedPoolOptions {
   readonly firstSeed: number;

@@ -4,6 +4,7 @@ import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
+import { runReadsSeed } from "./reads/run-reads-seed.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
 import type { Scenario } from "./seed-pool.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
@@ -15,6 +16,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   export: runExportSeed,
   backup: runBackupSeed,
   continuous: runContinuousSeed,
+  reads: runReadsSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

@@ -63,3 +63,38 @@ export const LEASE_MUTATIONS: readonly Mutation[] = [
     what: "a leader extends its lease with each heartbeat that it sends, answered or not",
   },
 ];
+
+const COORDINATOR = "packages/cluster/src/coordinator";
+
+const FALLBACKS: readonly Mutation[] = [
+  {
+    name: "fallback-when-no-leader-is-known",
+    file: `${COORDINATOR}/leader-call.ts`,
+    pattern: "      if (node === 0) break;",
+    replacement: "      if (node === 0 || (!isStrong && this.#leaders.liveLeaderOf(group) === 0)) break;",
+    what: "a read at mid falls back as soon as its node knows no leader, as after a pause or during an election",
+  },
+  {
+    name: "fallback-to-the-own-replica",
+    file: `${COORDINATOR}/group-reader.ts`,
+    pattern: "appliedAt(b) - appliedAt(a)",
+    replacement: "0 * (a - b)",
+    what: "a read without a leader takes its node's replica, although another one that answers is further",
+  },
+  {
+    name: "fallback-to-an-older-meta-state",
+    file: `${COORDINATOR}/meta-reader.ts`,
+    pattern: "if (other > applied)",
+    replacement: "if (other < 0)",
+    what: "a node without a meta leader lists its own state, although a node that answers has a newer one",
+  },
+  {
+    name: "client-takes-the-first-fallback",
+    file: "packages/client/src/newest-answer.ts",
+    pattern: "const MAX_OTHER_NODES = 4;",
+    replacement: "const MAX_OTHER_NODES = 0;",
+    what: "a client accepts the fallback of a node that is cut off, although it reaches nodes with a leader",
+  },
+];
+
+export const FALLBACK_MUTATIONS: readonly Mutation[] = FALLBACKS.map((one) => ({ ...one, scenario: "reads" }));

@@ -1,0 +1,176 @@
+import type { Row } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { hasCode, META_GROUP, RingtideError, sleep } from "@ringtide/common";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { Violation } from "../checks/violation.ts";
+import { Coverage } from "../coverage.ts";
+import { traceWorld } from "../plain-cluster.ts";
+import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { type SimClient, SimCluster } from "../sim-cluster.ts";
+import { clientAddress } from "../sim-config.ts";
+import type { SimNode } from "../sim-node.ts";
+import { NOTICED_MS, Outages } from "./outages.ts";
+import { SUBJECTS, type Subject } from "./subjects.ts";
+
+const FAULTS_MS = 60_000;
+const LIMIT_MS = 120_000;
+const READ_PAUSE_MS = 500;
+/** One in this many seeds has five nodes. */
+const FIVE_EVERY = 3;
+
+/** The last acknowledged write of a subject. */
+interface Acknowledged {
+  readonly n: number;
+  /** A replica that has applied the log up to here has the write. */
+  readonly index: number;
+}
+
+/** A client, and the only node that it reaches, like a client of IoTDB. Undefined: it reaches all. */
+interface Reader extends SimClient {
+  readonly only: SimNode | undefined;
+}
+
+/** Runs a cluster whose clients read at the default level what was just acknowledged, under faults. Never rejects. */
+export async function runReadsSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const random = new SeededRandom(seed);
+  const coverage = new Coverage();
+  const nodes = seed % FIVE_EVERY === 0 ? 5 : 3;
+  const cluster = new SimCluster({ seed, nodes, flags: { default_replica_num: String(nodes) } });
+  traceWorld(cluster, options.trace);
+  const outages = new Outages(cluster, random.fork(), coverage, (line) => options.trace?.(`--- ${line}`));
+  const story = new Story(cluster, outages, coverage);
+  let failure: SeedFailure | undefined;
+  try {
+    await story.run(random);
+  } catch (error) {
+    failure = failureOf(seed, error);
+  }
+  const { nowMs: virtualMs, eventCount: events, trace } = cluster.world.scheduler;
+  const { operations } = story;
+  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+}
+
+class Story {
+  operations = 0;
+  readonly #cluster: SimCluster;
+  readonly #outages: Outages;
+  readonly #coverage: Coverage;
+  readonly #acknowledged = new Map<Subject, Acknowledged>();
+  #isOver = false;
+
+  constructor(cluster: SimCluster, outages: Outages, coverage: Coverage) {
+    this.#cluster = cluster;
+    this.#outages = outages;
+    this.#coverage = coverage;
+  }
+
+  async run(random: SeededRandom): Promise<void> {
+    const cluster = this.#cluster;
+    await cluster.form();
+    const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
+    await cluster.runUntil(() => cluster.nodes.every(isNew), LIMIT_MS, "the newest version is used");
+    const clients: Promise<void>[] = [];
+    for (const subject of SUBJECTS) {
+      const writer = await this.#connect(random.pick(cluster.nodes), false);
+      // The session that writes reads too.
+      clients.push(this.#write(writer, subject, random.fork()), this.#read(writer, [subject], random.fork()));
+    }
+    for (const node of cluster.nodes)
+      clients.push(this.#read(await this.#connect(node, true), SUBJECTS, random.fork()));
+    const work = Promise.all(clients);
+    work.catch(() => {
+      this.#isOver = true; // the error is thrown below
+    });
+    await cluster.run(2000);
+    while (cluster.world.nowMs < FAULTS_MS && !this.#isOver) await this.#outages.next();
+    this.#isOver = true;
+    await cluster.runFor(work, LIMIT_MS);
+  }
+
+  async #connect(node: SimNode, isAlone: boolean): Promise<Reader> {
+    const cluster = this.#cluster;
+    const process = cluster.addClientProcess();
+    const others = cluster.nodes.filter((other) => other !== node).map(({ name }) => name);
+    if (isAlone) cluster.world.network.partition([process.owner.name], others);
+    // A client that is alone waits for its node. The others leave a paused node soon, so that writes go on meanwhile.
+    const patience = isAlone ? { retryTimeoutMs: 0 } : { requestTimeoutMs: 2000 };
+    const client = cluster.connect({ addresses: [clientAddress(node.name)], ...patience }, process);
+    return { ...(await cluster.runFor(client, LIMIT_MS)), only: isAlone ? node : undefined };
+  }
+
+  async #write({ session, process }: Reader, subject: Subject, random: SeededRandom): Promise<void> {
+    for (let n = 1; !this.#isOver; n++) {
+      const beganMs = this.#cluster.world.nowMs;
+      try {
+        await session.execute(subject.write(n));
+        // After a change, the node that has acknowledged the write may be gone, and its index with it.
+        const isKnown = this.#outages.changedMs < beganMs;
+        const index = isKnown ? appliedAt(this.#cluster.nodes, subject) : Number.POSITIVE_INFINITY;
+        this.#acknowledged.set(subject, { n, index });
+      } catch (error) {
+        if (!comesOfFault(error)) throw error;
+      }
+      await sleep(process.clock, random.between(0, 2 * subject.pauseMs));
+    }
+  }
+
+  async #read(reader: Reader, subjects: readonly Subject[], random: SeededRandom): Promise<void> {
+    while (!this.#isOver) {
+      await sleep(reader.process.clock, random.between(0, 2 * READ_PAUSE_MS));
+      await this.#readOnce(reader, random.pick(subjects), random);
+    }
+  }
+
+  async #readOnce({ session, only }: Reader, subject: Subject, random: SeededRandom): Promise<void> {
+    const last = this.#acknowledged.get(subject);
+    if (last === undefined) return;
+    const outages = this.#outages;
+    const read = random.pick(subject.reads);
+    const sql = read.sql(last.n);
+    const beganMs = this.#cluster.world.nowMs;
+    const wasPaused = only?.isPaused === true;
+    const isWithinReach = appliedAt(outages.reachedFrom(only), subject) >= last.index;
+    let answer: { readonly rows: readonly Row[]; readonly served: string };
+    try {
+      const result = await session.execute(sql);
+      answer = { rows: await result.toArray(), served: result.served };
+    } catch (error) {
+      if (!comesOfFault(error)) throw error;
+      this.#coverage.add("read failed");
+      return;
+    }
+    this.operations++;
+    this.#coverage.add(`read of ${read.kind}`);
+    if (wasPaused) this.#coverage.add("read at a paused node");
+    const has = read.has(answer.rows, last.n);
+    const seen = `${sql}, at ${only?.name ?? "any node"} from ${Math.round(beganMs)} ms on: served by '${answer.served}', ${has ? "with" : "without"} write ${last.n}`;
+    if (answer.served === "leader") {
+      if (!has) throw new Violation("reads see what was committed before them", seen);
+      return;
+    }
+    this.#coverage.add("fallback");
+    if (!outages.lackedMajority(only, beganMs - NOTICED_MS))
+      throw new Violation("reads fall back only without a majority", seen);
+    if (!isWithinReach || outages.changedMs > beganMs - NOTICED_MS) return;
+    this.#coverage.add("fallback with the write within reach");
+    if (!has) throw new Violation("a fallback has the writes that a replica within reach has", seen);
+  }
+}
+
+/** The greatest index of the subject's group that one of these nodes has applied, and serves. */
+function appliedAt(nodes: readonly SimNode[], { device }: Subject): number {
+  const indexes = nodes.map(({ node }) => {
+    if (node === undefined) return 0;
+    const raft = node.cluster.replica(
+      device === undefined ? META_GROUP : node.cluster.data.placeOf(device).group,
+    )?.raft;
+    return raft?.serves === true ? raft.status().applied : 0;
+  });
+  return Math.max(...indexes);
+}
+
+function comesOfFault(error: unknown): boolean {
+  return (
+    error instanceof RingtideError && (error.spec.retryable || hasCode(error, "OUTCOME_UNKNOWN", "SESSION_UNKNOWN"))
+  );
+}

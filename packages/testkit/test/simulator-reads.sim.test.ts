@@ -1,0 +1,7 @@
+import { it } from "vitest";
+import { amount } from "../src/testing/index.ts";
+import { expectSeedsToPass } from "./support/simulator.ts";
+
+const SEEDS = amount(1, 200);
+
+it(`${SEEDS} seeds read at the default level what was acknowledged`, () => expectSeedsToPass(SEEDS, "--reads"));
