@@ -28,8 +28,8 @@ export type ExportCommand =
   | { readonly do: "exportHistory" }
   /** `ExportPlan`: a SyncTool says how far it is. Collectors serve who shows `token`. */
   | { readonly do: "exportTurn"; readonly token: string; readonly tool: ToolProgress }
-  /** `Changed`: a task of the mode FULL has everything. */
-  | { readonly do: "finishExport"; readonly id: number }
+  /** `Changed`: a task of the mode FULL has everything. `isEmpty` is that of its `TaskProgress`. */
+  | { readonly do: "finishExport"; readonly id: number; readonly isEmpty?: boolean }
   /** `Changed`: a task gets a new feed in the place of `feed`, and so all rows again. */
   | { readonly do: "renewExport"; readonly id: number; readonly feed: number };
 
@@ -69,6 +69,8 @@ export interface EndedExport extends ExportOrder {
 
 export interface CreatedExport {
   readonly task: ExportTask;
+  /** Says that no series matches the path, or that this could not be checked. */
+  readonly note?: string;
 }
 
 export interface ExportHistory {
@@ -82,7 +84,7 @@ export type SubtaskState = "INIT" | "RUNNING" | "REASSIGNING" | "SUCCESS" | "FAI
 export interface SubtaskProgress {
   readonly group: string;
   readonly state: SubtaskState;
-  /** Rows that were committed since the SyncTool took the task. */
+  /** Rows that the tables have got from the group. 0 also while no SyncTool has read the tables. */
   readonly rows: number;
   /** Of the range that is under way. */
   readonly doneBytes?: number;
@@ -110,6 +112,8 @@ export interface TaskProgress {
   readonly id: number;
   /** Whether the destination can be used. Missing: not known yet. */
   readonly isAccepted?: boolean;
+  /** All groups have been read, and none had rows for the task. */
+  readonly isEmpty?: true;
   /** What a person has to change. */
   readonly failure?: { readonly code: string; readonly text: string };
   readonly subtasks: readonly SubtaskProgress[];
