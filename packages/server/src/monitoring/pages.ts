@@ -2,6 +2,7 @@ import { asRingtideError } from "@ringtide/common";
 import { callerOfPage } from "../callers.ts";
 import type { Readiness } from "../readiness.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
+import { stopProblem } from "./safe-to-stop.ts";
 
 /** Who asks for a page. */
 interface Visitor {
@@ -28,6 +29,8 @@ const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
 
 /** The pages of the door for monitoring. */
 export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pages {
+  // The page asks all nodes and needs no password, so concurrent visitors share one round.
+  let stopPage: Promise<Page> | undefined;
   return {
     "/metrics": async (visitor) => {
       const refusal = await refusalOf(visitor, readiness);
@@ -38,7 +41,19 @@ export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pag
       const problem = readiness.problem();
       return problem === undefined ? textPage(200, "ready") : textPage(503, problem);
     },
+    "/safe-to-stop": () => {
+      stopPage ??= safeToStopPage(readiness).finally(() => {
+        stopPage = undefined;
+      });
+      return stopPage;
+    },
   };
+}
+
+async function safeToStopPage({ serving }: Readiness): Promise<Page> {
+  if (serving === undefined) return textPage(503, "this node is starting, and does not know its groups yet");
+  const problem = stopProblem(serving.cluster.self, await serving.cluster.clusterStatus());
+  return problem === undefined ? textPage(200, "safe to stop") : textPage(503, `not safe to stop: ${problem}`);
 }
 
 /**

@@ -70,7 +70,7 @@ describe("the port for monitoring", () => {
     expect(await ask("GET", "/ready?verbose")).toEqual([200, plain, "ready\n"]);
     expect(await ask("HEAD", "/metrics")).toEqual([200, "text/plain; version=0.0.4; charset=utf-8", ""]);
     expect(await ask("POST", "/ready")).toEqual([405, plain, "pages are only read: use GET or HEAD\n"]);
-    const pages = "there is no such page; there are /metrics, /health, /ready\n";
+    const pages = "there is no such page; there are /metrics, /health, /ready, /safe-to-stop\n";
     expect(await ask("GET", "/<script>")).toEqual([404, plain, pages]);
     expect(await ask("GET", "/constructor")).toEqual([404, plain, pages]);
   });
