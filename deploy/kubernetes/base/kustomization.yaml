@@ -17,7 +17,7 @@ resources:
   - disruption-budget.yaml
   - backup.yaml
 configMapGenerator:
-  # Its name changes with its content, so the pods start again one by one.
+  # Its name changes with its content, which marks the pods as outdated for ../update.sh.
   - name: ringtide
     files:
       - ringtide-cluster.properties

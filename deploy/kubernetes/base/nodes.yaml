@@ -6,7 +6,12 @@ spec:
   serviceName: ringtide-nodes
   # No seed is ready before all of them run.
   podManagementPolicy: Parallel
-  # Time for a node to take up its groups again, before an update stops the next one.
+  # With Parallel, Kubernetes' rolling update replaces a pod while another is down, and ignores the disruption budget.
+  # ../update.sh replaces the pods instead. The null removes the defaults of an earlier rolling update.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null
+  # Time for a node to take up its groups again, before update.sh stops the next one.
   minReadySeconds: 10
   selector:
     matchLabels:

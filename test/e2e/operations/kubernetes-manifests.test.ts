@@ -80,6 +80,14 @@ it("seeds run at once, and have names before they are ready", () => {
   });
 });
 
+it("Kubernetes does not replace pods by itself, and update.sh finds the pods and their port", () => {
+  expect(nodes.updateStrategy?.type).toBe("OnDelete");
+  const script = read(`${MANIFESTS}/update.sh`);
+  const labels = Object.entries(nodes.selector.matchLabels).map((label) => label.join("="));
+  expect(script).toContain(`SELECTOR=${labels.join(",")}\n`);
+  expect(script).toContain(`container-health.mjs ${portOf(container, "http")} `);
+});
+
 it("services and the disruption budget choose the nodes, and no pod of a backup", () => {
   const budget = find(all, "PodDisruptionBudget", "ringtide").spec;
   const services = ["ringtide", nodes.serviceName].map((name) => find(all, "Service", name).spec.selector);

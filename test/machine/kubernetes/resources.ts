@@ -61,6 +61,7 @@ interface Specs {
     readonly replicas: number;
     readonly serviceName: string;
     readonly podManagementPolicy: string;
+    readonly updateStrategy?: { readonly type: string };
     readonly selector: { readonly matchLabels: Labels };
     readonly template: PodTemplate;
     readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];

@@ -8,6 +8,10 @@ export const VERSIONS = ["1.25", "1.37"] as const;
 
 const TOOLS = {
   kustomize: { probe: ["version"], from: "conda-forge, or the releases of kustomize" },
+  kubectl: { probe: ["version", "--client"], from: "conda-forge: kubernetes-client" },
+  etcd: { probe: ["--version"], from: "conda-forge" },
+  "kube-apiserver": { probe: ["--version"], from: "conda-forge: kubernetes-server" },
+  "kube-controller-manager": { probe: ["--version"], from: "conda-forge: kubernetes-server" },
   "kubernetes-validate": { probe: ["--version"], from: "PyPI" },
 } as const;
 
