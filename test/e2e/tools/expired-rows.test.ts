@@ -1,5 +1,5 @@
 import { cpSync, readdirSync, rmSync } from "node:fs";
-import type { LocalClusterState } from "@ringtide/cli";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { FIXTURES } from "@ringtide/iotdb-files/test/expected";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -15,10 +15,13 @@ const cwd = temporaryDirectory();
 let state: LocalClusterState;
 let session: Session;
 let node: string;
+let flags: readonly string[];
 
 beforeAll(async () => {
   state = await sharedCluster({ nodes: 1 });
   node = rpcAddresses(state)[0] ?? "";
+  const { host, port } = addressOf(node);
+  flags = ["-h", host, "-p", String(port)];
   session = await connect({ addresses: [node] });
   await session.execute("SET TTL TO root.** 86400000");
 });
@@ -29,7 +32,7 @@ afterAll(async () => {
 
 it("the shell", async () => {
   const insert = "INSERT INTO root.shell.d(time, s) VALUES (1, 1), (2, 2), (now(), 3)";
-  const { code, err } = await runScript("start-cli.sh", ["-h", node, "-e", insert, "-e", "SET TTL TO root.shell 7d"]);
+  const { code, err } = await runScript("start-cli.sh", [...flags, "-e", insert, "-e", "SET TTL TO root.shell 7d"]);
   expect(err).toMatch(/^note: 2 rows were already expired.*\nnote: rows of root.shell expire after 7d: those before/s);
   expect(code).toBe(0);
 });
@@ -70,7 +73,7 @@ it("IoTDB clients from 1.0 on learn that a TTL without .** is for one device", a
 
 it("load-tsfile.sh, which does not delete a file with such rows", async () => {
   cpSync(`${FIXTURES}/writers/0.12.6-pages.tsfile`, `${cwd}/in/1-1-0.tsfile`);
-  const load = (...words: string[]) => runScript("load-tsfile.sh", ["-h", node, "in", ...words], { cwd });
+  const load = (...words: string[]) => runScript("load-tsfile.sh", [...flags, "in", ...words], { cwd });
   expect(await load()).toMatchObject({ code: 0, err: expect.stringMatching(/^[\d,]+ rows were already expired/m) });
   expect(await load("-os", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("not deleted: ") });
   expect(readdirSync(`${cwd}/in`)).toEqual(["1-1-0.tsfile"]);
