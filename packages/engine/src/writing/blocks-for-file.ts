@@ -34,6 +34,8 @@ interface FileEntry {
 interface MadeBlock {
   readonly seriesIds: readonly number[];
   readonly types: readonly DataType[];
+  /** For progress only. 0: unknown. */
+  readonly sizeBytes: number;
   /** A block that is copied unchanged is read only now. */
   readonly read: () => Uint8Array | Promise<Uint8Array>;
 }
@@ -57,7 +59,7 @@ function blocksOfRows(
   const isSmall = decodedBytesOf(batch) <= MAX_INSERT_DECODED_BYTES;
   if (isSmall || (rows === 1 && columns.length === 1)) {
     const block = encodeBlock(batch, encoderVersion);
-    return [{ seriesIds, types: columns.map(({ type }) => type), read: () => block }];
+    return [{ seriesIds, types: columns.map(({ type }) => type), sizeBytes: block.length, read: () => block }];
   }
   if (rows > 1)
     return [
@@ -205,7 +207,7 @@ async function* blocksOfComponent(
     for (const part of partsOf(era, (block) => isLarge(block) && isWhole(block))) {
       const [only] = part;
       if (part.length === 1 && only !== undefined && (isLarge(only) || hasNoEmptyRow(only)) && isWhole(only)) {
-        yield [{ seriesIds, types, read: () => only.read() }];
+        yield [{ seriesIds, types, sizeBytes: only.storedBytes ?? 0, read: () => only.read() }];
         continue;
       }
       const merged = mergeSources({ ...WHOLE_ERA, sources: part, wanted, deletions, targetRows, pacer });

@@ -9,8 +9,10 @@ interface StoredFile {
   readonly index: number;
   readonly reader: FileReader;
   readonly blocksOf: ReturnType<FileReader["blocksInOrder"]>;
-  /** Where the blocks of the last device begin that the file has. */
+  /** How much of the file lies before the device that was asked for last. */
   position: number;
+  /** The same, including that device. */
+  end: number;
 }
 
 const SLOT_STEP = 2 ** 32;
@@ -43,12 +45,13 @@ export class StoredFiles {
   /** Opens the next file: oldest first. DISK_CORRUPT when it is damaged. */
   async open(index: number, path: string): Promise<void> {
     const reader = await FileReader.open(this.#disk, path);
-    this.#files.push({ index, reader, blocksOf: reader.blocksInOrder(), position: 0 });
+    this.#files.push({ index, reader, blocksOf: reader.blocksInOrder(), position: 0, end: 0 });
   }
 
   /** The devices of all files, by slot and id. Call it once. */
   async *devices({ slots, deletions: all, from = 0, onDevice }: DevicesRequest): AsyncGenerator<FileDevice> {
     const deletions = Map.groupBy(all, ({ deviceId }) => deviceId);
+    if (from > 0) await Promise.all(this.#files.map((file) => skipTo(file, from)));
     for (const order of this.#orders()) {
       const [slot, id] = [Math.floor(order / SLOT_STEP), order % SLOT_STEP];
       if (order < from || (slots !== undefined && !ownsSlot(slots, slot))) continue;
@@ -84,13 +87,21 @@ function concatOrders(parts: readonly Float64Array[]): Float64Array {
   return all;
 }
 
+/** Counts the devices before `order` as passed. */
+async function skipTo(file: StoredFile, order: number): Promise<void> {
+  const last = file.reader.devices().findLast((device) => orderOf(device) < order);
+  if (last !== undefined) await storedBlocks(file, last.id);
+}
+
 async function storedBlocks(file: StoredFile, deviceId: number): Promise<StoredBlock[]> {
   const { index, reader, blocksOf } = file;
   const refs = await blocksOf(deviceId);
-  file.position = refs[0]?.bodyOffset ?? file.position;
+  file.position = refs[0]?.bodyOffset ?? file.end;
+  file.end = refs.reduce((end, { bodyOffset, sizeBytes }) => Math.max(end, bodyOffset + sizeBytes), file.end);
   const reads = reader.readsInOrder(refs);
   return refs.map((ref, i) => ({
     ...describeBlock(index, Array.from(ref.seriesIds), ref),
+    storedBytes: ref.sizeBytes,
     load: async (columns) => blockBatch(await reader.readColumns(ref, columns)),
     read: reads[i] as () => Promise<Uint8Array>,
   }));
