@@ -45,10 +45,11 @@ type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], ob
 function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
   const access = new Access();
-  const storageGroups = new StorageGroups();
+  const versions = new Versions();
+  const storageGroups = new StorageGroups(() => versions.cluster);
   return {
     storageGroups,
-    versions: new Versions(),
+    versions,
     requests: new Requests(),
     plan: new ClusterPlan(formation),
     access,

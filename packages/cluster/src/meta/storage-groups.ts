@@ -1,4 +1,4 @@
-import { findPrefix, isPrefixPath, RingtideError, splitPath, type Ttl } from "@ringtide/common";
+import { findPrefix, isPrefixPath, knows, RingtideError, splitPath, type Ttl, ttlTopOf } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
 import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
@@ -91,6 +91,8 @@ function checkPath(path: string): void {
 export interface Drop {
   readonly path: string;
   readonly number: number;
+  /** The TTLs that were set at and below it. Sync needs them to know which rows were visible. From cluster version 4 on. */
+  readonly ttls?: readonly Ttl[];
 }
 
 interface StoredStorageGroups {
@@ -111,9 +113,14 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   readonly #names = new Set<string>();
   readonly #ttls = new Ttls(this.#names);
   readonly #settings = new Map<string, StorageGroupSettings>();
-  /** Number of each deletion that the data groups still have to carry out, by path. */
-  readonly #drops = new Map<string, number>();
+  /** The deletions that the data groups still have to carry out, by path. */
+  readonly #drops = new Map<string, Drop>();
+  readonly #clusterVersion: () => number;
   #lastDrop = 0;
+
+  constructor(clusterVersion: () => number) {
+    this.#clusterVersion = clusterVersion;
+  }
 
   /** Sorted by code unit. */
   get names(): readonly string[] {
@@ -131,7 +138,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
 
   /** Drops that are under way, in the order of the deletions. */
   get drops(): readonly Drop[] {
-    return Array.from(this.#drops, ([path, number]) => ({ path, number })).sort((a, b) => a.number - b.number);
+    return Array.from(this.#drops.values()).sort((a, b) => a.number - b.number);
   }
 
   /**
@@ -219,18 +226,21 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   #delete(paths: readonly string[]): ApplyOutcome {
     const missing = paths.find((path) => !this.#names.has(path));
     if (missing !== undefined) return noStorageGroup(missing);
+    const all = knows({ clusterVersion: this.#clusterVersion() }, "syncedChanges") ? this.ttls : [];
+    const byGroup = Map.groupBy(all, (ttl) => this.groupOf(ttlTopOf(ttl.path)));
     for (const path of paths) {
+      const ttls = byGroup.get(path);
       this.#names.delete(path);
       this.#ttls.forget(path);
       this.#settings.delete(path);
-      this.#drops.set(path, ++this.#lastDrop);
+      this.#drops.set(path, { path, number: ++this.#lastDrop, ...(ttls && { ttls }) });
     }
     return { ok: true, affected: paths.length };
   }
 
   /** A late repeat must not end a later drop of a storage group that was created and deleted again. */
   #dropDone({ path, number }: Drop): number {
-    return this.#drops.get(path) === number && this.#drops.delete(path) ? 1 : 0;
+    return this.#drops.get(path)?.number === number && this.#drops.delete(path) ? 1 : 0;
   }
 
   store(): StoredStorageGroups {
@@ -246,7 +256,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     for (const name of storageGroups) this.#names.add(name);
     this.#ttls.restore(ttls);
     for (const [path, settings] of storageGroupSettings) this.#settings.set(path, settings);
-    for (const { path, number } of drops) this.#drops.set(path, number);
+    for (const drop of drops) this.#drops.set(drop.path, drop);
     this.#lastDrop = lastDrop;
   }
 }
