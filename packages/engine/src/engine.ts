@@ -259,11 +259,11 @@ export class Engine implements ReplicaStorage {
   apply(index: number, payload: Uint8Array): ApplyOutcome {
     this.#advance(index);
     if (this.#oldestIndex === 0) this.#oldestIndex = index;
-    const { request, command, pathsNest, epoch } = decodeCommand(payload);
+    const { request, command, pathsNest, epoch, visible } = decodeCommand(payload);
     // Not an outcome of the request: its sender repeats it at the group that has the slots now.
     if (epoch !== this.epoch)
       return { ok: false, code: "SLOT_NOT_OWNED", message: `group ${this.group} has split at ${this.epoch}` };
-    const rules = { autoCreate: this.#options.autoCreateSeries, pathsNest };
+    const rules = { autoCreate: this.#options.autoCreateSeries, pathsNest, visible };
     return this.#state.requests.once(request, () => applyCommand(this.#state, index, command, rules));
   }
 

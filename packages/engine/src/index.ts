@@ -11,16 +11,28 @@ export {
   isPlain,
   markPathsNest,
   plainInsertBytes,
+  withVisibleRows,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";
-export { beginRange, decodeItems, encodeItems, itemBytes } from "./commands/import.ts";
+export {
+  beginRange,
+  decodeItems,
+  encodeItems,
+  guardedIfOpen,
+  guardedSeriesOf,
+  isChecked,
+  itemBytes,
+  MAX_GUARDED_SERIES,
+} from "./commands/import.ts";
+export { conflictsOf } from "./commands/merge-series.ts";
 export { asPlainRow, blockOfRow, hasSeriesOf } from "./commands/plain-inserts.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";
 export { bordersOf, knownBorder } from "./feeds/feed-table.ts";
 export { aheadNumber, PASSING_GROUPS, WHOLE_DEVICE } from "./feeds/origins.ts";
+export { VISIBLE_ROWS_BYTES, type VisibleRows } from "./feeds/visible-rows.ts";
 export { isDataFileName, positionOf, replacedBySpare, spareName } from "./files/directory.ts";
 export { IndexCache } from "./files/index-cache.ts";
 export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";

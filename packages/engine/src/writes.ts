@@ -2,6 +2,7 @@ import type { RequestId } from "@ringtide/common";
 import type { DataType, Meaning, PlainRow } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
+import type { VisibleRows } from "./feeds/visible-rows.ts";
 import type { Pairs, SeriesExtras, SeriesProperties } from "./series.ts";
 
 /** Rows of one device as one encoded block. `measurements[i]` names the block's column i. */
@@ -103,6 +104,21 @@ interface OfDevice {
   readonly measurements: readonly string[];
 }
 
+/** What a copy needs to merge the properties of a series with its own. */
+export interface PropertyChange {
+  /** The properties at the source when the range began. Undefined: unknown, because release 0.3.0 did not record them. */
+  readonly before: SeriesProperties | undefined;
+  /** True when another series of the source has given up, within the range, the alias that this one has now. */
+  readonly isAliasFreed?: boolean;
+  /** The same for the name of this series. */
+  readonly isNameFreed?: boolean;
+  /** True once the receiver knows of the conflicts. Until then the leader refuses the item with SOURCE_CONFLICT. */
+  readonly isReported?: boolean;
+}
+
+export type DeletionItem = Extract<ImportItem, { readonly kind: "deletion" }>;
+export type SeriesItem = Extract<ImportItem, { readonly kind: "series" }>;
+
 /** A part of the range of a feed, as a copy takes it. */
 export type ImportItem = { readonly place: RangePlace } & (
   | (OfDevice & {
@@ -117,11 +133,24 @@ export type ImportItem = { readonly place: RangePlace } & (
       readonly dropsSeries: boolean;
       readonly from: bigint;
       readonly to: bigint;
+      /**
+       * True when it may only take effect on series that have no rows in its time range. The rows that the source had were
+       * deleted by earlier items, so any others are not the source's to delete. The leader checks this.
+       */
+      readonly isGuarded?: boolean;
     })
-  /** `measurements` has one name. */
-  | (OfDevice & SeriesDefinition & { readonly kind: "series" })
+  /** `measurements` has one name. Without `change`, the properties replace all that the series has, as in release 0.3.0. */
+  | (OfDevice & SeriesDefinition & { readonly kind: "series"; readonly change?: PropertyChange | undefined })
   | (DeviceBlock & { readonly kind: "rows" })
 );
+
+/** A series of an import that the group cannot take as it is. SOURCE_CONFLICT lists them as `details.conflicts`. */
+export interface ImportConflict {
+  readonly place: RangePlace;
+  readonly measurement: string;
+  /** For the operator of the source. */
+  readonly reason: string;
+}
 
 /** Takes over what another cluster has, from the range of a feed. What the group has of it already has no effect. */
 export interface ImportCommand {
@@ -202,6 +231,8 @@ export interface DecodedCommand {
   /** The epoch of the group for which the command was made; see ReplicaStorage. */
   readonly epoch: number;
   readonly command: Command;
+  /** Present when the group has to record for sync what the command changes. Empty unless the command deletes. */
+  readonly visible?: VisibleRows;
 }
 
 /**

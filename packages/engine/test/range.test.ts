@@ -73,6 +73,32 @@ function noise(from: number, count: number, device: string) {
   return rowsFrom(from, count, device, (time) => Math.sin(time) * time);
 }
 
+it("reports the same progress after a restart as without one", async () => {
+  const host = await start({ blockRows: 512 });
+  // Each file has other devices, and one device takes most of the last file.
+  for (const device of ["root.a", "root.b", "root.c"]) {
+    insert(host, noise(0, 512, device), noise(0, 512, `${device}2`));
+    await host.closeFile();
+  }
+  for (let at = 0; at < 8; at++) insert(host, noise(at * 512, 512, "root.d"));
+  const end = await close(host, 1);
+  const directory = join(directories(), "range");
+  await host.engine.exportRange(FEED, end, directory);
+  const options = { disk: createDisk(), clock: systemClock, group: GROUP, directory, slotStrategy: SLOT_STRATEGY };
+  const progressAfter = async (after?: ImportItem["place"]) => {
+    const reader = await RangeReader.open({ ...options, blockRows: 512, encoderVersion: NEWEST_ENCODER_VERSION });
+    const steps = [];
+    for await (const { kind, place } of reader.items({ after }))
+      if (kind === "rows") steps.push({ place, percent: Math.round((100 * reader.doneBytes) / reader.totalBytes) });
+    return steps;
+  };
+  const whole = await progressAfter();
+  for (const [i, { place }] of whole.entries()) expect(await progressAfter(place)).toEqual(whole.slice(i + 1));
+  const percents = whole.map(({ percent }) => percent);
+  expect(percents).toEqual(percents.toSorted((a, b) => a - b));
+  expect(percents.at(-1)).toBeGreaterThan(90);
+});
+
 it("goes on behind any place, and reads little of what lies before", async () => {
   const host = await start({ blockRows: 64 });
   // Blocks that overlap nothing are copied, the others are merged.

@@ -118,7 +118,8 @@ function contactText(secondsSilent: number | undefined): string {
 }
 
 /** What a person has to know of a copy that is not whole. */
-function remarks({ name, lost, missesDeletions, refused, silentGroups }: CopyReport): readonly string[] {
+function remarks(copy: CopyReport): readonly string[] {
+  const { name, lost, missesDeletions, refused, conflicts, heldBack, silentGroups } = copy;
   const lines: string[] = [];
   if (silentGroups.length > 0) lines.push(`${name}: no leader answers for ${silentGroups.join(", ")}`);
   if (lost !== undefined) lines.push(`${name}: points expired before they were sent:`, `  ${lost.from} to ${lost.to}`);
@@ -126,5 +127,14 @@ function remarks({ name, lost, missesDeletions, refused, silentGroups }: CopyRep
   if (lost !== undefined || missesDeletions) lines.push(`  read? nodetool sync --acknowledge ${name}`);
   if (refused.count > 0) lines.push(`${name}: ${refused.count} series were refused`);
   for (const { path, reason } of refused.newest.slice(0, SHOWN_REFUSALS)) lines.push(`  ${path}: ${reason}`);
+  for (const [notices, what] of [
+    [conflicts, "series with conflicting properties"],
+    [heldBack, "series in which a deletion was held back"],
+  ] as const)
+    if (notices !== undefined)
+      lines.push(
+        `${name}: ${what}: ${notices.count} so far, such as`,
+        `  ${notices.latest.path}: ${notices.latest.reason}`,
+      );
   return lines;
 }

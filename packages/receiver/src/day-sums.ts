@@ -16,6 +16,8 @@ export interface DaySum {
   readonly sum: string;
   /** Size of the number that is farthest from 0. */
   readonly largest: string;
+  /** In ticks. */
+  readonly firstTime: string;
 }
 
 export interface SumsOptions {
@@ -36,7 +38,7 @@ const TICKS_PER_DAY: Readonly<Record<Precision, bigint>> = {
   ns: 86_400_000_000_000n,
 };
 /** Series of one device that one query reads. */
-const MAX_SERIES = 150;
+const MAX_SERIES = 128;
 /** Days that one query reads. */
 const MAX_DAYS = 1000n;
 /** Longer texts are told by size and checksum. */
@@ -116,7 +118,7 @@ async function* sumsBetween(
   const day = { months: 0, ticks: TICKS_PER_DAY[precision] };
   const groupBy = { start: ticks(start), end: ticks(end), bounds: "[)", interval: day, step: day } as const;
   const items = series.flatMap(({ measurement, isNumber }) =>
-    (["count", "first_value", "last_value", ...(isNumber ? OF_NUMBERS : [])] as const).map((name) =>
+    (["count", "min_time", "first_value", "last_value", ...(isNumber ? OF_NUMBERS : [])] as const).map((name) =>
       call(name, measurement),
     ),
   );
@@ -135,6 +137,7 @@ async function* sumsBetween(
           end === null ? [] : Math.abs(Number(end)),
         );
         yield {
+          firstTime: textOf(value("min_time")),
           largest: ends.length === 0 ? "" : String(Math.max(...ends)),
           ...{ series: path, count, day: dayOf(timeAt(batch.times, row), TICKS_PER_DAY[precision]) },
           ...{ first: textOf(value("first_value")), last: textOf(value("last_value")), sum: textOf(value("sum")) },

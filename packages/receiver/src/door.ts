@@ -60,10 +60,10 @@ function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
     },
     duplex: {
       Send: (stream, caller) => {
-        const { clock, calls, serving } = host;
+        const { clock, calls, serving, logger } = host;
         const options = { clock, calls, serving, compression, memory, windows, chunkBytes, joinedBytes, patienceMs };
         logIn(host, caller).then(
-          (principal) => new SendStream(stream, { ...options, principal }),
+          (principal) => new SendStream(stream, { ...options, logger, principal }),
           (error: unknown) => stream.close(asRingtideError(error)),
         );
       },

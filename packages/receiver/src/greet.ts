@@ -1,5 +1,5 @@
 import type { ClusterFront, SourcePlan } from "@ringtide/cluster";
-import { addressText, hasCode, isPrefixPath, RingtideError, splitPath, VERSION } from "@ringtide/common";
+import { addressText, hasCode, isPrefixPath, knows, RingtideError, splitPath, VERSION } from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
 import { type DoorHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
 import { limitsOf } from "./limits.ts";
@@ -28,7 +28,8 @@ export async function greet(
   }
   const others = await node.otherAddresses();
   return {
-    protocol,
+    // Protocol 2 needs log entries that members of release 0.3.0 cannot apply.
+    protocol: knows(cluster.metaState, "syncedChanges") ? protocol : 1,
     clusterUuid: record.clusterUuid,
     clusterName: record.clusterName,
     serverVersion: VERSION,

@@ -2,9 +2,11 @@ import { isPrefixPath, RingtideError, splitPath } from "@ringtide/common";
 import {
   type Border,
   beginRange,
+  guardedSeriesOf,
   type ImportItem,
   itemBytes,
   type KnownSplit,
+  MAX_GUARDED_SERIES,
   type Origin,
   type RangePlace,
 } from "@ringtide/engine";
@@ -33,13 +35,15 @@ export class IncomingRange {
   readonly splits: readonly KnownSplit[];
   /** Below this path all of it lies. */
   readonly targetPath: string;
+  /** False for a sender of release 0.3.0. */
+  readonly limitsDeletions: boolean;
   readonly misfits = new Misfits();
   /** Why a part could not be taken. Nothing that follows it is taken then: it would pass for what the cluster has. */
   failure: RingtideError | undefined;
   readonly #done: Border | undefined;
   #last: RangePlace = { major: -1, minor: 0 };
 
-  constructor({ feed, group, done, end, cut, targetPath, splits }: SyncRange) {
+  constructor({ feed, group, done, end, cut, targetPath, splits, protocol }: SyncRange) {
     const border = borderOf(end);
     this.#done = borderOf(done);
     if (feed === 0 || border === undefined || border.index <= (this.#done?.index ?? 0))
@@ -52,6 +56,7 @@ export class IncomingRange {
     this.cut = cut;
     this.splits = splits.map(({ group: of, epoch, parts }) => ({ group: of, epoch, parts }));
     this.targetPath = targetPath;
+    this.limitsDeletions = protocol >= 2;
   }
 
   /** What the cluster has to know before anything else of the range. */
@@ -75,17 +80,22 @@ export class IncomingRange {
     let from = 0;
     let sizeBytes = 0;
     let decodedBytes = 0;
+    let guarded = 0;
     items.forEach((item, i) => {
       if (item.kind !== kind) throw malformed(`a chunk with items of the kinds ${kind} and ${item.kind}`);
       this.#checkPlace(item);
       const newBytes = itemBytes(item);
       const itemDecodedBytes = item.kind === "rows" ? decodedBytesOf(item) : 0;
       const isFull = sizeBytes + newBytes > maxBytes || decodedBytes + itemDecodedBytes > MAX_DECODED_BYTES;
-      if (i > from && isFull) {
+      const newGuarded = guardedSeriesOf(item);
+      // A guarded deletion is checked after the deletions before it were applied, so they do not share an entry.
+      const isApart = guarded > 0 !== newGuarded > 0 || guarded + newGuarded > MAX_GUARDED_SERIES;
+      if (i > from && (isFull || isApart)) {
         pieces.push({ range: this, items: items.slice(from, i), sizeBytes, decodedBytes });
         from = i;
-        sizeBytes = decodedBytes = 0;
+        sizeBytes = decodedBytes = guarded = 0;
       }
+      guarded += newGuarded;
       decodedBytes += itemDecodedBytes;
       sizeBytes += newBytes;
     });

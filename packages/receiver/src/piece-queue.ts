@@ -1,10 +1,12 @@
 import { asRingtideError, type Deferred, deferred, type RingtideError } from "@ringtide/common";
+import { guardedSeriesOf } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
+import type { Notices } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
 import { MAX_DECODED_BYTES } from "./limits.ts";
 
 /** What became of a part that was sent. */
-export interface Outcome {
+export interface Outcome extends Partial<Notices> {
   readonly error?: RingtideError;
   /** Rows, series and deleted points that were new. */
   readonly affected: number;
@@ -23,6 +25,11 @@ export interface WaitingPiece extends Piece {
 const MAX_WAITING_PIECES = 256;
 
 type Take = (range: IncomingRange, pieces: readonly Piece[]) => Promise<Outcome>;
+
+/** Such a piece is an entry of its own; see `IncomingRange.piecesOf`. */
+function isGuarded({ items: [first] }: Piece): boolean {
+  return first !== undefined && guardedSeriesOf(first) > 0;
+}
 
 /**
  * The pieces of one sender, in order. One entry is under way at a time: a later one could otherwise be noted while an earlier
@@ -88,7 +95,8 @@ export class PieceQueue {
     for (const piece of this.#pieces) {
       sizeBytes += piece.sizeBytes;
       decodedBytes += piece.decodedBytes;
-      const isJoined = piece.range === first?.range && piece.items[0]?.kind === first.items[0]?.kind;
+      const isAlike = piece.range === first?.range && piece.items[0]?.kind === first.items[0]?.kind;
+      const isJoined = isAlike && !isGuarded(piece) && !isGuarded(first);
       if (count > 0 && (!isJoined || sizeBytes > this.#maxBytes || decodedBytes > MAX_DECODED_BYTES)) break;
       count++;
     }

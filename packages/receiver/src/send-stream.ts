@@ -3,11 +3,15 @@ import {
   type Clock,
   type Compression,
   detailsJson,
+  knows,
+  type Logger,
   RingtideError,
   type ServedStream,
 } from "@ringtide/common";
+import type { ImportItem } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, SyncAnswer, type SyncChunk, SyncPart } from "@ringtide/proto";
 import type { CallCounts, Principal, ServingNode } from "@ringtide/session";
+import { asRefusals, noticesOf, withChecks } from "./conflicts.ts";
 import { IncomingRange } from "./incoming-range.ts";
 import { type Outcome, PieceQueue } from "./piece-queue.ts";
 import { memoryOf, readChunk } from "./read-chunk.ts";
@@ -18,6 +22,7 @@ import type { Windows } from "./windows.ts";
 export interface SendStreamOptions {
   readonly principal: Principal;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly compression: Compression;
   readonly calls: CallCounts;
   readonly serving: () => ServingNode;
@@ -102,13 +107,14 @@ export class SendStream {
       memory.give(heldBytes);
       const outcome = joined(outcomes);
       if (outcome.error === undefined) calls.inserted(sinceMs, outcome.affected);
-      this.#answer(sequence, outcome);
+      const refused = range.limitsDeletions ? outcome.refused : [...outcome.refused, ...asRefusals(outcome.heldBack)];
+      this.#answer(sequence, { ...outcome, refused });
     };
     try {
       // After a failure, chunks are answered and not looked at.
       const pieces =
         range.failure === undefined
-          ? range.piecesOf(await readChunk(chunk, compression, chunkBytes), joinedBytes)
+          ? range.piecesOf(this.#checked(await readChunk(chunk, compression, chunkBytes), range), joinedBytes)
           : [range.nothing];
       for (const piece of pieces)
         this.#queue.add({
@@ -126,14 +132,22 @@ export class SendStream {
     }
   }
 
+  /** While a member runs release 0.3.0, the cluster takes items as that release does. */
+  #checked(items: readonly ImportItem[], { limitsDeletions }: IncomingRange): readonly ImportItem[] {
+    const isKnown = knows(this.#options.serving().cluster.metaState, "syncedChanges");
+    return isKnown && items[0]?.kind !== "rows" ? withChecks(items, limitsDeletions) : items;
+  }
+
   #heard({ origin }: IncomingRange, bytes: number): void {
     this.#options.serving().cluster.sourceContacts.heard(origin.feed, bytes);
   }
 
-  #answer(sequence: number, { error, affected, expired, refused }: Outcome): void {
+  #answer(sequence: number, outcome: Outcome): void {
+    const { error, affected, expired, refused } = outcome;
     if (error !== undefined) this.#options.calls.failed(error);
     const failure = error && { code: error.code, message: error.message, detailsJson: detailsJson(error) };
-    const answer = { sequence, affected, expired, refused, windowBytes: this.#options.windows.bytes };
+    const notices = { conflicts: noticesOf(outcome.conflicts), heldBack: noticesOf(outcome.heldBack) };
+    const answer = { sequence, affected, expired, refused, ...notices, windowBytes: this.#options.windows.bytes };
     this.#stream.write(encodeMessage(SyncAnswer, { ...answer, ...(failure && { error: failure }) }));
   }
 }
@@ -145,5 +159,7 @@ function joined(outcomes: readonly Outcome[]): Outcome {
     affected: outcomes.reduce((sum, { affected }) => sum + affected, 0),
     expired: outcomes.reduce((sum, { expired = 0 }) => sum + expired, 0),
     refused: outcomes.flatMap(({ refused }) => refused),
+    conflicts: outcomes.flatMap(({ conflicts = [] }) => conflicts),
+    heldBack: outcomes.flatMap(({ heldBack = [] }) => heldBack),
   };
 }

@@ -1,7 +1,8 @@
-import { asRingtideError, type Clock, type RingtideError, sleep } from "@ringtide/common";
-import { divideItem, type ImportItem } from "@ringtide/engine";
+import { allEnded, asRingtideError, type Clock, knows, type Logger, RingtideError, sleep } from "@ringtide/common";
+import { divideItem, type ImportItem, isChecked } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import type { Principal, ServingNode } from "@ringtide/session";
+import { type Notices, resolved } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
 
 const FIRST_PAUSE_MS = 50;
@@ -9,7 +10,7 @@ const LONGEST_PAUSE_MS = 2000;
 /** Somebody else may create series while the entry is on its way. Its refusal does not name them: the next one does. */
 const MAX_UNNAMED_REFUSALS = 5;
 
-interface Taken {
+interface Taken extends Notices {
   /** Rows, series and deleted points that were new. */
   affected: number;
   /** The new rows that were already older than their TTL here. */
@@ -20,6 +21,7 @@ interface Taken {
 interface TakeOptions {
   readonly principal: Principal;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly serving: () => ServingNode;
   /** How long a write is tried again where there is no leader, no memory or no room. The sender tries again after that. */
   readonly patienceMs: number;
@@ -33,19 +35,40 @@ interface TakeOptions {
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
   range.misfits.forgetIfMany();
-  const taken: Taken = { affected: 0, expired: 0, refused: [] };
+  const taken: Taken = { affected: 0, expired: 0, refused: [], conflicts: [], heldBack: [] };
   const all = pieces.flatMap(({ items }) => items);
-  await takeItems(range, all, taken, options);
+  if (all.some(isChecked)) await takeChecked(range, all, taken, options);
+  else await takeItems(range, all, taken, options);
   return taken;
 }
 
-/** Adds what becomes of the items to `taken`. */
-async function takeItems(
+/** A write reports the refusal of only one group. So each group is asked by itself, and none repeats its check for another. */
+async function takeChecked(
   range: IncomingRange,
   all: readonly ImportItem[],
   taken: Taken,
   options: TakeOptions,
 ): Promise<void> {
+  const { metaState, data } = options.serving().cluster;
+  if (!knows(metaState, "syncedChanges"))
+    throw new RingtideError("OVERLOADED", "this node does not know yet that all nodes can take sync protocol 2: retry");
+  const byGroup = Map.groupBy(all, ({ device }) => data.placeOf(device).group);
+  await allEnded(Array.from(byGroup.values(), (items) => takeItems(range, items, taken, options)));
+  for (const [series, message] of [
+    [taken.conflicts, "properties from another cluster conflict with those of this one"],
+    [taken.heldBack, "a deletion from another cluster is held back: that cluster may not have had these rows"],
+  ] as const)
+    if (series[0] !== undefined) options.logger.warn(message, { series: series.length, ...series[0] });
+}
+
+/** Adds what becomes of the items to `taken`. */
+async function takeItems(
+  range: IncomingRange,
+  given: readonly ImportItem[],
+  taken: Taken,
+  options: TakeOptions,
+): Promise<void> {
+  let all = given;
   const { principal, clock, serving, patienceMs, signal } = options;
   for (let unnamed = 0; ; ) {
     const { cluster, sessions } = serving();
@@ -62,6 +85,10 @@ async function takeItems(
     } catch (error) {
       const refusal = asRingtideError(error);
       if (refusal.code === "TABLET_TOO_LARGE") return takeHalves(range, all, refusal, taken, options);
+      if (refusal.code === "SOURCE_CONFLICT") {
+        all = resolved(all, refusal, taken);
+        continue;
+      }
       if (range.misfits.learn(refusal, items, cluster.metaState)) continue;
       if (refusal.code !== "TYPE_MISMATCH" || ++unnamed > MAX_UNNAMED_REFUSALS) throw refusal;
     }

@@ -1,5 +1,13 @@
 import { type Compression, crc32c } from "@ringtide/common";
-import { divideItem, encodeItems, type ImportItem, itemBytes, type RangePlace } from "@ringtide/engine";
+import {
+  divideItem,
+  encodeItems,
+  guardedSeriesOf,
+  type ImportItem,
+  itemBytes,
+  MAX_GUARDED_SERIES,
+  type RangePlace,
+} from "@ringtide/engine";
 import { MAX_INSERT_DECODED_BYTES, openBlock } from "@ringtide/tsfile";
 
 /** Items of a range, as they travel. */
@@ -40,9 +48,10 @@ export async function* chunksOf(
   let joined: ImportItem[] = [];
   let bytes = 0;
   let decodedBytes = 0;
+  let guarded = 0;
   const take = () => {
     const taken = joined;
-    [joined, bytes, decodedBytes] = [[], 0, 0];
+    [joined, bytes, decodedBytes, guarded] = [[], 0, 0, 0];
     return pack(taken);
   };
   for await (const item of divided(items, options)) {
@@ -53,7 +62,8 @@ export async function* chunksOf(
     joined.push(item);
     bytes += newBytes;
     decodedBytes += itemDecodedBytes;
-    if (bytes >= wantedBytes()) yield await take();
+    guarded += guardedSeriesOf(item);
+    if (bytes >= wantedBytes() || guarded >= MAX_GUARDED_SERIES) yield await take();
   }
   if (joined.length > 0) yield await take();
 }

@@ -2,7 +2,8 @@ import { splitSeries } from "@ringtide/common";
 import type { SyncSums } from "@ringtide/proto";
 
 /** What one end has of a day. */
-export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest">;
+export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest"> &
+  Partial<Pick<SyncSums, "firstTime">>;
 
 /** All days of the series of one device. */
 export interface DeviceSums {
@@ -36,31 +37,49 @@ export async function* byDevice(sums: AsyncIterable<DaySum>): AsyncGenerator<Dev
 }
 
 /**
- * What differs in the series that this cluster has of a device. `expires`: older rows may be at the centre alone, because their
- * time to live is over here.
+ * What differs in the series that this cluster has of a device. `keepsOlder`: the centre may have rows from before the first one of
+ * a series here.
  */
 export function differences(
   here: readonly DaySum[],
   there: readonly DaySum[],
-  expires: boolean,
+  keepsOlder: boolean,
 ): readonly Difference[] {
   const others = new Map(there.map((sum) => [keyOf(sum), sum]));
-  const firstDays = new Map<string, number>();
+  const firstDays = firstDaysOf(here);
   const found: Difference[] = [];
-  for (const { series, day } of here) firstDays.set(series, Math.min(firstDays.get(series) ?? day, day));
   for (const own of here) {
     const other = others.get(keyOf(own));
     others.delete(keyOf(own));
-    const isExpiring = expires && firstDays.get(own.series) === own.day;
-    if (other === undefined || !(areEqual(own, other) || (isExpiring && lacksOldRows(own, other))))
+    const isFirst = keepsOlder && firstDays.get(own.series) === own.day;
+    if (other === undefined || !(areEqual(own, other) || (isFirst && lacksOldRows(own, other))))
       found.push({ series: own.series, day: own.day, here: own, there: other });
   }
   for (const other of others.values()) {
     const first = firstDays.get(other.series);
-    if (first !== undefined && (other.day > first || !expires))
+    if (first !== undefined && (other.day > first || !keepsOlder))
       found.push({ series: other.series, day: other.day, here: undefined, there: other });
   }
   return found;
+}
+
+/** The centre's rows from before the first row that each series has here. */
+export function olderRows(here: readonly DaySum[], there: readonly DaySum[]): number {
+  const firstDays = firstDaysOf(here);
+  const own = new Map(here.map((sum) => [keyOf(sum), sum]));
+  let rows = 0;
+  for (const other of there) {
+    const [first, same] = [firstDays.get(other.series), own.get(keyOf(other))];
+    if (first !== undefined && other.day < first) rows += other.count;
+    else if (other.day === first && same !== undefined && lacksOldRows(same, other)) rows += other.count - same.count;
+  }
+  return rows;
+}
+
+function firstDaysOf(sums: readonly DaySum[]): ReadonlyMap<string, number> {
+  const firstDays = new Map<string, number>();
+  for (const { series, day } of sums) firstDays.set(series, Math.min(firstDays.get(series) ?? day, day));
+  return firstDays;
 }
 
 /**
@@ -71,11 +90,11 @@ export function unexplained(
   before: readonly DaySum[],
   there: readonly DaySum[],
   after: readonly DaySum[],
-  expires: boolean,
+  keepsOlder: boolean,
 ): readonly Difference[] {
-  const differedBefore = new Set(differences(before, there, expires).map(keyOf));
+  const differedBefore = new Set(differences(before, there, keepsOlder).map(keyOf));
   const countsBefore = new Map(before.map((sum) => [keyOf(sum), sum.count]));
-  return differences(after, there, expires).filter((found) => {
+  return differences(after, there, keepsOlder).filter((found) => {
     if (!differedBefore.has(keyOf(found))) return false;
     const [first = 0, last = 0, count = 0] = [countsBefore.get(keyOf(found)), found.here?.count, found.there?.count];
     return first === last || count < first || count > last;
@@ -90,8 +109,10 @@ function areEqual(a: DaySum, b: DaySum): boolean {
   return a.count === b.count && isSameValue(a.first, b.first) && isSameValue(a.last, b.last) && isSameSum(a, b);
 }
 
+/** Release 0.3.0 does not say the first time. */
 function lacksOldRows(own: DaySum, other: DaySum): boolean {
-  return own.count < other.count && isSameValue(own.last, other.last);
+  const beginsEarlier = !own.firstTime || !other.firstTime || BigInt(other.firstTime) < BigInt(own.firstTime);
+  return own.count < other.count && beginsEarlier && isSameValue(own.last, other.last);
 }
 
 /** A FLOAT that has become a DOUBLE at the centre shows more digits there. */

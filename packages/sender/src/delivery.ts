@@ -36,6 +36,7 @@ export interface Connected {
   readonly stream: MessageStream;
   readonly maxChunkBytes: number;
   readonly maxWindowBytes: number;
+  readonly protocol: number;
 }
 
 export interface DeliveryOptions {
@@ -71,6 +72,8 @@ export class Delivery {
   #stream: MessageStream | undefined;
   /** Largest chunk that the centre takes. Known once there was a stream. */
   maxChunkBytes = 0;
+  /** The protocol that both ends speak. Known once there was a stream. */
+  protocol = 0;
   #sequence = 0;
   #underWay: readonly UnderWay[] = [];
   #underWayBytes = 0;
@@ -152,9 +155,10 @@ export class Delivery {
   }
 
   async #connect(): Promise<void> {
-    const { stream, maxChunkBytes, maxWindowBytes } = await this.#options.connect(this.isBroken);
+    const { stream, maxChunkBytes, maxWindowBytes, protocol } = await this.#options.connect(this.isBroken);
     this.#stream = stream;
     this.maxChunkBytes = maxChunkBytes;
+    this.protocol = protocol;
     this.#link.limitBytes = maxWindowBytes;
     this.#sequence = 0;
     stream.onMessage((message) => {

@@ -58,8 +58,8 @@ export class Meeting {
       this.#feed = NO_FEED;
       throw new RingtideError("NET_CLOSED", "another cluster answers at the centre's address now");
     }
-    const { maxChunkBytes, windowBytes: maxWindowBytes } = welcome;
-    return { stream: this.#centre.open(), maxChunkBytes, maxWindowBytes };
+    const { maxChunkBytes, windowBytes: maxWindowBytes, protocol } = welcome;
+    return { stream: this.#centre.open(), maxChunkBytes, maxWindowBytes, protocol };
   }
 
   /** Sums of what the centre has of a path of this cluster, with the paths of this cluster. */
@@ -67,8 +67,13 @@ export class Meeting {
     const { targetPath } = this.#settings;
     await this.#greet(await this.#node.greet(), NO_FEED, signal);
     const request = { targetPath, path: pathThere(path, targetPath) };
-    for await (const { series, day, count, first, last, sum, largest } of this.#centre.sums(request, signal))
-      yield { ...{ day, count, first, last, sum, largest }, series: pathHere(series, targetPath) };
+    for await (const { series, day, count, first, last, sum, largest, firstTime } of this.#centre.sums(request, signal))
+      yield { ...{ day, count, first, last, sum, largest, firstTime }, series: pathHere(series, targetPath) };
+  }
+
+  /** The UUID of the cluster that answers. It notes and creates nothing. */
+  async centreUuid(source: CopySource, signal: AbortSignal): Promise<string> {
+    return (await this.#greet(source, NO_FEED, signal)).clusterUuid;
   }
 
   /** `centreUuid`: the cluster that the feed is for. Another one notes and creates nothing. */

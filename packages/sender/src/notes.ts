@@ -1,4 +1,5 @@
-import type { AheadNote, CopyBorder, CopyNote, CopyRefusal } from "@ringtide/proto";
+import type { AheadNote, CopyBorder, CopyNote, CopyNotices, CopyRefusal } from "@ringtide/proto";
+import type { NoticeKind } from "./report.ts";
 import type { Place } from "./sync-log.ts";
 
 /** A note may have 64 KiB, and a unit of text takes up to three bytes. */
@@ -18,6 +19,7 @@ export class GroupNote {
   readonly #earlier: Set<string>;
   #moreRefused: number;
   readonly #ahead: AheadNote | undefined;
+  readonly #notices: Partial<Record<NoticeKind, CopyNotices>>;
 
   /**
    * `text`: what was noted last. What cannot be read counts as nothing: then more is sent again. `ahead` takes the place of
@@ -29,6 +31,8 @@ export class GroupNote {
     this.#refused = new Map(this.#before.refused?.map((refusal) => [refusal.path, refusal]));
     this.#earlier = new Set(this.#refused.keys());
     this.#moreRefused = this.#before.moreRefused ?? 0;
+    const { conflicts, heldBack } = this.#before;
+    this.#notices = { ...(conflicts && { conflicts }), ...(heldBack && { heldBack }) };
   }
 
   /** How far the range has come that ends at `end`. */
@@ -72,6 +76,11 @@ export class GroupNote {
     }
   }
 
+  notice(kind: NoticeKind, count: number, { path, reason }: CopyRefusal): void {
+    const latest = { path: path.slice(0, MAX_REASON_UNITS), reason: reason.slice(0, MAX_REASON_UNITS) };
+    this.#notices[kind] = { count: (this.#notices[kind]?.count ?? 0) + count, latest };
+  }
+
   /** Adds what another note has. Returns false when that changes nothing. */
   refuseAllOf(text: string): boolean {
     const news = (read(text).refused ?? []).filter(({ path }) => !this.#refused.has(path));
@@ -86,6 +95,7 @@ export class GroupNote {
       ...(at?.place !== undefined && { end: at.end, cut: at.cut, place: at.place }),
       ...(refused.length > 0 && { refused, moreRefused: this.#moreRefused }),
       ...(this.#ahead !== undefined && { ahead: this.#ahead }),
+      ...this.#notices,
     };
     return JSON.stringify(note);
   }

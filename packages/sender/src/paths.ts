@@ -9,11 +9,11 @@ const ROOT = "root";
 
 /** Gives what is sent the paths that it has at the centre, and leaves out what is not to be sent. */
 export class Paths {
-  readonly #settings: PathSettings & Pick<SenderSettings, "sendsDeletions">;
+  readonly #settings: PathSettings;
   readonly #refuse: (refusal: CopyRefusal) => void;
 
   /** `refuse` is told of series whose paths are too long at the centre. */
-  constructor(settings: PathSettings & Pick<SenderSettings, "sendsDeletions">, refuse: (refusal: CopyRefusal) => void) {
+  constructor(settings: PathSettings, refuse: (refusal: CopyRefusal) => void) {
     this.#settings = settings;
     this.#refuse = refuse;
   }
@@ -24,7 +24,6 @@ export class Paths {
 
   /** The item as the centre gets it. Undefined: it does not travel. */
   there(item: ImportItem): ImportItem | undefined {
-    if (item.kind === "deletion" && !this.#settings.sendsDeletions) return undefined;
     const device = pathThere(item.device, this.#settings.targetPath);
     const room = MAX_PATH_LENGTH - device.length - 1;
     if (item.kind === "series" && item.alias !== undefined && item.alias.length > room) {

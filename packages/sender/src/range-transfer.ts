@@ -10,14 +10,16 @@ import type {
   SyncRange,
   SyncSplit,
 } from "@ringtide/proto";
+import { SYNC_PROTOCOL } from "@ringtide/proto";
 import type { Attempts } from "./attempts.ts";
+import { ChangeRules } from "./change-rules.ts";
 import { type Chunk, chunksOf } from "./chunks.ts";
 import type { Delivery } from "./delivery.ts";
 import { GroupNote } from "./notes.ts";
 import type { OwnNode } from "./own-node.ts";
 import { Paths, pathHere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
-import type { Tally } from "./report.ts";
+import type { NoticeKind, Tally } from "./report.ts";
 import type { SenderSettings } from "./settings.ts";
 import type { Place, SyncLog } from "./sync-log.ts";
 
@@ -60,6 +62,13 @@ export interface TransferParts {
 const TELL_EVERY_MS = 10_000;
 /** Each time, it is also told how far that has come. To note this, the group closes a file. */
 const TELLS_A_NOTE = 6;
+
+const NOTICE_TEXTS: Readonly<Record<NoticeKind, string>> = {
+  conflicts: "edge and centre have set a property differently",
+  heldBack: "a deletion is limited to the rows that were visible at this edge",
+};
+/** A round logs this many series of each kind, and counts the others. */
+const MAX_LOGGED = 100;
 
 /** Sends one range of a group, from where it has come. */
 export class RangeTransfer {
@@ -165,7 +174,7 @@ export class RangeTransfer {
       this.#hasSplit = this.#epoch !== reader.epoch;
     }
     const splits = this.#splitsAs(sentAs.group, reader.epoch);
-    const range = { ...sentAs, done: this.#done, end: this.#end, cut, targetPath, splits };
+    const range = { ...sentAs, done: this.#done, end: this.#end, cut, targetPath, splits, protocol: SYNC_PROTOCOL.max };
     const begin = () => delivery.begin(range, (chunk, answer) => this.#delivered(chunk, cut, answer));
     await begin();
     const takes = (device: string) => this.#paths.takes(device) && (selection?.takes(device) ?? true);
@@ -174,7 +183,7 @@ export class RangeTransfer {
     const wantedBytes = () => Math.min(delivery.chunkBytes, chunkBytes);
     const leaveOut = (item: ImportItem) => this.#leaveOut(item);
     const chunkOptions = { compression, wantedBytes, maxBytes: delivery.maxChunkBytes, leaveOut };
-    for await (const chunk of chunksOf(this.#withPathsThere(items), chunkOptions)) {
+    for await (const chunk of chunksOf(this.#toSend(items, reader), chunkOptions)) {
       await delivery.send(chunk);
       onProgress(reader.doneBytes, reader.totalBytes);
       await log.save();
@@ -211,11 +220,17 @@ export class RangeTransfer {
     if (!this.#hasMovedOn && !this.#hasSplit && !this.#isCutShort) await begin();
   }
 
-  async *#withPathsThere(items: AsyncIterable<ImportItem>): AsyncGenerator<ImportItem> {
-    const { selection } = this.#parts;
+  async *#toSend(items: AsyncIterable<ImportItem>, reader: RangeReader): AsyncGenerator<ImportItem> {
+    const { selection, settings, delivery, feed } = this.#parts;
+    const rules = new ChangeRules({
+      ...{ sendsDeletions: settings.sendsDeletions, protocol: delivery.protocol, reader },
+      isAhead: feed.settings.kind === "ahead",
+      holdBack: (series) => this.#notice("heldBack", series.length, series),
+    });
     for await (const item of items) {
       const part = selection === undefined ? item : selection.partOf(item);
-      const there = part && this.#paths.there(part);
+      const ruled = part === undefined || part.kind === "rows" ? part : await rules.apply(part);
+      const there = ruled && this.#paths.there(ruled);
       if (there !== undefined) yield there;
     }
   }
@@ -234,13 +249,27 @@ export class RangeTransfer {
     return { major: place.major, minor: 0 };
   }
 
-  #delivered({ place, hasRows }: Chunk, cut: number, { affected, expired, refused }: SyncAnswer): void {
+  #delivered({ place, hasRows }: Chunk, cut: number, answer: SyncAnswer): void {
+    const { affected, expired, refused } = answer;
     const { log, tally, settings } = this.#parts;
     tally.chunks++;
     if (hasRows) tally.rows += affected;
     tally.expired += expired;
     log.note(this.#group, { end: this.#end, cut, place });
-    for (const { path, reason } of refused) this.#refuse({ path: pathHere(path, settings.targetPath), reason });
+    const here = ({ path, reason }: CopyRefusal) => ({ path: pathHere(path, settings.targetPath), reason });
+    for (const refusal of refused) this.#refuse(here(refusal));
+    for (const kind of ["conflicts", "heldBack"] as const)
+      if (answer[kind] !== null) this.#notice(kind, answer[kind].count, answer[kind].series.map(here));
+  }
+
+  /** `named`: some or all of the `count` series. */
+  #notice(kind: NoticeKind, count: number, named: readonly CopyRefusal[]): void {
+    const { tally, ports } = this.#parts;
+    for (const series of named.slice(0, Math.max(0, MAX_LOGGED - tally[kind])))
+      ports.logger.warn(NOTICE_TEXTS[kind], { ...series });
+    tally[kind] += count;
+    if (named[0] !== undefined) this.#note.notice(kind, count, named[0]);
+    this.#hasNewRefusals = true;
   }
 
   #leaveOut({ device, measurements }: ImportItem): void {

@@ -41,10 +41,16 @@ export interface RoundReport {
   readonly elsewhere: number;
   /** Series of which something was left out. */
   readonly refused: number;
+  /** Series with a property that both clusters have set differently. Absent when there was none. */
+  readonly conflicts?: number;
+  /** Series in which a deletion has left rows at the centre. Absent when there was none. */
+  readonly heldBack?: number;
   /** Nothing was sent, because somebody has paused the copy. */
   readonly isPaused: boolean;
   readonly tookMs: number;
 }
+
+export type NoticeKind = "conflicts" | "heldBack";
 
 /** Collects what a round does. */
 export class Tally {
@@ -57,6 +63,8 @@ export class Tally {
   rangesAhead = 0;
   chunks = 0;
   elsewhere = 0;
+  conflicts = 0;
+  heldBack = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -81,6 +89,8 @@ export class Tally {
     return {
       rows,
       ...expired,
+      ...(this.conflicts > 0 && { conflicts: this.conflicts }),
+      ...(this.heldBack > 0 && { heldBack: this.heldBack }),
       ranges,
       rangesAhead,
       elsewhere,

@@ -24,6 +24,14 @@ export interface SenderEvents {
   readonly onRound?: (report: RoundReport) => void;
 }
 
+interface VerifyOptions {
+  readonly sends: boolean;
+  readonly waits?: number;
+  /** True where rows have a TTL here. */
+  readonly expires: (device: string) => boolean;
+  readonly signal: AbortSignal;
+}
+
 /** Sends the rows of one node's groups to another cluster, in rounds. */
 export class Sender {
   readonly #ports: SenderPorts;
@@ -145,7 +153,7 @@ export class Sender {
     let delivery: Delivery | undefined;
     const attempt = async () => {
       const { source, feed } = await attempts.run(() => meeting.begin(signal));
-      log.use(feed.id);
+      log.use(feed.id, settings);
       if (feed.isPaused) {
         this.#condition.isPaused(() => logger.info("nothing is sent while the copy is paused", { name: feed.name }));
         return tally.report(0, true);
@@ -167,15 +175,13 @@ export class Sender {
 
   /**
    * Compares what both clusters have of a path. `sends`: this sender may send what is missing, because no other one runs here.
-   * Else it waits for two periods.
+   * Else it waits for `waits` periods.
    */
-  async verify(
-    path: string,
-    { sends, expires, signal }: { sends: boolean; expires: (device: string) => boolean; signal: AbortSignal },
-  ): Promise<Verdict> {
-    const { periodMs, storageGroups } = this.#settings;
-    let waits = 2;
+  async verify(path: string, { sends, waits: periods = 2, expires, signal }: VerifyOptions): Promise<Verdict> {
+    const { periodMs, storageGroups, sendsDeletions } = this.#settings;
+    let waits = periods;
     const advance = async () => {
+      if (waits === 0) return false;
       if (sends && (await this.round(signal)).elsewhere === 0) return false;
       await sleep(this.#ports.clock, periodMs, signal);
       return --waits > 0;
@@ -184,7 +190,9 @@ export class Sender {
       here: (of) => this.#node.sums(of, signal),
       there: (of) => this.#meeting.sums(of, signal),
       isSent: (device) => isSent(device, storageGroups),
-      ...{ advance, expires },
+      // Limited deletions leave the centre its older rows, also where no TTL explains them.
+      keepsOlder: (device) => sendsDeletions === true || expires(device),
+      advance,
     });
   }
 

@@ -10,6 +10,7 @@ import {
 } from "@ringtide/common";
 import type { RangePlace } from "@ringtide/engine";
 import type { CopyBorder } from "@ringtide/proto";
+import type { SenderSettings } from "./settings.ts";
 
 /** How far a range has come. */
 export interface Place {
@@ -23,10 +24,15 @@ export interface Place {
   readonly isWhole?: boolean;
 }
 
+/** The settings of a sender that `--verify` has to know. */
+export type NotedSettings = Pick<SenderSettings, "storageGroups" | "sendsDeletions" | "periodMs">;
+
 interface StoredLog {
   readonly format: 1;
   readonly feed: number;
   readonly groups: Readonly<Record<string, Place>>;
+  /** Release 0.3.0 did not note them. */
+  readonly settings?: NotedSettings | undefined;
 }
 
 /** What arrives between two writes is sent again if the sender dies. */
@@ -44,6 +50,8 @@ export class SyncLog {
   #groups: ReadonlyMap<number, Place> = new Map();
   #writtenMs = Number.NEGATIVE_INFINITY;
   #isChanged = false;
+  /** Those of the last round. */
+  settings: NotedSettings | undefined;
 
   private constructor(disk: Disk, clock: Clock, path: string) {
     this.#disk = disk;
@@ -58,6 +66,7 @@ export class SyncLog {
       const stored = (await readSealedJson(ports.disk, log.#path)) as StoredLog | undefined;
       if (stored?.format === 1) {
         log.#feed = stored.feed;
+        log.settings = stored.settings;
         log.#groups = new Map(Object.entries(stored.groups).map(([group, place]) => [Number(group), place]));
       }
     } catch (error) {
@@ -70,7 +79,16 @@ export class SyncLog {
   }
 
   /** What is noted belongs to one feed. */
-  use(feed: number): void {
+  use(feed: number, given?: NotedSettings): void {
+    if (given !== undefined) {
+      const settings = {
+        storageGroups: given.storageGroups,
+        sendsDeletions: given.sendsDeletions,
+        periodMs: given.periodMs,
+      };
+      this.#isChanged ||= JSON.stringify(settings) !== JSON.stringify(this.settings);
+      this.settings = settings;
+    }
     if (feed === this.#feed) return;
     this.#feed = feed;
     this.#groups = new Map();
@@ -94,7 +112,8 @@ export class SyncLog {
     if (!isDue || !this.#isChanged) return;
     this.#isChanged = false;
     this.#writtenMs = this.#clock.monotonicMs();
-    const stored: StoredLog = { format: 1, feed: this.#feed, groups: Object.fromEntries(this.#groups) };
+    const groups = Object.fromEntries(this.#groups);
+    const stored: StoredLog = { format: 1, feed: this.#feed, groups, settings: this.settings };
     try {
       await this.#disk.replaceFile(this.#path, sealedJson(stored));
     } catch (error) {

@@ -1,5 +1,13 @@
 import { RingtideError } from "@ringtide/common";
-import { byDevice, type DaySum, type DeviceSums, type Difference, differences, unexplained } from "./comparison.ts";
+import {
+  byDevice,
+  type DaySum,
+  type DeviceSums,
+  type Difference,
+  differences,
+  olderRows,
+  unexplained,
+} from "./comparison.ts";
 
 type Sums = (path: string) => AsyncIterable<DaySum>;
 
@@ -9,8 +17,8 @@ export interface VerificationParts {
   readonly there: Sums;
   /** True for devices that are sent at all. */
   readonly isSent: (device: string) => boolean;
-  /** True where rows have a time to live here. */
-  readonly expires: (device: string) => boolean;
+  /** True where the centre may have older rows than this cluster. */
+  readonly keepsOlder: (device: string) => boolean;
   /** Sends what is new, or waits until others have. Returns false when there is no point in another look. */
   readonly advance: () => Promise<boolean>;
 }
@@ -18,6 +26,8 @@ export interface VerificationParts {
 export interface Verdict {
   readonly devices: number;
   readonly differences: readonly Difference[];
+  /** Rows that only the centre has, from before the first row of their series here. They are no difference. */
+  readonly olderRows: number;
   /** More devices differ than were looked at again. */
   readonly hasMore: boolean;
 }
@@ -28,6 +38,7 @@ const MAX_SUSPECTS = 1000;
 
 interface Suspects {
   readonly devices: number;
+  readonly olderRows: number;
   readonly byDevice: Map<string, readonly Difference[]>;
   readonly hasMore: boolean;
 }
@@ -47,25 +58,27 @@ export async function verify(path: string, parts: VerificationParts): Promise<Ve
     goesOn = await parts.advance();
     for (const [device, days] of before) {
       const there = await daysOf(device, parts.there);
-      const left = unexplained(days, there, await daysOf(device, parts.here), parts.expires(device));
+      const left = unexplained(days, there, await daysOf(device, parts.here), parts.keepsOlder(device));
       if (left.length === 0) suspects.delete(device);
       else suspects.set(device, left);
     }
   }
-  return { devices, differences: Array.from(suspects.values()).flat(), hasMore };
+  return { devices, olderRows: found.olderRows, differences: Array.from(suspects.values()).flat(), hasMore };
 }
 
 async function compare(path: string, parts: VerificationParts): Promise<Suspects> {
   let devices = 0;
+  let older = 0;
   const suspects = new Map<string, readonly Difference[]>();
   for await (const { device, here, there } of pairsOf(path, parts)) {
     devices++;
-    const found = differences(here, there, parts.expires(device));
+    if (parts.keepsOlder(device)) older += olderRows(here, there);
+    const found = differences(here, there, parts.keepsOlder(device));
     if (found.length === 0) continue;
-    if (suspects.size === MAX_SUSPECTS) return { devices, byDevice: suspects, hasMore: true };
+    if (suspects.size === MAX_SUSPECTS) return { devices, olderRows: older, byDevice: suspects, hasMore: true };
     suspects.set(device, found);
   }
-  return { devices, byDevice: suspects, hasMore: false };
+  return { devices, olderRows: older, byDevice: suspects, hasMore: false };
 }
 
 async function daysOf(device: string, sums: Sums): Promise<readonly DaySum[]> {

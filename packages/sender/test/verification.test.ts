@@ -17,7 +17,7 @@ it("compares all series of a device, also when another device stands between the
   const differing = async (there: readonly string[]) => {
     const { differences } = await verify("root", {
       ...{ here: endWith(...series), there: endWith(...own, ...there) },
-      ...{ isSent: () => true, expires: () => false, advance: async () => false },
+      ...{ isSent: () => true, keepsOlder: () => false, advance: async () => false },
     });
     return differences.map((one) => one.series);
   };

@@ -13,12 +13,18 @@ export function progressText(progress: Progress): string {
   return `${group}: ${bytesText(doneBytes)}/${bytesText(totalBytes)}, ${bytesText(bytesPerSecond)}/s sent${left}`;
 }
 
-export function reportText({ rows, expired, sentBytes, refused, elsewhere, tookMs }: RoundReport): string {
+export function reportText(report: RoundReport): string {
+  const { rows, expired, sentBytes, refused, elsewhere, tookMs, conflicts, heldBack } = report;
   const taken = `${rows.toLocaleString("en")} rows have arrived, ${bytesText(sentBytes)} in ${durationText(tookMs)}`;
   const others = elsewhere > 0 ? `; ${elsewhere} groups are sent beside other nodes` : "";
   const left = refused > 0 ? `; ${refused} series were not taken as a whole (see above)` : "";
   const hidden = expired === undefined ? "" : `; at the centre, ${expiredRowsText(expired)}`;
-  return `${taken}${others}${left}${hidden}`;
+  const differing = conflicts === undefined ? "" : `; conflicting properties in ${conflicts} series (see above)`;
+  const kept =
+    heldBack === undefined
+      ? ""
+      : `; deletions held back in ${heldBack} series (see above, and sync_deletes in docs/sync.md)`;
+  return `${taken}${others}${left}${differing}${kept}${hidden}`;
 }
 
 /** Lines for people, and one that changes while something is sent. */

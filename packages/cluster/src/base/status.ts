@@ -1,6 +1,6 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
-import type { CopyBorder, CopyRefusal, ToolProgress } from "@ringtide/proto";
+import type { CopyBorder, CopyNotices, CopyRefusal, ToolProgress } from "@ringtide/proto";
 import type { ProgressNote } from "./progress.ts";
 
 /** What a node reports about its replica of one group. */
@@ -84,6 +84,9 @@ export interface FeedStatus {
   readonly lost?: { readonly from: string; readonly to: string };
   /** What the copy did not take, as the program says that makes it. */
   readonly refused?: { readonly count: number; readonly newest: readonly CopyRefusal[] };
+  /** As in `CopyNote`. */
+  readonly conflicts?: CopyNotices;
+  readonly heldBack?: CopyNotices;
 }
 
 /** What a node knows of another cluster that sends it rows. */

@@ -52,6 +52,7 @@ import { LeaderWrites } from "./leader-writes.ts";
 import { siftPlain } from "./plain-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
+import type { SyncedWritesParts } from "./synced-writes.ts";
 
 /** What data groups need of the state that the members agree on. */
 interface Agreed {
@@ -95,12 +96,13 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly self: NodeId;
   readonly leadership: Leadership;
   readonly fitness: Fitness;
-  readonly agreed: Agreed;
+  readonly agreed: Agreed & SyncedWritesParts["agreed"];
+  readonly options: SyncedWritesParts["options"];
   readonly createsSeries: boolean;
   readonly catchUpMeta: () => Promise<unknown>;
   readonly knownFeeds: () => Promise<readonly number[]>;
   /** Gives times to rows that come without one. */
-  readonly time: Pick<ClusterTime, "nowTicks">;
+  readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
 }
 
 const UPKEEP_INTERVAL_MS = 200;

@@ -11,6 +11,9 @@ interface FeedProgressParts {
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
 }
 
+/** What the status shows of a sender's note. */
+type Noted = Pick<FeedStatus, "refused" | "conflicts" | "heldBack">;
+
 const LOOK_INTERVAL_MS = 10_000;
 /** A new leader gives programs this time to ask, before it counts that none has. */
 const PATIENCE_MS = 3_600_000;
@@ -22,7 +25,7 @@ export class FeedProgress {
   readonly #parts: FeedProgressParts;
   /** By feed, the wall clock when its copy was last seen to have everything. */
   readonly #completeMs = new Map<number, number>();
-  readonly #refusals = new WeakMap<Uint8Array, FeedStatus["refused"]>();
+  readonly #noted = new WeakMap<Uint8Array, Noted>();
   #nextLookMs = 0;
   #lastTickMs = Number.NEGATIVE_INFINITY;
   #leadsSinceMs = 0;
@@ -67,7 +70,7 @@ export class FeedProgress {
     const completeMs = Math.max(done?.closedMs ?? 0, this.#completeMs.get(id) ?? 0);
     const silentMs = this.#parts.silentMs(id);
     const waitingMs = isComplete ? undefined : this.#waitingMs(completeMs || end?.closedMs, settings, silentMs);
-    const refused = note === undefined || note.length === 0 ? undefined : this.#refusedIn(note);
+    const noted = note === undefined || note.length === 0 ? undefined : this.#notedIn(note);
     return {
       feed: id,
       ...(done !== undefined && { done: plain(done) }),
@@ -80,7 +83,7 @@ export class FeedProgress {
       ...(waitingMs !== undefined && { secondsWaiting: secondsOf(waitingMs) }),
       ...((feed?.missedDeletions ?? 0) > 0 && { missesDeletions: true }),
       ...(lost !== undefined && { lost: { from: String(lost.from), to: String(lost.to) } }),
-      ...(refused !== undefined && { refused }),
+      ...noted,
     };
   }
 
@@ -108,9 +111,9 @@ export class FeedProgress {
   }
 
   /** Notes are read once: they are large, and the status is asked for often. */
-  #refusedIn(note: Uint8Array): FeedStatus["refused"] {
-    if (!this.#refusals.has(note)) this.#refusals.set(note, readRefusals(note));
-    return this.#refusals.get(note);
+  #notedIn(note: Uint8Array): Noted | undefined {
+    if (!this.#noted.has(note)) this.#noted.set(note, readNote(note));
+    return this.#noted.get(note);
   }
 }
 
@@ -122,15 +125,17 @@ function plain({ index, name }: CopyBorder): CopyBorder {
   return { index, name };
 }
 
-/** Undefined when nothing was refused. Programs may note anything, not only a `CopyNote`. */
-function readRefusals(note: Uint8Array): FeedStatus["refused"] {
+/** Programs may note anything, not only a `CopyNote`. */
+function readNote(note: Uint8Array): Noted {
   let parsed: CopyNote | null;
   try {
     parsed = JSON.parse(utf8Text(note)) as CopyNote | null;
   } catch {
-    return undefined;
+    return {};
   }
-  const { refused, moreRefused } = parsed ?? {};
-  if (!Array.isArray(refused) || refused.length === 0) return undefined;
-  return { count: refused.length + (Number(moreRefused) || 0), newest: refused.slice(-SHOWN_REFUSALS).reverse() };
+  const { refused, moreRefused, conflicts, heldBack } = parsed ?? {};
+  const notices = { ...(conflicts?.latest && { conflicts }), ...(heldBack?.latest && { heldBack }) };
+  if (!Array.isArray(refused) || refused.length === 0) return notices;
+  const count = refused.length + (Number(moreRefused) || 0);
+  return { ...notices, refused: { count, newest: refused.slice(-SHOWN_REFUSALS).reverse() } };
 }

@@ -1,5 +1,4 @@
 import {
-  type Clock,
   Deadline,
   groupName,
   hasCode,
@@ -23,7 +22,6 @@ import {
   markPathsNest,
   type NumberRules,
   newType,
-  type ReplicaStorage,
   type SeriesDefinition,
   type WriteRules,
   type WrittenRow,
@@ -36,19 +34,15 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import { growingDevices, type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
 import type { Sifted } from "./plain-inserts.ts";
+import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 
-interface LeaderWritesParts {
+interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
-  readonly storage: () => ReplicaStorage;
-  readonly clock: Clock;
-  readonly time: Pick<ClusterTime, "nowTicks">;
-  readonly agreed: {
-    readonly clusterVersion: number;
+  readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
+  readonly agreed: SyncedWritesParts["agreed"] & {
     readonly writeRules: WriteRules;
     readonly templates: KnownTemplates;
   };
-  /** Brings `agreed` up to date, if that can be done in a moment. */
-  readonly catchUpMeta: () => Promise<unknown>;
   /** False when only CREATE makes series. */
   readonly createsSeries: boolean;
   /** Throws when this replica does not lead. */
@@ -74,6 +68,7 @@ const SOON_MS = 1000;
  */
 export class LeaderWrites {
   readonly #parts: LeaderWritesParts;
+  readonly #synced: SyncedWrites;
   readonly #changes = new SchemaChanges();
   readonly #times = new FreeTimes();
   readonly #searches = new Map<string, Promise<void>>();
@@ -86,11 +81,21 @@ export class LeaderWrites {
 
   constructor(parts: LeaderWritesParts) {
     this.#parts = parts;
+    this.#synced = new SyncedWrites(parts);
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
     const { clock, agreed, storage } = this.#parts;
-    this.#requireLeader();
+    const { term } = this.#requireLeader();
+    const synced = this.#synced.commandOf(request.payload, checked);
+    if (synced !== undefined && !this.#isRepeat(checked)) {
+      const drain = (deadline: Deadline) => this.#drain(term, deadline);
+      const append = (payload: Uint8Array, deadline: Deadline) => {
+        if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
+        return this.#append({ ...request, payload }, checked, deadline.leftMs);
+      };
+      return this.#synced.propose(request.payload, synced, { drain, append }, timeoutMs);
+    }
     // What another cluster sends brings its own series.
     const heedsTemplates = !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
@@ -273,6 +278,7 @@ export class LeaderWrites {
     this.#changes.add(write, place, storage().appliedIndex);
     const [present, soon] = [time.nowTicks(), time.nowTicks(SOON_MS)];
     for (const span of write.spans) this.#times.wrote(span, present, soon);
+    this.#synced.wrote(write.spans);
     return applied;
   }
 
@@ -304,14 +310,18 @@ export class LeaderWrites {
     return search;
   }
 
+  /** Waits until everything is applied that is in the log now, or on its way there. */
+  async #drain(term: number, deadline: Deadline): Promise<void> {
+    for (const place of [this.#last, { index: this.#requireLeader().lastIndex }])
+      while (place.index > this.#parts.storage().appliedIndex) {
+        if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
+        await this.waitUntilApplied(place, deadline);
+      }
+  }
+
   /** Times of the device's rows, including rows that were on their way to the log at the call. */
   async *#rowTimes(device: string, from: bigint, deadline: Deadline): AsyncGenerator<bigint> {
-    const term = this.#term;
-    const place = this.#last;
-    while (place.index > this.#parts.storage().appliedIndex) {
-      if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
-      await this.waitUntilApplied(place, deadline);
-    }
+    await this.#drain(this.#term, deadline);
     const storage = this.#parts.storage();
     const measurements = storage.schema.ofDevice(device).map(({ measurement }) => measurement);
     if (measurements.length === 0) return;

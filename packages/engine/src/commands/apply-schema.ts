@@ -55,15 +55,15 @@ function replaceProperties(state: ReplicaState, definition: SeriesDefinition): v
   state.markDevice(device, definition.isAligned === true);
 }
 
-function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
+export function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
   const isSame = (kind: "tags" | "attributes" | "settings") =>
     (a[kind]?.size ?? 0) === (b[kind]?.size ?? 0) &&
     [...(a[kind] ?? [])].every(([key, value]) => b[kind]?.get(key) === value);
   return a.alias === b.alias && isSame("tags") && isSame("attributes") && isSame("settings");
 }
 
-/** PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID without any effect. */
-export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand): number {
+/** PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID without any effect. `isTracked`: see `ReplicaState.changeSeries`. */
+export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand, isTracked: boolean): number {
   const names = splitSeries(path);
   const device = state.schema.device(names.device);
   const series = device?.byName.get(names.measurement);
@@ -73,6 +73,6 @@ export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeri
   const { alias } = properties;
   if (alias !== undefined && alias !== series.alias && (device.byName.has(alias) || device.byAlias?.has(alias)))
     throw aliasExists(path, alias);
-  state.changeSeries(device, series, properties);
+  state.changeSeries(device, series, properties, isTracked);
   return 1;
 }

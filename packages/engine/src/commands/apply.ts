@@ -1,4 +1,4 @@
-import { asRingtideError, assert, type ErrorCode, PathPattern, RingtideError } from "@ringtide/common";
+import { asRingtideError, assert, concatBytes, type ErrorCode, PathPattern, RingtideError } from "@ringtide/common";
 import {
   type BlockView,
   type Column,
@@ -23,13 +23,15 @@ import type {
   Series,
   TimeRange,
 } from "../api.ts";
-import { encodeKeptDeletion, type KeptDeletion } from "../feeds/kept-deletions.ts";
+import { keptRecords } from "../feeds/kept-deletions.ts";
+import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { Memtable, Row } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
+import { mergeSeries } from "./merge-series.ts";
 import { insertPlain } from "./plain-inserts.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
 
@@ -52,6 +54,16 @@ interface CreationRules extends NamingRules {
   readonly autoCreate: boolean;
   /** True when new devices are aligned. */
   readonly isAligned?: boolean;
+}
+
+interface EntryRules extends CreationRules {
+  /** See DecodedCommand. */
+  readonly visible?: VisibleRows | undefined;
+}
+
+/** The log entry that deletes. */
+interface Deleter extends Pick<EntryRules, "visible"> {
+  readonly index: number;
 }
 
 /** Returns the number of inserted rows. Throws TYPE_MISMATCH, PATH_NOT_FOUND or SERIES_EXISTS without any effect. */
@@ -244,7 +256,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
  * Applies one command at a log position, completely or not at all. A refusal is an outcome with its reason. The outcome
  * is the same on every replica.
  */
-export function applyCommand(state: ReplicaState, index: number, command: Command, rules: CreationRules): ApplyOutcome {
+export function applyCommand(state: ReplicaState, index: number, command: Command, rules: EntryRules): ApplyOutcome {
   if (command.kind === "insertPlain") return insertPlain(state, index, command.inserts);
   try {
     return { ok: true, affected: perform(state, index, command, rules) };
@@ -257,7 +269,8 @@ export function applyCommand(state: ReplicaState, index: number, command: Comman
 
 type WholeCommand = Exclude<Command, { readonly kind: "insertPlain" }>;
 
-function perform(state: ReplicaState, index: number, command: WholeCommand, rules: CreationRules): number {
+function perform(state: ReplicaState, index: number, command: WholeCommand, rules: EntryRules): number {
+  const { visible } = rules;
   switch (command.kind) {
     case "insertBlocks":
       return insertBlocks(state, index, command.blocks, command.isAligned ? { ...rules, isAligned: true } : rules);
@@ -268,16 +281,16 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
     case "ensureSeries":
       return ensureSeries(state, command, rules.pathsNest);
     case "alterSeries":
-      return alterSeries(state, command);
+      return alterSeries(state, command, visible !== undefined);
     case "deactivateTemplate": {
       const matched = matchTemplate(state.schema, command);
-      deleteSeries(state, index, matched);
+      deleteSeries(state, { index, visible }, matched);
       return matched.length;
     }
     case "deleteSeries":
-      return deleteSeries(state, index, matchAll(state.schema, command.patterns));
+      return deleteSeries(state, { index, visible }, matchAll(state.schema, command.patterns));
     case "deleteData":
-      return deleteData(state, index, matchAll(state.schema, command.patterns), command);
+      return deleteData(state, { index, visible }, matchAll(state.schema, command.patterns), command);
     case "import":
       return importItems(state, index, command, rules);
     case "expireData":
@@ -287,12 +300,13 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;
     case "dropStorageGroup":
-      return deleteSeries(state, index, matchAll(state.schema, [command.storageGroup]));
+      return deleteSeries(state, { index, visible }, matchAll(state.schema, [command.storageGroup]));
   }
 }
 
 /** Takes what the group does not have yet, and notes its place. All items are of one kind. */
-function importItems(state: ReplicaState, index: number, command: ImportCommand, { pathsNest }: CreationRules): number {
+function importItems(state: ReplicaState, index: number, command: ImportCommand, rules: EntryRules): number {
+  const { pathsNest, visible } = rules;
   const missing = missingOf(command, state.origins);
   const last = missing.at(-1);
   if (last === undefined) return 0;
@@ -300,11 +314,14 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   for (const item of missing) {
     if (item.kind !== "deletion") continue;
     const matched = matchItem(state.schema, item);
-    affected += item.dropsSeries ? deleteSeries(state, index, matched) : deleteData(state, index, matched, item);
+    const entry = { index, visible };
+    affected += item.dropsSeries ? deleteSeries(state, entry, matched) : deleteData(state, entry, matched, item);
   }
   // A series may be there already, for instance from another source. Its rows tell whether the type fits.
   const series = missing.filter((item) => item.kind === "series");
-  affected += ensureSeries(state, { series, existing: "replace" }, pathsNest);
+  affected += series.every(({ change }) => change === undefined)
+    ? ensureSeries(state, { series, existing: "replace" }, pathsNest)
+    : mergeSeries(state, series, { pathsNest, isTracked: visible !== undefined });
   const blocks = missing.flatMap((item) => (item.kind === "rows" ? [item] : []));
   affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, takesAliases: true });
   const { origin, border, cut, splits } = command;
@@ -331,35 +348,30 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
 }
 
 /** Deletes series. A deletion over all time removes their data: nothing reads it again, and compactions drop it. */
-function deleteSeries(state: ReplicaState, index: number, matched: Matched): number {
-  keepForFeeds(state, index, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
-  const count = deletePoints(state, index, matched, MIN_TIME, MAX_TIME);
+function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
+  keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
+  const count = deletePoints(state, entry.index, matched, MIN_TIME, MAX_TIME);
   for (const [{ byName }, seriesIds] of matched)
     for (const series of byName.values()) if (seriesIds.has(series.id)) state.deleteSeries(series);
   return count;
 }
 
 /** Returns the number of series that got a deletion. */
-function deleteData(state: ReplicaState, index: number, matched: Matched, { from, to }: TimeRange): number {
+function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { from, to }: TimeRange): number {
   if (from > to) return 0;
-  keepForFeeds(state, index, matched, { from, to, dropsSeries: false });
-  return deletePoints(state, index, matched, from, to);
+  keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
+  return deletePoints(state, entry.index, matched, from, to);
 }
 
 /** Copies outside get a deletion as the series that it hits now. */
 function keepForFeeds(
   { feeds }: ReplicaState,
-  index: number,
+  { index, visible }: Deleter,
   matched: Matched,
-  what: Pick<KeptDeletion, "from" | "to" | "dropsSeries">,
+  what: TimeRange & { readonly dropsSeries: boolean },
 ): void {
   if (matched.length === 0 || !feeds.keepsDeletions) return;
-  const devices = matched.map(([{ path, byName }, ids]) => {
-    const isAll = ids.size === byName.size;
-    const names = Array.from(byName.keys());
-    return { path, measurements: isAll ? names : names.filter((name) => ids.has((byName.get(name) as Series).id)) };
-  });
-  feeds.keep(index, encodeKeptDeletion({ ...what, devices }));
+  feeds.keep(index, concatBytes(keptRecords(matched, what, visible)));
 }
 
 function deletePoints(state: ReplicaState, index: number, matched: Matched, from: bigint, to: bigint): number {

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type RequestId, RingtideError } from "@ringtide/common";
+import { ByteReader, ByteWriter, concatBytes, type RequestId, RingtideError } from "@ringtide/common";
 import { plainBytes, readPlainRows, writePlainRows } from "@ringtide/tsfile";
 import type {
   Command,
@@ -10,6 +10,7 @@ import type {
   Write,
   WrittenRow,
 } from "../api.ts";
+import { readVisibleRows, type VisibleRows, writeVisibleRows } from "../feeds/visible-rows.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
@@ -18,8 +19,8 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
 /*
  * Payload of a log entry:
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
- *   an epoch, 16 = new devices are aligned), [u53 session, u53 sequence, u53 acknowledged] if it has a request,
- *   [u53 epoch] if it has one, u8 command kind, body.
+ *   an epoch, 16 = new devices are aligned, 32 = has visible rows), [u53 session, u53 sequence, u53 acknowledged] if it
+ *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] if it has them.
  * Plain inserts have requests of their own: each is u8 flags, the three u53, and a list of plain rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
@@ -30,6 +31,8 @@ const PATHS_NEST = 4;
 /** Groups that have never split have epoch 0, which is left out. */
 const HAS_EPOCH = 8;
 const IS_ALIGNED = 16;
+/** Only leaders set it, from cluster version 4 on. */
+const HAS_VISIBLE_ROWS = 32;
 /** Three u53. */
 const REQUEST_BYTES = 24;
 /** One u53. */
@@ -249,16 +252,27 @@ export function markPathsNest(payload: Uint8Array, pathsNest: boolean): void {
   payload[1] = pathsNest ? flags | PATHS_NEST : flags & ~PATHS_NEST;
 }
 
+/** A copy of the payload with what sync has to know of it; see DecodedCommand. */
+export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint8Array {
+  const writer = new ByteWriter(HEAD_BYTES);
+  writeVisibleRows(writer, visible);
+  const whole = concatBytes([payload, writer.view()]);
+  whole[1] = (payload[1] ?? 0) | HAS_VISIBLE_ROWS;
+  return whole;
+}
+
 /**
  * Decodes what encodeCommand wrote. The blocks are views of `payload`. FRAME_MALFORMED when the bytes are no command,
  * FORMAT_UNKNOWN when a later version wrote them.
  */
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
-  const { request, pathsNest, epoch, isAligned } = readHead(reader);
+  const { request, pathsNest, epoch, isAligned } = readHead(reader, HAS_VISIBLE_ROWS);
   const command = readBody(reader, reader.u8());
+  const visible = ((payload[1] ?? 0) & HAS_VISIBLE_ROWS) === 0 ? undefined : readVisibleRows(reader);
   reader.end();
-  return { request, pathsNest, epoch, command: isAligned ? aligned(command, reader) : command };
+  const decoded = { request, pathsNest, epoch, command: isAligned ? aligned(command, reader) : command };
+  return visible === undefined ? decoded : { ...decoded, visible };
 }
 
 /** Decodes what a leader receives: the output of encodeCommand or encodeWrittenRows. */
@@ -284,12 +298,16 @@ function aligned<T extends Write>(write: T, reader: ByteReader): T {
   return { ...write, isAligned: true };
 }
 
-function readHead(reader: ByteReader): Omit<DecodedCommand, "command"> & { readonly isAligned: boolean } {
+/** `otherFlags` are allowed too, and left to the caller. */
+function readHead(
+  reader: ByteReader,
+  otherFlags = 0,
+): Omit<DecodedCommand, "command"> & { readonly isAligned: boolean } {
   const version = reader.u8();
   if (version !== PAYLOAD_VERSION) throw new RingtideError("FORMAT_UNKNOWN", `command of format version ${version}`);
   const flags = reader.u8();
   const pathsNest = (flags & PATHS_NEST) !== 0;
-  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | IS_ALIGNED));
+  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | IS_ALIGNED | otherFlags));
   const isAligned = (flags & IS_ALIGNED) !== 0;
   return { request, pathsNest, isAligned, epoch: (flags & HAS_EPOCH) === 0 ? 0 : reader.u53() };
 }

@@ -1,6 +1,15 @@
 import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
-import { DataType } from "@ringtide/tsfile";
-import type { Border, ImportCommand, ImportItem, Origin, RangePlace, SeriesProperties } from "../api.ts";
+import { DataType, MIN_TIME } from "@ringtide/tsfile";
+import type {
+  Border,
+  DeletionItem,
+  ImportCommand,
+  ImportItem,
+  Origin,
+  PropertyChange,
+  RangePlace,
+  SeriesProperties,
+} from "../api.ts";
 import { isSameBorder } from "../feeds/feed.ts";
 import { isAheadNumber, type Origins } from "../feeds/origins.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
@@ -52,6 +61,36 @@ function requireNext({ feed, group }: Origin, border: Border, done: Border | und
 const ITEM_CODES = { deletion: 1, series: 2, rows: 3, begin: 4 } as const satisfies Record<ImportItem["kind"], number>;
 /** Rows with the meanings of their columns behind the block. They make a series again that was deleted at the centre. */
 const ROWS_WITH_MEANINGS = 5;
+/** These two need sync protocol 2 and cluster version 4. */
+const GUARDED_DELETION = 6;
+const CHANGED_SERIES = 7;
+const CHANGE_BITS = { before: 1, isAliasFreed: 2, isNameFreed: 4, isReported: 8 } as const;
+
+function codeOf(item: ImportItem): number {
+  if (item.kind === "rows" && item.meanings !== undefined) return ROWS_WITH_MEANINGS;
+  if (item.kind === "deletion" && item.isGuarded === true) return GUARDED_DELETION;
+  return item.kind === "series" && item.change !== undefined ? CHANGED_SERIES : ITEM_CODES[item.kind];
+}
+
+/** True for items that release 0.3.0 does not know. The leader compares them with its own state before it takes them. */
+export function isChecked(item: ImportItem): boolean {
+  return codeOf(item) >= GUARDED_DELETION;
+}
+
+/**
+ * For a deletion of release 0.3.0, which did not record the rows that it hit. One without a lower bound reaches back to rows
+ * that its source may not have had, so it is guarded. One that names its first time applies as it was ordered.
+ */
+export function guardedIfOpen(item: DeletionItem): DeletionItem {
+  return item.from === MIN_TIME ? { ...item, isGuarded: true } : item;
+}
+
+/** The leader reads each series of a guarded deletion. So a chunk or an entry has at most this many, or one item. */
+export const MAX_GUARDED_SERIES = 4096;
+
+export function guardedSeriesOf(item: ImportItem): number {
+  return codeOf(item) === GUARDED_DELETION ? item.measurements.length : 0;
+}
 
 export function writeImport(writer: ByteWriter, { origin, border, cut, splits, items }: ImportCommand): void {
   writer.u53(origin.feed).u32(origin.group).u53(border.index).u53(border.name).u53(cut).u32(splits.length);
@@ -67,7 +106,7 @@ function writeItems(writer: ByteWriter, items: readonly ImportItem[]): void {
   for (const item of items) {
     const { place, device, measurements } = item;
     const meanings = item.kind === "rows" ? item.meanings : undefined;
-    writer.u8(meanings === undefined ? ITEM_CODES[item.kind] : ROWS_WITH_MEANINGS);
+    writer.u8(codeOf(item));
     writer.u53(place.major).u53(place.minor).text(device).u32(measurements.length);
     for (const measurement of measurements) writer.text(measurement);
     writeContent(writer, item);
@@ -89,11 +128,28 @@ function writeContent(writer: ByteWriter, item: ImportItem): void {
     case "series":
       writer.u8(item.type).text(item.encoding).text(item.compression);
       writeExtras(writer.u8(item.isAligned === true ? 1 : 0), item);
+      if (item.change !== undefined) writeChange(writer, item.change);
       break;
     case "rows":
       writer.bytes(item.block);
       break;
   }
+}
+
+function writeChange(writer: ByteWriter, change: PropertyChange): void {
+  const names = Object.keys(CHANGE_BITS) as (keyof PropertyChange)[];
+  writer.u8(names.reduce((bits, name) => bits | (change[name] ? CHANGE_BITS[name] : 0), 0));
+  if (change.before !== undefined) writeExtras(writer, change.before);
+}
+
+function readChange(reader: ByteReader): PropertyChange {
+  const bits = reader.u8();
+  return {
+    before: bits & CHANGE_BITS.before ? readExtras(reader) : undefined,
+    isAliasFreed: (bits & CHANGE_BITS.isAliasFreed) !== 0,
+    isNameFreed: (bits & CHANGE_BITS.isNameFreed) !== 0,
+    isReported: (bits & CHANGE_BITS.isReported) !== 0,
+  };
 }
 
 /** Numbers, lengths and the names of encodings. */
@@ -109,7 +165,7 @@ export function itemBytes(item: ImportItem): number {
     item.kind === "rows"
       ? item.block.length + MEANING_BYTES * (item.meanings?.length ?? 0)
       : item.kind === "series"
-        ? propertyBytes(item)
+        ? propertyBytes(item) + (item.change === undefined ? 0 : 2 + propertyBytes(item.change.before ?? {}))
         : 0;
   return ITEM_HEAD_BYTES + UNIT_BYTES * item.device.length + names + content;
 }
@@ -167,8 +223,12 @@ function readItem(reader: ByteReader): ImportItem {
       return { ...common, kind: "begin", done: done.name === 0 ? undefined : done };
     }
     case ITEM_CODES.deletion:
-      return { ...common, kind: "deletion", dropsSeries: reader.u8() === 1, from: reader.i64(), to: reader.i64() };
-    case ITEM_CODES.series: {
+    case GUARDED_DELETION: {
+      const deletion = { dropsSeries: reader.u8() === 1, from: reader.i64(), to: reader.i64() };
+      return { ...common, kind: "deletion", ...deletion, ...(code === GUARDED_DELETION && { isGuarded: true }) };
+    }
+    case ITEM_CODES.series:
+    case CHANGED_SERIES: {
       const type = reader.u8();
       if (measurements.length !== 1 || !Object.values<number>(DataType).includes(type))
         reader.fail("a malformed series");
@@ -182,6 +242,7 @@ function readItem(reader: ByteReader): ImportItem {
         compression: reader.text(),
         ...(reader.u8() === 1 && { isAligned: true }),
         ...readExtras(reader),
+        ...(code === CHANGED_SERIES && { change: readChange(reader) }),
       };
     }
     case ITEM_CODES.rows:

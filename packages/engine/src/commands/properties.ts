@@ -2,13 +2,18 @@ import { isNode, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common"
 import type { Alteration, Pairs, SeriesProperties } from "../api.ts";
 
 /** Of all keys and values of a series together, in UTF-8. Entries are applied by it, so it never changes. */
-const MAX_PROPERTY_BYTES = 64 * 1024;
+export const MAX_PROPERTY_BYTES = 64 * 1024;
 
-/** PROPERTY_INVALID when the properties are too large. */
-export function checkSize(path: string, { tags, attributes, settings }: SeriesProperties): void {
+export function sizeOf({ tags, attributes, settings }: SeriesProperties): number {
   let bytes = 0;
   for (const pairs of [tags, attributes, settings])
     for (const [key, value] of pairs ?? []) bytes += utf8Bytes(key).length + utf8Bytes(value).length;
+  return bytes;
+}
+
+/** PROPERTY_INVALID when the properties are too large. */
+export function checkSize(path: string, properties: SeriesProperties): void {
+  const bytes = sizeOf(properties);
   if (bytes > MAX_PROPERTY_BYTES)
     throw invalid(path, `would have ${bytes} bytes of tags and attributes, at most ${MAX_PROPERTY_BYTES} are taken`);
 }
@@ -27,7 +32,7 @@ function invalid(path: string, reason: string): RingtideError {
 /** The most characters of a key in a message, which the request table keeps. */
 const MAX_SHOWN = 100;
 
-function shown(key: string): string {
+export function shown(key: string): string {
   return `'${key.length > MAX_SHOWN ? `${key.slice(0, MAX_SHOWN).toWellFormed()}…` : key}'`;
 }
 

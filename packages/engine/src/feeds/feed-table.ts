@@ -56,6 +56,11 @@ export class FeedTable {
     return bordersOf(this.list).at(-1) ?? 0;
   }
 
+  /** The `nextSeriesId` of each border that a feed still has. */
+  get seriesBorders(): readonly number[] {
+    return this.list.flatMap(({ done, end }) => [done, end].flatMap((border) => border?.nextSeriesId ?? []));
+  }
+
   /** Applies what the CLOSE_FILE at `index` says of feeds. The next new series gets `nextSeriesId`. */
   close(index: number, { border, closedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
     for (const id of gone) if (this.#feeds.delete(id)) this.#changedFeeds.set(id, undefined);

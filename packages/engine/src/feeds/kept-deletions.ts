@@ -1,4 +1,6 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
+import type { Device } from "../schema/devices.ts";
+import type { VisibleRows } from "./visible-rows.ts";
 
 /** Series of one device that a deletion has hit. */
 interface HitDevice {
@@ -17,17 +19,63 @@ export interface KeptDeletion {
   readonly from: bigint;
   readonly to: bigint;
   readonly devices: readonly HitDevice[];
+  /**
+   * `limited`: the deletion as it was ordered, and `visible` records of the same entry say which rows it hit. `unlimited`:
+   * there are no such records, because the cluster did not sync or had nodes of release 0.3.0.
+   */
+  readonly role: (typeof ROLES)[number];
 }
 
-const VERSION = 1;
+/** The position plus one is the version of the record. */
+const ROLES = ["unlimited", "limited", "visible"] as const;
 /** In place of a number of measurements: the same ones as those of the device before. Fleets have equal devices. */
 const SAME = 0xffffffff;
 
+type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
+type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;
+
+/** The encoded records of a deletion that hits these series now. */
+export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRows | undefined): readonly Uint8Array[] {
+  const devices = matched.map(([{ path, byName }, ids]) => {
+    const names = Array.from(byName.keys());
+    const isAll = ids.size === byName.size;
+    return { path, measurements: isAll ? names : names.filter((name) => ids.has(byName.get(name)?.id ?? 0)) };
+  });
+  if (visible === undefined) return [encodeKeptDeletion({ ...what, devices, role: "unlimited" })];
+  return [...visibleParts(matched, what, visible), { ...what, devices, role: "limited" as const }].map(
+    encodeKeptDeletion,
+  );
+}
+
+/** One record for each distinct time span. */
+function visibleParts(matched: Matched, what: Ordered, { bySeries, byDevice }: VisibleRows) {
+  const parts = new Map<string, { from: bigint; to: bigint; devices: { path: string; measurements: string[] }[] }>();
+  for (const [{ path, byName }, ids] of matched) {
+    const written = byDevice.get(path);
+    for (const { id, measurement } of byName.values()) {
+      if (!ids.has(id)) continue;
+      for (const span of (bySeries.get(id) ?? []).concat(written ?? [])) {
+        let { from, to } = span;
+        if (from < what.from) from = what.from;
+        if (to > what.to) to = what.to;
+        if (from > to) continue;
+        const key = `${from} ${to}`;
+        const part = parts.get(key) ?? { from, to, devices: [] };
+        parts.set(key, part);
+        const last = part.devices.at(-1);
+        if (last?.path !== path) part.devices.push({ path, measurements: [measurement] });
+        else if (last.measurements.at(-1) !== measurement) last.measurements.push(measurement);
+      }
+    }
+  }
+  return Array.from(parts.values(), (part) => ({ ...part, dropsSeries: false, role: "visible" as const }));
+}
+
 /** The log index is in the key of the record. */
-export function encodeKeptDeletion({ dropsSeries, from, to, devices }: Omit<KeptDeletion, "index">): Uint8Array {
+function encodeKeptDeletion({ dropsSeries, from, to, devices, role }: Omit<KeptDeletion, "index">): Uint8Array {
   const writer = new ByteWriter(64 + devices.length * 64);
   writer
-    .u8(VERSION)
+    .u8(ROLES.indexOf(role) + 1)
     .u8(dropsSeries ? 1 : 0)
     .i64(from)
     .i64(to)
@@ -56,7 +104,7 @@ export function decodeKeptDeletions(index: number, bytes: Uint8Array): readonly 
 
 function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
   const version = reader.u8();
-  if (version !== VERSION) reader.fail(`unknown version ${version}`);
+  const role = ROLES[version - 1] ?? reader.fail(`unknown version ${version}`);
   const dropsSeries = reader.u8() === 1;
   const [from, to] = [reader.i64(), reader.i64()];
   let measurements: readonly string[] = [];
@@ -69,7 +117,7 @@ function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
     }
     return { path, measurements };
   });
-  return { index, dropsSeries, from, to, devices };
+  return { index, dropsSeries, from, to, devices, role };
 }
 
 function areEqual(a: readonly string[], b: readonly string[]): boolean {

@@ -5,6 +5,7 @@ import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
 import type { Creations } from "../schema/creations.ts";
+import { pruned, recordChange } from "../schema/property-history.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions } from "../sources/source.ts";
 import type { Compaction, StoredDevice } from "../store/records.ts";
@@ -236,8 +237,8 @@ export class ReplicaState {
   constructor(strategy: SlotStrategy, stored: StoredState) {
     this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
     this.schema = new Schema(strategy);
-    for (const { id, path, series, isAligned, alteredAt } of stored.devices)
-      this.schema.restore(id, path, series, isAligned, alteredAt);
+    for (const { id, path, series, isAligned, alteredAt, history } of stored.devices)
+      this.schema.restore(id, path, series, isAligned, alteredAt, history);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
     for (const deletion of stored.deletions) this.deletions.add(deletion);
     this.origins = new Origins(stored.origins);
@@ -265,10 +266,10 @@ export class ReplicaState {
     return created.length;
   }
 
-  /** Gives a series of the device these properties, and no others. */
-  changeSeries(device: Device, series: Series, properties: SeriesProperties): void {
+  /** Gives a series of the device these properties, and no others. `isTracked`: sync needs to know the earlier ones. */
+  changeSeries(device: Device, series: Series, properties: SeriesProperties, isTracked = false): void {
     this.schema.change(device, series, properties);
-    this.#noteAltered(device);
+    this.#noteAltered(device, isTracked ? series : undefined);
   }
 
   markDevice(device: Device, isAligned: boolean): void {
@@ -277,10 +278,15 @@ export class ReplicaState {
     this.#noteAltered(device);
   }
 
-  #noteAltered(device: Device): void {
-    // A copy that has nothing yet gets all series anyway.
-    if (this.feeds.keepsDeletions) this.schema.noteAltered(device);
+  /** `before`: the series as it was, if the change is tracked. */
+  #noteAltered(device: Device, before?: Series): void {
     this.#changedDevices.set(device.id, device.path);
+    // A copy that has nothing yet gets all series anyway.
+    if (!this.feeds.keepsDeletions) return;
+    const history = device.history ?? { untrackedAt: device.alteredAt, bySeries: new Map() };
+    const at = this.schema.noteAltered(device);
+    device.history = before === undefined ? undefined : history;
+    if (before !== undefined) recordChange(history, before, at, Math.max(...this.feeds.seriesBorders));
   }
 
   deleteSeries(series: Series): void {
@@ -343,6 +349,12 @@ export class ReplicaState {
   #storedDevice(id: number, path: string): StoredDevice | undefined {
     const device = this.schema.device(path);
     if (device?.id !== id) return undefined;
-    return { id, path, series: this.schema.ofDevice(path), isAligned: device.isAligned, alteredAt: device.alteredAt };
+    const { isAligned, alteredAt } = device;
+    const series = this.schema.ofDevice(path);
+    if (device.history === undefined) return { id, path, series, isAligned, alteredAt };
+    const history = pruned(device.history, series, this.feeds.seriesBorders);
+    // The record is written later, and must not see later changes.
+    device.history = { ...history, bySeries: new Map(history.bySeries) };
+    return { id, path, series, isAligned, alteredAt, history };
   }
 }

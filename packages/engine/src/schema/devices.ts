@@ -1,4 +1,5 @@
 import type { DeviceFacts, Series } from "../api.ts";
+import type { PropertyHistory } from "./property-history.ts";
 
 /** A device of the group. Neither its id nor the ids of its series are ever used again in the group. */
 export interface Device extends DeviceFacts {
@@ -12,6 +13,8 @@ export interface Device extends DeviceFacts {
   isAligned: boolean;
   /** See StoredDevice. */
   alteredAt: number | undefined;
+  /** See StoredDevice. */
+  history: PropertyHistory | undefined;
   template: string | undefined;
   /** How many of its series came from the template. */
   templateSeries: number;

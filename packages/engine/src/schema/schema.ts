@@ -2,6 +2,7 @@ import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } f
 import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
 import { type Device, DeviceOrder, inPathOrder } from "./devices.ts";
 import { SharedPairs } from "./pairs.ts";
+import type { PropertyHistory } from "./property-history.ts";
 import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
 
@@ -109,9 +110,17 @@ export class Schema implements OwnSchema {
   }
 
   /** Restores a stored device and its series with their ids. */
-  restore(id: number, path: string, series: readonly Series[], isAligned: boolean, alteredAt?: number): void {
+  restore(
+    id: number,
+    path: string,
+    series: readonly Series[],
+    isAligned: boolean,
+    alteredAt?: number,
+    history?: PropertyHistory,
+  ): void {
     const device = this.#newDevice(id, path, isAligned);
     device.alteredAt = alteredAt;
+    device.history = history;
     for (const one of series) this.#link(device, one.id, one);
   }
 
@@ -125,8 +134,9 @@ export class Schema implements OwnSchema {
   }
 
   /** Spends the id of a series. So ranges know of the change as they know of new series. */
-  noteAltered(device: Device): void {
+  noteAltered(device: Device): number {
     device.alteredAt = this.#nextSeriesId++;
+    return device.alteredAt;
   }
 
   restoreNextIds(ids: { readonly device: number; readonly series: number }): void {
@@ -142,6 +152,7 @@ export class Schema implements OwnSchema {
       byName: new Map(),
       byAlias: undefined,
       alteredAt: undefined,
+      history: undefined,
       isAligned,
       template: undefined,
       templateSeries: 0,

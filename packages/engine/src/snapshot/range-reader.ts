@@ -9,10 +9,11 @@ import {
   slotOf,
 } from "@ringtide/common";
 import { knownEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { ImportItem, RangePlace, SlotRun } from "../api.ts";
+import type { DeletionItem, ImportItem, RangePlace, SeriesItem, SlotRun } from "../api.ts";
 import { ITEM_ROOM } from "../commands/divide.ts";
+import { guardedIfOpen } from "../commands/import.ts";
 import { decodeFeed } from "../feeds/feed.ts";
-import { decodeKeptDeletions } from "../feeds/kept-deletions.ts";
+import { decodeKeptDeletions, type KeptDeletion } from "../feeds/kept-deletions.ts";
 import { WHOLE_DEVICE } from "../feeds/origins.ts";
 import { nameOf } from "../files/directory.ts";
 import { DEFAULT_BLOCK_ROWS } from "../options.ts";
@@ -32,6 +33,7 @@ import { orderOf, StoredFiles } from "../writing/stored-files.ts";
 import type { FileDevice } from "../writing/write-file.ts";
 import { STATE_FILE } from "./manifest.ts";
 import { readAhead, type Upcoming } from "./read-ahead.ts";
+import { changedSeries, currentSeries, type SeriesRange } from "./series-items.ts";
 import { STATE_KEYS, StateRecords } from "./state-records.ts";
 
 export interface RangeOptions {
@@ -80,7 +82,8 @@ export interface Extent {
  * slot and id.
  */
 const DELETIONS = 0;
-const SERIES = 1;
+/** Added to the `minor` of guarded deletions, so that they follow all others. */
+const GUARDED = 2 ** 52;
 const ROWS = 2 ** 33;
 
 /** What the rows of the next devices may take, decoded. */
@@ -106,7 +109,8 @@ export class RangeReader {
   readonly #slots: readonly SlotRun[] | undefined;
   /** The log index of the last split that the files know of. 0: none. */
   readonly epoch: number;
-  #doneBytes = 0;
+  /** Devices are read ahead, so each counts for itself. This is the count of the one whose items are being given. */
+  #passed = { bytes: 0 };
 
   private constructor(
     options: RangeOptions,
@@ -146,7 +150,7 @@ export class RangeReader {
 
   /** How much of `totalBytes` the items have passed that were asked for last. */
   get doneBytes(): number {
-    return this.#doneBytes;
+    return Math.min(this.#passed.bytes, this.totalBytes);
   }
 
   /**
@@ -158,15 +162,15 @@ export class RangeReader {
     takes = () => true,
     sentUpTo = () => 0,
   }: ItemsRequest = {}): AsyncGenerator<ImportItem> {
-    this.#doneBytes = 0;
+    this.#passed = { bytes: 0 };
     const isBehind = ({ place: { major, minor } }: ImportItem) =>
       major > after.major || (major === after.major && minor > after.minor);
     if (after.major <= DELETIONS)
-      for await (const item of this.deletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
+      for await (const item of this.#limitedDeletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
     if (after.major < ROWS)
-      for await (const item of this.newSeries()) if (isBehind(item) && takes(item.device)) yield item;
+      for await (const item of this.#seriesItems(changedSeries)) if (isBehind(item) && takes(item.device)) yield item;
     yield* this.#rows(after, { takes, sentUpTo });
-    this.#doneBytes = this.totalBytes;
+    this.#passed = { bytes: this.totalBytes };
   }
 
   /** The rows of the devices from a slot on, in order of their slots. */
@@ -191,22 +195,42 @@ export class RangeReader {
     }
   }
 
+  /** The deletions as they were ordered. */
+  async *deletions(): AsyncGenerator<DeletionItem> {
+    for await (const [role, item] of this.#keptDeletions(() => 0)) if (role !== "visible") yield item;
+  }
+
+  /**
+   * The deletions for a sync target: first the rows that were visible here, then the deletions as they were ordered, guarded.
+   * The order among them does not matter, because all rows of the range come later.
+   */
+  async *#limitedDeletions(sentUpTo: Filter["sentUpTo"]): AsyncGenerator<DeletionItem> {
+    let hasLimited = false;
+    for await (const [role, item] of this.#keptDeletions(sentUpTo)) {
+      hasLimited ||= role === "limited";
+      if (role !== "limited") yield role === "unlimited" ? guardedIfOpen(item) : item;
+    }
+    if (!hasLimited) return;
+    for await (const [role, item] of this.#keptDeletions(sentUpTo))
+      if (role === "limited")
+        yield { ...item, place: { major: DELETIONS, minor: GUARDED + item.place.minor }, isGuarded: true };
+  }
+
   /**
    * All parts of a split inherit kept deletions. Each gives only those of its own devices: a slow part would otherwise
    * delete what another one has sent since.
    */
-  async *deletions(
-    sentUpTo: (device: string) => number = () => 0,
-  ): AsyncGenerator<Extract<ImportItem, { kind: "deletion" }>> {
+  async *#keptDeletions(sentUpTo: Filter["sentUpTo"]): AsyncGenerator<readonly [KeptDeletion["role"], DeletionItem]> {
     const { slotStrategy } = this.#options;
     let minor = 0;
     for await (const [index, value] of this.#records.all(KeyTag.keptDeletion))
-      for (const { devices, dropsSeries, from, to } of decodeKeptDeletions(index, value))
+      for (const { devices, dropsSeries, from, to, role } of decodeKeptDeletions(index, value))
         for (const { path: device, measurements } of devices) {
           minor += ITEM_ROOM;
           if (index <= sentUpTo(device)) continue;
           if (this.#slots !== undefined && !ownsSlot(this.#slots, slotOf(device, slotStrategy))) continue;
-          yield { kind: "deletion", place: { major: DELETIONS, minor }, device, measurements, dropsSeries, from, to };
+          const place = { major: DELETIONS, minor };
+          yield [role, { kind: "deletion", place, device, measurements, dropsSeries, from, to }];
         }
   }
 
@@ -215,25 +239,31 @@ export class RangeReader {
     for await (const [deviceId, value] of this.#records.all(KeyTag.device)) yield decodeDevice(deviceId, value);
   }
 
-  /**
-   * The series that were created in the range and are still there, and all of each device of which one was altered. A copy
-   * has them as ordinary series, also where a template made them.
-   */
-  async *newSeries(): AsyncGenerator<Extract<ImportItem, { kind: "series" }>> {
-    let first = 0;
-    for await (const [id, value] of this.#records.all(KeyTag.feed))
-      first = decodeFeed(id, value).done?.nextSeriesId ?? 0;
-    for await (const [deviceId, value] of this.#records.all(KeyTag.device)) {
-      const { series: all, isAligned, alteredAt = -1 } = decodeDevice(deviceId, value);
-      const series = all.filter(({ id }) => id >= first || alteredAt >= first);
-      for (const { id, device, measurement, template: _, ...one } of series.sort((a, b) => a.id - b.id))
-        yield {
-          ...one,
-          ...{ kind: "series", place: { major: SERIES + deviceId, minor: id } },
-          ...(isAligned && { isAligned }),
-          ...{ device, measurements: [measurement], path: `${device}.${measurement}` },
-        };
+  /** The series that were created in the range and are still there, and all of each device of which one was altered. */
+  newSeries(): AsyncGenerator<SeriesItem> {
+    return this.#seriesItems(currentSeries);
+  }
+
+  async *#seriesItems(itemsOf: typeof currentSeries): AsyncGenerator<SeriesItem> {
+    let range: SeriesRange = { first: 0, end: Number.POSITIVE_INFINITY };
+    for await (const [id, value] of this.#records.all(KeyTag.feed)) {
+      const { done, end } = decodeFeed(id, value);
+      range = { first: done?.nextSeriesId ?? 0, end: end?.nextSeriesId ?? range.end };
     }
+    for await (const [id, value] of this.#records.all(KeyTag.device)) yield* itemsOf(decodeDevice(id, value), range);
+  }
+
+  /** The ids of the series that have points in the files of the range. A series item has its id as `minor`. */
+  async seriesWithRows(): Promise<ReadonlySet<number>> {
+    const ids = new Set<number>();
+    const { files, state } = await this.#open();
+    try {
+      for await (const { blocks } of files.devices({ slots: this.#slots, deletions: [] }))
+        for (const { seriesIds } of blocks) for (const id of seriesIds) ids.add(id);
+    } finally {
+      await Promise.all([files.close(), state.close()]);
+    }
+    return ids;
   }
 
   async *#rows(after: RangePlace, filter: Filter): AsyncGenerator<ImportItem> {
@@ -274,23 +304,24 @@ export class RangeReader {
     for await (const found of files.devices({ slots: this.#slots, deletions: [], from })) {
       const { passedBytes } = files;
       const major = ROWS + orderOf(found);
+      const passed = { bytes: passedBytes };
       yield {
-        values: this.#rowsOf(found, state, filter, major, major === after.major ? after.minor : 0),
+        values: this.#rowsOf(found, state, filter, { major, minor: major === after.major ? after.minor : 0 }, passed),
         bytes: found.blocks.reduce((bytes, block) => bytes + memoryOf(block), 0),
         onTurn: () => {
-          this.#doneBytes = passedBytes;
+          this.#passed = passed;
         },
       };
     }
   }
 
-  /** The blocks of a device behind the place `skipped`. One of which only a part lies before it is given whole. */
+  /** The blocks of a device behind a place. One of which only a part lies before it is given whole. */
   async *#rowsOf(
     { id, blocks }: FileDevice,
     state: DiskFile,
     { takes, sentUpTo }: Filter,
-    major: number,
-    skipped: number,
+    { major, minor: skipped }: RangePlace,
+    passed: { bytes: number },
   ): AsyncGenerator<ImportItem> {
     const device = await this.#deviceOf(state, id);
     if (device === undefined || !takes(device.path)) return;
@@ -306,11 +337,11 @@ export class RangeReader {
       device.series.flatMap(({ id, meaning }) => (meaning === undefined ? [] : [[id, meaning]])),
     );
     const input = { blocks: unsent, deletions, blockRows, encoderVersion: knownEncoderVersion(encoderVersion) };
-    for await (const [minor, { seriesIds, read }] of withPlaces(mergedBlocks(input, pacer))) {
+    for await (const [minor, { seriesIds, read, sizeBytes }] of withPlaces(mergedBlocks(input, pacer))) {
+      passed.bytes += sizeBytes;
       if (minor <= skipped) continue;
       const block = await read();
       const measurements = seriesIds.map((series) => names.get(series) ?? "");
-      this.#doneBytes += block.length;
       const meanings =
         meaningOf.size === 0 ? undefined : { meanings: seriesIds.map((series) => meaningOf.get(series)) };
       yield { kind: "rows", place: { major, minor }, device: device.path, measurements, block, ...meanings };

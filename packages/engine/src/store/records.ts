@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DataType, type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import type { Series, SlotRun } from "../api.ts";
+import type { PropertyHistory } from "../schema/property-history.ts";
 import type { Deletion } from "../sources/source.ts";
 import { hasExtras, readExtras, writeExtras } from "./extras.ts";
 
@@ -45,16 +46,23 @@ export interface StoredDevice {
   readonly isAligned: boolean;
   /** The next id of a series when properties last changed that a copy outside may have had. Undefined: never. */
   readonly alteredAt?: number | undefined;
+  /** Undefined: the last change was made without a record. Only from cluster version 4 on. */
+  readonly history?: PropertyHistory | undefined;
 }
 
 /** Version of the records of devices that are aligned or altered, or of which a series has extras. */
 const EXTRAS_DEVICE_VERSION = 2;
 const IS_ALIGNED = 1;
 const IS_ALTERED = 2;
+/** The history follows the series. */
+const HAS_HISTORY = 4;
 
-export function encodeDevice({ path, series, isAligned, alteredAt }: StoredDevice): Uint8Array {
+export function encodeDevice({ path, series, isAligned, alteredAt, history }: StoredDevice): Uint8Array {
   const writer = new ByteWriter(64 + path.length + series.length * 48);
-  const flags = (isAligned ? IS_ALIGNED : 0) | (alteredAt === undefined ? 0 : IS_ALTERED);
+  const flags =
+    (isAligned ? IS_ALIGNED : 0) |
+    (alteredAt === undefined ? 0 : IS_ALTERED) |
+    (history === undefined ? 0 : HAS_HISTORY);
   const isPlain = flags === 0 && !series.some(hasExtras);
   writer.u8(isPlain ? VERSION : EXTRAS_DEVICE_VERSION).text(path);
   if (!isPlain) writer.u8(flags);
@@ -64,7 +72,24 @@ export function encodeDevice({ path, series, isAligned, alteredAt }: StoredDevic
     writer.u53(one.id).text(one.measurement).u8(one.type).text(one.encoding).text(one.compression);
     if (!isPlain) writeExtras(writer, one);
   }
+  if (history !== undefined) writeHistory(writer, history);
   return writer.finish();
+}
+
+/** Ids of series begin at 1, so 0 stands for no untracked change. */
+function writeHistory(writer: ByteWriter, { untrackedAt = 0, bySeries }: PropertyHistory): void {
+  writer.u53(untrackedAt).u32(bySeries.size);
+  for (const [id, earlier] of bySeries) {
+    writer.u53(id).u32(earlier.length);
+    for (const { at, properties } of earlier) writeExtras(writer.u53(at), properties);
+  }
+}
+
+function readHistory(reader: ByteReader): PropertyHistory {
+  const untrackedAt = reader.u53() || undefined;
+  const readEarlier = () => ({ at: reader.u53(), properties: readExtras(reader) });
+  const readSeries = () => [reader.u53(), Array.from({ length: reader.count(9) }, readEarlier)] as const;
+  return { untrackedAt, bySeries: new Map(Array.from({ length: reader.count(12) }, readSeries)) };
 }
 
 export function decodeDevice(id: number, bytes: Uint8Array): StoredDevice {
@@ -88,8 +113,9 @@ export function decodeDevice(id: number, bytes: Uint8Array): StoredDevice {
     };
     series.push(isPlain ? one : Object.assign(one, readExtras(reader)));
   }
+  const history = (flags & HAS_HISTORY) === 0 ? undefined : { history: readHistory(reader) };
   reader.end();
-  return { id, path: device, series, isAligned: (flags & IS_ALIGNED) !== 0, ...altered };
+  return { id, path: device, series, isAligned: (flags & IS_ALIGNED) !== 0, ...altered, ...history };
 }
 
 /** State of the whole group up to a log position. */

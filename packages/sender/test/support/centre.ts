@@ -67,7 +67,7 @@ export class CentreServer {
     this.callers.push(caller);
     this.greet(greeting);
     return {
-      protocol: 1,
+      protocol: 2,
       clusterUuid: this.clusterUuid,
       clusterName: "centre",
       maxChunkBytes: this.maxChunkBytes,

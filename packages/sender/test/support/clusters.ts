@@ -66,7 +66,8 @@ export function useClusters() {
       credentials: () => ({ user: "edge", password: "secret" }),
       targetPath: "root",
       storageGroups: [],
-      sendsDeletions: true,
+      // The groups of these tests have no leader that finds the visible rows. deletions.sim.test.ts has whole nodes.
+      sendsDeletions: "all",
       maxBytesPerSecond: 0,
       maxFailures: 5,
       periodMs: 600_000,

@@ -4,6 +4,7 @@ import type {
   AcknowledgedSync,
   Changed,
   CopyFeed,
+  CopyNotices,
   CopyReport,
   CopyState,
   ForgottenSync,
@@ -38,6 +39,7 @@ export function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: Sy
   const waits = known.flatMap((one) => one.secondsWaiting ?? []);
   const refused = known.flatMap((one) => one.refused ?? []);
   const lost = lostTimes(known, facts);
+  const [conflicts, heldBack] = [totalOf(known, "conflicts"), totalOf(known, "heldBack")];
   return {
     ...{ id: String(id), name, settings, bytesBehind },
     state: isPaused ? "paused" : stateOf(bytesBehind, secondsBehind, secondsSilent),
@@ -50,8 +52,16 @@ export function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: Sy
       count: refused.reduce((sum, { count }) => sum + count, 0),
       newest: refused.flatMap(({ newest }) => newest),
     },
+    ...(conflicts !== undefined && { conflicts }),
+    ...(heldBack !== undefined && { heldBack }),
     silentGroups: found.flatMap(({ group, status }) => (status === undefined ? [groupName(group)] : [])),
   };
+}
+
+/** Groups do not know each other's order, so the example is the latest case of one of them. */
+function totalOf(known: readonly FeedStatus[], kind: "conflicts" | "heldBack"): CopyNotices | undefined {
+  const all = known.flatMap((one) => one[kind] ?? []);
+  return all[0] && { count: all.reduce((sum, { count }) => sum + count, 0), latest: all[0].latest };
 }
 
 /** What the leader of a group says of a feed. */

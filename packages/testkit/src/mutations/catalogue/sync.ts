@@ -30,7 +30,7 @@ const ALL: readonly Mutation[] = [
     pattern:
       "      return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);\n",
     replacement:
-      "      return deleteData(state, index, matchDevices(state.schema, command.devices), { from: MIN_TIME, to: command.to });\n",
+      "      return deleteData(state, { index }, matchDevices(state.schema, command.devices), { from: 0n, to: command.to });\n",
     what: "rows that expire in one cluster are deleted in the cluster that has copies of them",
   },
   {

@@ -1,0 +1,98 @@
+import type { EngineReader, Series, TimeRange } from "@ringtide/engine";
+
+/** Each span is one more deletion at the sync target, so only the widest gaps are left out. */
+const MAX_GAPS = 8;
+/** A block is decoded to look for gaps if it covers more than this share of the time. So at most three are. */
+const WIDE_SHARE = 4n;
+
+type Reader = Pick<EngineReader, "pieces">;
+
+/**
+ * The time spans in which a series has points, within `range`. Gaps longer than `minGap` separate spans: another cluster may
+ * have rows there from before this one was reinstalled or restored.
+ */
+export async function rowSpans(
+  reader: Reader,
+  series: Series,
+  range: TimeRange,
+  minGap: bigint,
+): Promise<readonly TimeRange[]> {
+  const rough = await readSpans(reader, series, range, minGap, () => true);
+  const share = rough.width / WIDE_SHARE;
+  const wide = share > minGap ? share : minGap;
+  if (rough.widestPiece <= wide) return rough.list;
+  return (await readSpans(reader, series, range, minGap, (first, last) => last - first <= wide)).list;
+}
+
+async function readSpans(
+  reader: Reader,
+  { device, measurement }: Series,
+  range: TimeRange,
+  minGap: bigint,
+  useStatistics: (first: bigint, last: bigint) => boolean,
+): Promise<Spans> {
+  const spans = new Spans(minGap);
+  for await (const piece of reader.pieces({ device, measurement, range, useStatistics, signal: NEVER })) {
+    if (piece.kind === "statistics") {
+      const { base, statistics } = piece;
+      spans.add(base + BigInt(statistics.firstTime), base + BigInt(statistics.lastTime));
+    } else if (piece.batch.times !== undefined) {
+      const { base, offsets } = piece.batch.times;
+      const limit = Number(minGap);
+      for (let first = 0, row = 0; row < piece.batch.rows; row++) {
+        if (row + 1 < piece.batch.rows && (offsets[row + 1] as number) - (offsets[row] as number) <= limit) continue;
+        spans.add(base + BigInt(offsets[first] as number), base + BigInt(offsets[row] as number));
+        first = row + 1;
+      }
+    }
+  }
+  return spans;
+}
+
+/** Counts the points of a series in `range`. Stops early when `isEnough` says so, but not before it has found one. */
+export async function countRows(
+  reader: Reader,
+  { device, measurement }: Series,
+  range: TimeRange,
+  isEnough: () => boolean,
+): Promise<{ readonly rows: number; readonly isExact: boolean }> {
+  let rows = 0;
+  for await (const piece of reader.pieces({ device, measurement, range, useStatistics: () => true, signal: NEVER })) {
+    rows += piece.kind === "statistics" ? piece.statistics.count : piece.batch.rows;
+    if (rows > 0 && isEnough()) return { rows, isExact: false };
+  }
+  return { rows, isExact: true };
+}
+
+/** The callers limit their time between series. */
+const NEVER = new AbortController().signal;
+
+/** Joins pieces that come in order of time. */
+class Spans {
+  readonly #minGap: bigint;
+  readonly list: { readonly from: bigint; to: bigint }[] = [];
+  widestPiece = 0n;
+
+  constructor(minGap: bigint) {
+    this.#minGap = minGap;
+  }
+
+  get width(): bigint {
+    return (this.list.at(-1)?.to ?? 0n) - (this.list[0]?.from ?? 0n);
+  }
+
+  add(from: bigint, to: bigint): void {
+    if (to - from > this.widestPiece) this.widestPiece = to - from;
+    const last = this.list.at(-1);
+    if (last !== undefined && from - last.to <= this.#minGap) last.to = to;
+    else if (this.list.push({ from, to }) > MAX_GAPS + 1) this.#closeNarrowestGap();
+  }
+
+  #closeNarrowestGap(): void {
+    const { list } = this;
+    const gapAfter = (i: number) => (list[i + 1]?.from ?? 0n) - (list[i]?.to ?? 0n);
+    let at = 0;
+    for (let i = 1; i + 1 < list.length; i++) if (gapAfter(i) < gapAfter(at)) at = i;
+    list.splice(at, 2, { from: list[at]?.from ?? 0n, to: list[at + 1]?.to ?? 0n });
+  }
+}

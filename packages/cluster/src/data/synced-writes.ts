@@ -1,0 +1,254 @@
+import {
+  type Clock,
+  Deadline,
+  groupName,
+  hasCode,
+  isPrefixPath,
+  knows,
+  type Logger,
+  Pacer,
+  PathPattern,
+  type Precision,
+  TICKS_PER_MS,
+  type Ttl,
+  ticksOf,
+  ttlFinder,
+  utf8Bytes,
+} from "@ringtide/common";
+import {
+  VISIBLE_ROWS_BYTES as BYTES,
+  type CheckedWrite,
+  type Command,
+  type DeviceSpan,
+  decodeCommand,
+  isChecked,
+  type ReplicaStorage,
+  type SchemaView,
+  type Series,
+  type TimeRange,
+  withVisibleRows,
+} from "@ringtide/engine";
+import type { CopyFeed } from "@ringtide/proto";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { Applied } from "../base/request.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
+import type { Drop } from "../meta/storage-groups.ts";
+import { conflictError, findConflicts } from "./import-checks.ts";
+import { rowSpans } from "./row-spans.ts";
+
+export interface SyncedWritesParts {
+  readonly storage: () => ReplicaStorage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly time: Pick<ClusterTime, "agreedMs">;
+  readonly options: { readonly maxEntryBytes: number; readonly precision: Precision };
+  readonly agreed: {
+    readonly clusterVersion: number;
+    readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
+    readonly ttls: readonly Ttl[];
+    readonly drops: readonly Drop[];
+  };
+  /** Brings `agreed` up to date, if that can be done in a moment. */
+  readonly catchUpMeta: () => Promise<unknown>;
+}
+
+/** The log of the leader, for one write. */
+interface Log {
+  /** Resolves when everything is applied that is in the log now, or on its way there. */
+  readonly drain: (deadline: Deadline) => Promise<void>;
+  /** Fails when another leader may have written since `drain`. */
+  readonly append: (payload: Uint8Array, deadline: Deadline) => Promise<Applied>;
+}
+
+/** A shorter pause between two rows does not end a span. */
+const MIN_GAP_MS = 3_600_000n;
+/** The leader reads for half of the write time-out, but at least this many series. */
+const MIN_SERIES = 1000;
+const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
+
+/**
+ * Prepares deletions and changes of series for sync, at the leader of a data group. In a cluster that sends, the entry gets
+ * the time spans of the rows that are visible now. In a cluster that receives, imports are compared with its own state.
+ */
+export class SyncedWrites {
+  readonly #parts: SyncedWritesParts;
+  /** One for each write that is being prepared. */
+  readonly #watchers = new Set<(span: DeviceSpan) => void>();
+
+  constructor(parts: SyncedWritesParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it for each write that is appended to the log. */
+  wrote(spans: readonly DeviceSpan[]): void {
+    if (this.#watchers.size > 0) for (const watch of this.#watchers) for (const span of spans) watch(span);
+  }
+
+  /** The command of a write that has to go through `propose`. Undefined for all others. */
+  commandOf(payload: Uint8Array, { rows, spans }: CheckedWrite): Command | undefined {
+    if (rows !== undefined || spans.length > 0 || !knows(this.#parts.agreed, "syncedChanges")) return undefined;
+    const { command } = decodeCommand(payload);
+    if (command.kind === "import" && command.items.some(isChecked)) return command;
+    return (command.kind === "alterSeries" || prefixesOf(command).length > 0) && this.#hasTarget ? command : undefined;
+  }
+
+  /** A feed that the meta state does not have yet may be one of sync. */
+  get #hasTarget(): boolean {
+    const { agreed, storage } = this.#parts;
+    const isUnknown = ({ id }: { readonly id: number }) => agreed.feeds.every((feed) => feed.id !== id);
+    return agreed.feeds.some(({ settings }) => settings.kind === "sync") || storage().feeds().some(isUnknown);
+  }
+
+  async propose(payload: Uint8Array, command: Command, log: Log, timeoutMs: number): Promise<Applied> {
+    const { clock, storage, options, catchUpMeta } = this.#parts;
+    const deadline = new Deadline(clock, timeoutMs);
+    const prefixes = prefixesOf(command);
+    // A TTL may have been set a moment ago.
+    if (prefixes.length > 0) await catchUpMeta();
+    const visibleFrom = this.#visibleFrom();
+    const written = new Map<string, TimeRange>();
+    const watch = (span: DeviceSpan) => noteWritten(written, span, prefixes, visibleFrom);
+    this.#watchers.add(watch);
+    try {
+      await log.drain(deadline);
+      const items = command.kind === "import" ? command.items : [];
+      const conflicts = await this.#reading(() => findConflicts(items, { storage: storage(), clock, visibleFrom }));
+      if (conflicts.length > 0) throw conflictError(conflicts);
+      if (!this.#hasTarget) return await log.append(payload, deadline);
+      const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
+      const reading = new Deadline(clock, timeoutMs / 2);
+      const bySeries = await this.#reading(() => this.#spansOf(command, visibleFrom, room, reading));
+      const byDevice = new Map(written.entries().filter(([path]) => fits(room, BYTES.device + utf8Bytes(path).length)));
+      return await log.append(withVisibleRows(payload, { bySeries, byDevice }), deadline);
+    } finally {
+      this.#watchers.delete(watch);
+    }
+  }
+
+  async #reading<T>(read: () => Promise<T>): Promise<T> {
+    const release = this.#parts.storage().hold();
+    try {
+      return await read();
+    } finally {
+      release();
+    }
+  }
+
+  /** The first time of a device that reads show. A storage group that is being deleted still has the TTLs that it had. */
+  #visibleFrom(): (device: string) => bigint {
+    const { agreed, time, options } = this.#parts;
+    const ttlMsOf = ttlFinder([...agreed.ttls, ...agreed.drops.flatMap(({ ttls = [] }) => ttls)]);
+    const nowMs = time.agreedMs;
+    return (device) => {
+      const ttlMs = ttlMsOf(device);
+      if (ttlMs === undefined || nowMs === undefined) return MIN_TIME;
+      const from = ticksOf(nowMs, options.precision) - BigInt(ttlMs) * TICKS_PER_MS[options.precision];
+      return from > MIN_TIME ? from : MIN_TIME;
+    };
+  }
+
+  /** A series that cannot be read in time, or does not fit in the entry, gets no spans. The target then keeps its rows. */
+  async #spansOf(command: Command, visibleFrom: (device: string) => bigint, room: Room, deadline: Deadline) {
+    const { clock, logger, options } = this.#parts;
+    const storage = this.#parts.storage();
+    const minGap = MIN_GAP_MS * TICKS_PER_MS[options.precision];
+    const pacer = new Pacer(clock);
+    const bySeries = new Map<number, readonly TimeRange[]>();
+    const shared = new Map<string, readonly TimeRange[]>();
+    /** Returns false when the spans are unknown or do not fit. */
+    const add = async (series: Series, { from, to }: TimeRange): Promise<boolean> => {
+      const floor = visibleFrom(series.device);
+      // Another entry may have deleted the series meanwhile.
+      if (floor > to || storage.schema.find(series.device, series.measurement)?.id !== series.id) return true;
+      const found = await rowSpans(storage, series, { from: from > floor ? from : floor, to }, minGap);
+      if (found.length === 0) return true;
+      const spans = (bySeries.get(series.id) ?? []).concat(found);
+      const key = spans.map((span) => `${span.from} ${span.to}`).join();
+      const known = shared.get(key);
+      if (!fits(room, BYTES.series + (known === undefined ? BYTES.spanList + spans.length * BYTES.span : 0)))
+        return false;
+      if (known === undefined) shared.set(key, spans);
+      bySeries.set(series.id, known ?? spans);
+      return true;
+    };
+    let [read, skipped] = [0, 0];
+    for (const [all, range] of deletedBy(command, storage.schema))
+      for (const series of all) {
+        const isLate = ++read > MIN_SERIES && deadline.isOver;
+        if (isLate || !(await add(series, range).catch(isGone))) skipped++;
+        if (pacer.isDue) await pacer.pace();
+      }
+    if (skipped > 0)
+      logger.warn("a deletion has too many series or a damaged file: sync targets keep the rows of some series", {
+        ...{ group: groupName(storage.group), series: skipped },
+      });
+    return bySeries;
+  }
+}
+
+interface Room {
+  bytes: number;
+}
+
+/** Takes the bytes from the room if it has them. */
+function fits(room: Room, bytes: number): boolean {
+  if (bytes > room.bytes) return false;
+  room.bytes -= bytes;
+  return true;
+}
+
+/** For a read that has failed: true when its series was deleted meanwhile, false when a file is damaged. */
+function isGone(error: unknown): boolean {
+  if (!hasCode(error, "PATH_NOT_FOUND", "DISK_CORRUPT")) throw error;
+  return error.code === "PATH_NOT_FOUND";
+}
+
+function noteWritten(
+  written: Map<string, TimeRange>,
+  { device, from, to }: DeviceSpan,
+  prefixes: readonly string[],
+  visibleFrom: (device: string) => bigint,
+): void {
+  const known = written.get(device);
+  if (known === undefined && !prefixes.some((prefix) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix)))
+    return;
+  const floor = visibleFrom(device);
+  if (to < floor) return;
+  const first = from > floor ? from : floor;
+  written.set(device, {
+    from: known !== undefined && known.from < first ? known.from : first,
+    to: known !== undefined && known.to > to ? known.to : to,
+  });
+}
+
+/** More prefixes than this are not compared with each write. */
+const MAX_PREFIXES = 16;
+
+/** Paths at or below which the command deletes. Empty when it deletes nothing. */
+function prefixesOf(command: Command): readonly string[] {
+  const paths =
+    command.kind === "import"
+      ? command.items.flatMap(({ kind, device }) => (kind === "deletion" ? [device] : []))
+      : patternsOf(command).map(({ exactPrefix }) => exactPrefix.join(".") || "root");
+  return paths.length > MAX_PREFIXES ? ["root"] : paths;
+}
+
+function patternsOf(command: Command): readonly PathPattern[] {
+  const texts =
+    command.kind === "dropStorageGroup" ? [command.storageGroup] : "patterns" in command ? command.patterns : [];
+  return texts.map((text) => new PathPattern(text));
+}
+
+/** The series that the command deletes from, and the times. Each list is taken at once, because the schema may change. */
+function* deletedBy(command: Command, schema: SchemaView): Generator<readonly [readonly Series[], TimeRange]> {
+  if (command.kind === "import")
+    for (const item of command.items)
+      if (item.kind === "deletion" && item.isGuarded !== true)
+        yield [item.measurements.flatMap((name) => schema.find(item.device, name) ?? []), item];
+  const matched = patternsOf(command).flatMap((pattern) =>
+    command.kind === "deactivateTemplate"
+      ? Array.from(schema.matchDevices(pattern)).flatMap((path) => schema.ofDevice(path))
+      : Array.from(schema.match(pattern, { prefix: true })),
+  );
+  yield [Array.from(new Set(matched)), command.kind === "deleteData" ? command : ALL_TIME];
+}

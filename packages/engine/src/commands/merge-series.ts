@@ -1,0 +1,114 @@
+import { assert } from "@ringtide/common";
+import type { Pairs, SchemaView, SeriesItem, SeriesProperties } from "../api.ts";
+import type { ReplicaState } from "../memory/state.ts";
+import { Creations } from "../schema/creations.ts";
+import { areSame } from "./apply-schema.ts";
+import { MAX_PROPERTY_BYTES, shown, sizeOf } from "./properties.ts";
+
+/*
+ * Merges the properties that a source sends with those of this cluster, key by key. A key that the source has not changed
+ * stays as it is here. A change takes effect unless this cluster has a value of its own for the key: that is a conflict, and
+ * the value here stays.
+ */
+
+type Names = Pick<SchemaView, "find" | "findByAlias">;
+type Value = string | undefined;
+
+const KINDS = { tags: "tag", attributes: "attribute", settings: "setting" } as const;
+
+/** Creates the series that are missing, and merges the properties of all. Returns the number of new series. */
+export function mergeSeries(
+  state: ReplicaState,
+  items: readonly SeriesItem[],
+  { pathsNest, isTracked }: { readonly pathsNest: boolean; readonly isTracked: boolean },
+): number {
+  const { schema } = state;
+  const creations = new Creations(schema, { pathsNest, takesAliases: true });
+  const whole = items.map((item) => {
+    if (creations.typeOf(item.device, nameOf(item)) !== undefined) return item;
+    creations.plan(item.device, nameOf(item), { ...item, alias: undefined, template: undefined });
+    return asNew(item);
+  });
+  const created = state.create(creations);
+  for (const item of whole) {
+    const device = schema.device(item.device);
+    const series = device?.byName.get(nameOf(item));
+    assert(device !== undefined && series !== undefined, `series ${item.path} of an import exists`);
+    const properties = merged(schema, item, []);
+    const holder = properties.alias === undefined ? undefined : device.byAlias?.get(properties.alias);
+    if (holder !== undefined && holder !== series)
+      state.changeSeries(device, holder, { ...holder, alias: undefined }, isTracked);
+    // Not being aligned is the default, not something that the source has set.
+    const aligns = item.isAligned === true && !device.isAligned;
+    if (aligns) device.isAligned = true;
+    if (aligns || !areSame(series, properties)) state.changeSeries(device, series, properties, isTracked);
+  }
+  return created;
+}
+
+/** The conflicts that `mergeSeries` would meet in an item, as texts for the operator of the source. */
+export function conflictsOf(schema: Names, item: SeriesItem): readonly string[] {
+  const conflicts: string[] = [];
+  const namesake = schema.findByAlias(item.device, nameOf(item));
+  if (namesake !== undefined && item.change?.isNameFreed !== true)
+    conflicts.push(`its name was the alias of ${namesake.measurement} at the centre, which loses that alias`);
+  merged(schema, schema.find(item.device, nameOf(item)) === undefined ? asNew(item) : item, conflicts);
+  return conflicts;
+}
+
+function nameOf({ measurements }: SeriesItem): string {
+  return measurements[0] ?? "";
+}
+
+/** A series that is missing here needs all properties, not only those that have changed. */
+function asNew(item: SeriesItem): SeriesItem {
+  return { ...item, change: { ...item.change, before: {} } };
+}
+
+function merged(schema: Names, item: SeriesItem, conflicts: string[]): SeriesProperties {
+  const own: SeriesProperties = schema.find(item.device, nameOf(item)) ?? {};
+  const before = item.change?.before;
+  const choose = (what: string, here: Value, old: Value, sent: Value): Value => {
+    if (sent === old || sent === here) return here;
+    if (here === old || here === undefined) return sent;
+    const atEdge = sent === undefined ? "removed it" : `set ${shown(sent)}`;
+    // Without the earlier value, every change at the source would look like a conflict and never take effect.
+    const outcome =
+      before === undefined
+        ? `was ${shown(here)} at the centre and is replaced:`
+        : `stays ${shown(here)} at the centre, but`;
+    conflicts.push(`${what} ${outcome} the edge has ${atEdge}`);
+    return before === undefined ? sent : here;
+  };
+  const pairsOf = (kind: keyof typeof KINDS): Pairs => {
+    const [old, sent, pairs] = [before?.[kind], item[kind], new Map(own[kind])];
+    for (const key of new Set([...(sent?.keys() ?? []), ...(old?.keys() ?? [])])) {
+      const value = choose(`${KINDS[kind]} ${shown(key).slice(1, -1)}`, pairs.get(key), old?.get(key), sent?.get(key));
+      if (value === undefined) pairs.delete(key);
+      else pairs.set(key, value);
+    }
+    return pairs;
+  };
+  const wanted = choose("alias", own.alias, before?.alias, item.alias);
+  const alias =
+    wanted === undefined || wanted === own.alias || isFree(schema, item, wanted, conflicts) ? wanted : own.alias;
+  const properties = { alias, tags: pairsOf("tags"), attributes: pairsOf("attributes"), settings: pairsOf("settings") };
+  if (sizeOf(properties) <= MAX_PROPERTY_BYTES) return properties;
+  conflicts.push(
+    `tags and attributes are not changed: those of both clusters exceed ${MAX_PROPERTY_BYTES} bytes together`,
+  );
+  return { alias, tags: own.tags, attributes: own.attributes, settings: own.settings };
+}
+
+function isFree(schema: Names, { device, change }: SeriesItem, alias: string, conflicts: string[]): boolean {
+  const named = schema.find(device, alias);
+  const holder = named ?? schema.findByAlias(device, alias);
+  if (holder === undefined || (named === undefined && change?.isAliasFreed === true)) return true;
+  const takes = named === undefined && change?.before === undefined;
+  conflicts.push(
+    takes
+      ? `alias ${shown(alias)} is taken from ${holder.measurement} at the centre`
+      : `alias ${shown(alias)} is not set: at the centre it names the series ${holder.measurement}`,
+  );
+  return takes;
+}

@@ -1,0 +1,58 @@
+import type { PropertyChange, Series, SeriesItem, SeriesProperties } from "../api.ts";
+import { earlierAt } from "../schema/property-history.ts";
+import type { StoredDevice } from "../store/records.ts";
+
+/** `major` of the places of a device's series, before its id is added. */
+const SERIES = 1;
+
+/** The `nextSeriesId` at both ends of a range. */
+export interface SeriesRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** The series that are new since the range began, or all if one was altered, with the properties that they have now. */
+export function currentSeries(device: StoredDevice, { first }: SeriesRange): readonly SeriesItem[] {
+  const { alteredAt = -1 } = device;
+  return byId(device)
+    .filter(({ id }) => id >= first || alteredAt >= first)
+    .map((series) => itemOf(device, series));
+}
+
+/** The series that were created or altered within the range, with their properties at both of its ends. */
+export function changedSeries(device: StoredDevice, { first, end }: SeriesRange): readonly SeriesItem[] {
+  const { history, alteredAt = -1 } = device;
+  const isUntracked = (history === undefined ? alteredAt : (history.untrackedAt ?? -1)) >= first;
+  const changes = byId(device).flatMap((series) => {
+    const { id } = series;
+    const earlier = earlierAt(history, id, first);
+    const isChanged = id >= first || isUntracked || (earlier !== undefined && earlier.at < end);
+    if (id >= end || !isChanged) return [];
+    const before: SeriesProperties | undefined = id >= first ? {} : isUntracked ? undefined : earlier?.properties;
+    const { alias, tags, attributes, settings } = earlierAt(history, id, end)?.properties ?? series;
+    return [{ before, after: { ...series, alias, tags, attributes, settings } }];
+  });
+  const freed = new Set(
+    changes.flatMap(({ before, after }) => (before?.alias === after.alias ? [] : (before?.alias ?? []))),
+  );
+  return changes.map(({ before, after }) => {
+    const isAliasFreed = after.alias !== undefined && freed.has(after.alias);
+    const change: PropertyChange = { before, isAliasFreed, isNameFreed: freed.has(after.measurement) };
+    return { ...itemOf(device, after), change };
+  });
+}
+
+function byId({ series }: StoredDevice): readonly Series[] {
+  return series.toSorted((a, b) => a.id - b.id);
+}
+
+/** A copy has ordinary series, also where a template made them. */
+function itemOf({ id: deviceId, isAligned }: StoredDevice, series: Series): SeriesItem {
+  const { id, device, measurement, template: _, ...rest } = series;
+  return {
+    ...rest,
+    ...{ kind: "series", place: { major: SERIES + deviceId, minor: id } },
+    ...(isAligned && { isAligned }),
+    ...{ device, measurements: [measurement], path: `${device}.${measurement}` },
+  };
+}

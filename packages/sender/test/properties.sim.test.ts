@@ -1,0 +1,89 @@
+import { PathPattern } from "@ringtide/common";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { beforeAll, expect, it } from "vitest";
+import { Site } from "./support/sites.ts";
+
+let edge: Site;
+let centre: Site;
+let top: Site;
+
+beforeAll(async () => {
+  ({ edge, centre, top } = await Site.start("edge", "centre", "top"));
+  for (const site of [edge, centre]) await site.run("SET STORAGE GROUP TO root.p");
+});
+
+const create = (series: string, rest = "") => `CREATE TIMESERIES root.p.${series} WITH DATATYPE=DOUBLE ${rest}`;
+const alter = (series: string, change: string) => `ALTER TIMESERIES root.p.${series} ${change}`;
+
+it("keeps what the centre has set when the first row arrives, and when other series change", async () => {
+  await centre.run(create("a.s(speed)", ", LOSS=SDT, COMPDEV=2 TAGS(hall=7) ATTRIBUTES(owner=ann)"));
+  const set = await centre.properties("root.p.a.s");
+  await edge.run("INSERT INTO root.p.a(time, s, t) VALUES (1, 1, 1)");
+  await edge.send(centre);
+  expect(await centre.properties("root.p.a.s")).toEqual(set);
+  await edge.run(alter("a.t", "ADD TAGS unit=rpm"));
+  expect((await edge.send(centre)).conflicts).toBeUndefined();
+  expect(await centre.properties("root.p.a.s")).toEqual(set);
+  const always = () => ({ from: MIN_TIME, to: MAX_TIME });
+  await edge.withSender(centre, {}, (sender, signal) => sender.resend(new PathPattern("root.p.a"), always, signal));
+  expect(await centre.properties("root.p.a.s")).toEqual(set);
+});
+
+it("sends what the edge sets, changes, renames and removes, also through a cluster in between", async () => {
+  await edge.run(create("b.s(one)", "TAGS(a=1, b=1, c=1, mine=1) ATTRIBUTES(x=1, y=1)"));
+  await edge.send(centre);
+  await centre.run(alter("b.s", "UPSERT TAGS(hall=7, mine=2)"));
+  await centre.send(top);
+  await top.run(alter("b.s", "ADD ATTRIBUTES owner=ann"));
+  const changes = ["SET a=2", "SET a=3", "DROP b, y", "RENAME c TO d", "UPSERT ALIAS=two ATTRIBUTES(x=2)"];
+  await edge.run(...changes.map((change) => alter("b.s", change)), "FLUSH");
+  // The changes have to survive in the store.
+  edge.cluster.node(0).kill();
+  await edge.cluster.form();
+  const reports = [await edge.send(centre), await centre.send(top)];
+  const tags = { a: "3", d: "1", hall: "7", mine: "2" };
+  expect(await centre.properties("root.p.b.s")).toEqual({ alias: "two", tags, attributes: { x: "2" } });
+  expect(await top.properties("root.p.b.s")).toEqual({ alias: "two", tags, attributes: { x: "2", owner: "ann" } });
+  expect(reports.map(({ conflicts }) => conflicts)).toEqual([undefined, undefined]);
+});
+
+it("keeps the centre's value where both have set one, and names the conflict", async () => {
+  await edge.run(create("c.s", "TAGS(a=1, b=1, c=1)"), create("c.t"));
+  await edge.send(centre);
+  await centre.run(alter("c.s", "UPSERT ALIAS=speed TAGS(a=centre, b=centre)"));
+  await edge.run(alter("c.s", "UPSERT ALIAS=rate TAGS(a=edge, c=edge)"), alter("c.s", "DROP b"));
+  await edge.run(alter("c.t", "UPSERT ALIAS=speed"));
+  const report = await edge.send(centre);
+  const tags = { a: "centre", b: "centre", c: "edge" };
+  expect(await centre.properties("root.p.c.s")).toMatchObject({ alias: "speed", tags });
+  expect(await centre.properties("root.p.c.t")).toMatchObject({ alias: null });
+  expect(report).toMatchObject({ conflicts: 2, refused: 0 });
+  const said = edge.said.join("\n");
+  expect(said).toMatch(
+    /root\.p\.c\.s: alias stays 'speed'.*'rate'.*tag a stays 'centre'.*'edge'.*tag b stays.*removed/,
+  );
+  expect(said).toMatch(/root\.p\.c\.t: alias 'speed' is not set.* s\b/);
+});
+
+it("moves aliases between series of the edge, and names an alias that a new series takes", async () => {
+  await edge.run(create("d.s(x)"), create("d.t(y)"));
+  await edge.send(centre);
+  await edge.run(alter("d.s", "UPSERT ALIAS=z"), alter("d.t", "UPSERT ALIAS=x"), alter("d.s", "UPSERT ALIAS=y"));
+  const { conflicts } = await edge.send(centre);
+  expect([(await centre.properties("root.p.d.s")).alias, (await centre.properties("root.p.d.t")).alias]).toEqual([
+    "y",
+    "x",
+  ]);
+  expect(conflicts).toBeUndefined();
+  await centre.run(create("d.u(v)"));
+  await edge.write("root.p.d.v", [1]);
+  expect((await edge.send(centre)).conflicts).toBe(1);
+  expect(await centre.times("root.p.d.v")).toEqual([1]);
+});
+
+it("keeps a device aligned that the centre has created so", async () => {
+  await centre.run("CREATE ALIGNED TIMESERIES root.p.e(s DOUBLE)");
+  await edge.write("root.p.e.s", [1]);
+  await edge.send(centre);
+  expect((await centre.rows("SHOW DEVICES DETAILS root.p.e"))[0]?.values).toContain("true");
+});
