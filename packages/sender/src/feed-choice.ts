@@ -45,7 +45,7 @@ function feedsTo(feeds: readonly CopyFeed[], { clusterUuid }: Centre): readonly 
   return feeds.filter(({ settings }) => settings.kind === "sync" && settings.clusterUuid === clusterUuid);
 }
 
-function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[]): readonly CopyFeed[] {
+export function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[]): readonly CopyFeed[] {
   const given = new Set(addresses.map(addressText));
   return feeds.filter(
     ({ settings: { kind, address = "" } }) => kind === "sync" && address.split(",").some((each) => given.has(each)),

@@ -1,5 +1,6 @@
 export { mayPassByItself } from "./attempts.ts";
 export type { Difference } from "./comparison.ts";
+export { readNoted } from "./noted.ts";
 export { OwnNode } from "./own-node.ts";
 export type { SenderPorts } from "./ports.ts";
 export type { Progress, RoundReport } from "./report.ts";

@@ -14,7 +14,8 @@ foreground until SIGTERM or Ctrl-C, and then goes on where it stopped. It needs 
   --once                one round. Exit code 0: everything has arrived; 1: a person has to change something; 2: try again later
   --from-start          sends everything again, as a new source
   --verify [PATH]       compares count, first, last and sum of each series and day with the other cluster. Exit code 0: equal;
-                        1: prints what differs; 2: could not tell. Sends what is new before, unless another sync client does
+                        1: prints what differs; 2: could not tell. Sends what is new before, unless another sync client does.
+                        Uses the target path and settings with which the rows were sent, unless flags give others
   --resend PATH         sends again what the node has of some series, such as those that the other cluster has refused.
                         -st TIME, -et TIME: only from that time, and up to that time
   --KEY VALUE           overrides a key of the configuration file; docs/configuration.md has all keys
@@ -43,6 +44,8 @@ interface TimeRange {
 export interface Arguments {
   readonly home: string;
   readonly config: SyncClientConfig;
+  /** The keys that the command line sets. */
+  readonly given: ReadonlySet<string>;
   readonly once: boolean;
   readonly fromStart: boolean;
   /** What is to be compared. */
@@ -110,6 +113,7 @@ export function readArguments(all: readonly string[]): Arguments {
   return {
     home: resolve(home ?? "."),
     config: readSyncClientFile({ ...(directory !== undefined && { directory }), flags: keys }),
+    given: new Set(Object.keys(keys)),
     once: argv.includes("--once"),
     fromStart: argv.includes("--from-start"),
     verified,

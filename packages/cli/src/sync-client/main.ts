@@ -15,7 +15,7 @@ import { takeLock } from "../services/lock.ts";
 import { giveWay, stopSignal } from "../services/service.ts";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
-import { verifyRows } from "./verify.ts";
+import { settingsToVerify, verifyRows } from "./verify.ts";
 
 /* The program that start-sync-client.sh runs. */
 
@@ -60,9 +60,9 @@ function lock(path: string, isOptional: boolean): boolean {
 
 async function run(argv: readonly string[]): Promise<number> {
   const args = readArguments(argv);
-  const settings = settingsOf(args);
-  const { dataDirectory, centre } = settings;
-  const sends = lock(`${dataDirectory}/sync-client/${centre}/lock`, args.verified !== undefined);
+  const configured = settingsOf(args);
+  const { dataDirectory, centre } = configured;
+  const isAlone = lock(`${dataDirectory}/sync-client/${centre}/lock`, args.verified !== undefined);
   writeRunFile(args.home, "sync-client", { centre });
   giveWay();
   const screen = new Console(
@@ -80,6 +80,10 @@ async function run(argv: readonly string[]): Promise<number> {
     netToNode,
   };
   const signal = stopSignal();
+  const { settings, maySend } =
+    args.verified === undefined
+      ? { settings: configured, maySend: true }
+      : await settingsToVerify(ports, configured, args.given, signal);
   const sender = await Sender.open(ports, settings, {
     onProgress: (progress) => screen.progress(progress),
     onRound: (report) => {
@@ -88,8 +92,11 @@ async function run(argv: readonly string[]): Promise<number> {
   });
   try {
     if (args.verified !== undefined) {
+      if (settings.targetPath !== configured.targetPath)
+        screen.line(`comparing with ${settings.targetPath}, where the rows go`);
+      const sentBy = isAlone ? (maySend ? "this client" : "nobody") : "another client";
       const isEqual = await verifyRows({
-        ...{ sender, dataDirectory, sends, path: args.verified, signal },
+        ...{ sender, dataDirectory, sentBy, path: args.verified, signal },
         say: (line) => screen.line(line),
         print: (line) => process.stdout.write(`${printable(line)}\n`),
       });

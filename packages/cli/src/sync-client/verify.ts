@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
 import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
 import type { OwnerDoor } from "@ringtide/proto";
-import type { Difference, Sender } from "@ringtide/sender";
+import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sender";
 import { ownerOf } from "../owner-key.ts";
 import { ttlsOf } from "../ttls.ts";
 
@@ -13,27 +13,61 @@ interface VerifyOptions {
   readonly sender: Sender;
   readonly dataDirectory: string;
   readonly path: string;
-  /** No other sync client sends these rows. */
-  readonly sends: boolean;
+  /** Who sends what is new. */
+  readonly sentBy: "this client" | "another client" | "nobody";
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
   /** For what a program may read. */
   readonly print: (line: string) => void;
 }
 
+/**
+ * The settings for a comparison: those with which the rows were sent, except for the keys that the command line gives.
+ * `maySend` is false when they are not all known, because a round with defaults could send or delete more than was meant.
+ */
+export async function settingsToVerify(
+  ports: SenderPorts,
+  settings: SenderSettings,
+  given: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<{ readonly settings: SenderSettings; readonly maySend: boolean }> {
+  if (settings.fromStart) return { settings, maySend: true };
+  const { targetPath = settings.targetPath, lastRound } = await readNoted(ports, settings, signal);
+  const isOther = targetPath !== settings.targetPath;
+  if (isOther && (given.has("target_path") || settings.targetPath !== "root"))
+    throw new RingtideError(
+      "CONFIG_CONFLICT",
+      `the rows go to ${targetPath}, but target_path is ${settings.targetPath}: correct it or leave it out`,
+    );
+  const from = (key: string) => (given.has(key) ? settings : (lastRound ?? settings));
+  const { storageGroups } = from("sync_storage_groups");
+  const { sendsDeletions } = from("sync_deletes");
+  const { periodMs } = from("sync_period_in_second");
+  const maySend = !isOther || lastRound !== undefined;
+  return { settings: { ...settings, targetPath, storageGroups, sendsDeletions, periodMs }, maySend };
+}
+
 /** Returns true when both clusters have the same, and prints what differs. */
 export async function verifyRows(options: VerifyOptions): Promise<boolean> {
-  const { sender, dataDirectory, path, sends, signal, say, print } = options;
+  const { sender, dataDirectory, path, sentBy, signal, say, print } = options;
+  const sends = sentBy === "this client";
   const ttlMsOf = ttlFinder(await ttlsOfOwner(dataDirectory));
   const expires = (device: string) => ttlMsOf(device) !== undefined;
   if (sends) await sender.round(signal);
+  else if (sentBy === "nobody")
+    say("nothing is sent first, so new rows count as a difference: give --target_path to send them");
   else say("another sync client sends these rows: what differs is looked at again after its next rounds");
-  const { devices, differences, hasMore } = await sender.verify(path, { sends, expires, signal });
+  const waits = sentBy === "nobody" ? 0 : 2;
+  const { devices, differences, hasMore, olderRows } = await sender.verify(path, { sends, waits, expires, signal });
   if (devices === 0 && path !== "root")
     throw new RingtideError("PATH_NOT_FOUND", `no series at or below ${path} is sent from here: nothing was compared`);
   for (const difference of differences.slice(0, MAX_LINES)) print(lineOf(difference));
   const series = new Set(differences.map((one) => one.series)).size;
   const inAll = `${hasMore ? "more than " : ""}${series} series`;
+  if (olderRows > 0)
+    say(
+      `the centre also has ${olderRows.toLocaleString("en")} points that are older than their series here: these are no difference`,
+    );
   say(differences.length === 0 ? `equal: ${devices} devices` : `different: ${inAll}, on ${differences.length} days`);
   return differences.length === 0;
 }
