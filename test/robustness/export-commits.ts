@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createLogger } from "@ringtide/common/node";
 import { DeltaTable } from "@ringtide/delta";
 import { TableExport } from "@ringtide/export";
 import { openStore } from "@ringtide/object-store";
@@ -26,7 +27,8 @@ async function commitMany(directory: string, commits: number): Promise<void> {
   const options = { ...STORE_PORTS, store, folder: FOLDER, owner, workDirectory: `${directory}/work` };
   mkdirSync(options.workDirectory);
   // A week has 2,000 commits. Here they take moments, so files that were replaced go sooner.
-  const table = await TableExport.open({ ...options, precision: "ms", keepRemovedMs: 10_000 });
+  const logger = createLogger({ level: "warn", destination: "stdout", sync: true });
+  const table = await TableExport.open({ ...options, logger, precision: "ms", keepRemovedMs: 10_000 });
   const times = Array.from({ length: commits * ROWS }, (_, i) => i * 1000);
   const values = times.map(() => Math.random());
   for (let i = 0; i < commits; i++) {

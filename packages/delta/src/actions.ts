@@ -12,7 +12,8 @@ export interface AddedFile {
 
 export interface RemovedFile {
   readonly path: string;
-  readonly deletionTimestamp: number;
+  /** Other programs may leave it out. */
+  readonly deletionTimestamp?: number | null;
   readonly dataChange: boolean;
 }
 

@@ -100,8 +100,8 @@ export class DeltaTable {
     const { store } = this.#options;
     const pointer = await readWhole(store, this.#nameOf("_last_checkpoint"), MAX_COMMIT_BYTES);
     if (pointer === undefined) return;
-    const { version, parts } = JSON.parse(utf8Text(pointer)) as { readonly version: number; readonly parts?: number };
-    if (parts !== undefined) throw new RingtideError("UNSUPPORTED", "another program has written checkpoints in parts");
+    const { version, parts } = pointerOf(utf8Text(pointer), this.#nameOf("_last_checkpoint"));
+    if ((parts ?? 1) > 1) throw new RingtideError("UNSUPPORTED", "another program has written checkpoints in parts");
     const name = this.#checkpointName(version);
     const bytes = await readWhole(store, name, MAX_CHECKPOINT_BYTES);
     if (bytes === undefined) throw new RingtideError("DISK_NOT_FOUND", `${store.url} has no ${name} any more`);
@@ -122,6 +122,14 @@ export class DeltaTable {
 
   #nameOf(file: string): string {
     return `${this.#options.folder === "" ? "" : `${this.#options.folder}/`}${LOG}/${file}`;
+  }
+}
+
+function pointerOf(text: string, name: string): { readonly version: number; readonly parts?: number | null } {
+  try {
+    return JSON.parse(text) as ReturnType<typeof pointerOf>;
+  } catch (error) {
+    throw new RingtideError("DISK_CORRUPT", `${name} is not JSON: ${String(error)}`, { cause: error });
   }
 }
 

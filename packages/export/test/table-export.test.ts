@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Precision, RingtideError } from "@ringtide/common";
+import { nullLogger, type Precision, RingtideError } from "@ringtide/common";
 import { createDisk, holdingClock, systemRandom } from "@ringtide/common/node";
 import { DeltaTable } from "@ringtide/delta";
 import { openStore } from "@ringtide/object-store";
@@ -21,7 +21,7 @@ import { type Changes, TableExport } from "../src/index.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "ringtide-export-"));
 afterAll(() => rmSync(directory, { recursive: true }));
-const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, environment: {} };
+const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, logger: nullLogger, environment: {} };
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 async function optionsOf(folder: string, precision: Precision = "ms") {

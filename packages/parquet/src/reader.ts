@@ -1,4 +1,4 @@
-import { zstdDecompressSync } from "node:zlib";
+import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from "node:zlib";
 import { RingtideError } from "@ringtide/common";
 import { blobText, type Value } from "@ringtide/tsfile";
 import { type ParquetScan, parquetScan } from "hyparquet";
@@ -23,7 +23,21 @@ const TICKS = {
   timestampFromNanoseconds: (ticks: bigint) => ticks,
 };
 
-/** Reads columns of a file that `RowWriter` has written. */
+/** Other programs may store times in any unit: Spark's INT96 has nanoseconds. */
+const MICROS = {
+  ...TICKS,
+  timestampFromMilliseconds: (ms: bigint) => ms * 1000n,
+  timestampFromNanoseconds: (ns: bigint) => ns / 1000n,
+};
+
+/** The library has Snappy built in. */
+const COMPRESSORS = {
+  ZSTD: (bytes: Uint8Array) => new Uint8Array(zstdDecompressSync(bytes)),
+  GZIP: (bytes: Uint8Array) => new Uint8Array(gunzipSync(bytes)),
+  BROTLI: (bytes: Uint8Array) => new Uint8Array(brotliDecompressSync(bytes)),
+};
+
+/** Reads the columns of a file whose types are those that `RowWriter` writes. */
 export class RowReader {
   readonly groups: readonly RowGroup[];
   readonly columns: ReadonlySet<string>;
@@ -40,13 +54,13 @@ export class RowReader {
     this.groups = groups;
   }
 
-  /** `what` names the file in errors. */
-  static async open({ sizeBytes, read }: FileBytes, what: string): Promise<RowReader> {
+  /** `what` names the file in errors. Times are read in their stored unit, unless `timeUnit` is given. */
+  static async open({ sizeBytes, read }: FileBytes, what: string, timeUnit?: "us"): Promise<RowReader> {
     const slice = async (start: number, end = sizeBytes) => Uint8Array.from(await read(start, end - start)).buffer;
-    const compressors = { ZSTD: (bytes: Uint8Array) => new Uint8Array(zstdDecompressSync(bytes)) };
+    const parsers = timeUnit === undefined ? TICKS : MICROS;
     try {
       return new RowReader(
-        await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors, parsers: TICKS, utf8: false }),
+        await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors: COMPRESSORS, parsers, utf8: false }),
       );
     } catch (error) {
       // The store has failed, and says nothing about the file.

@@ -8,7 +8,7 @@ import { joined, textLengthOf, type Values } from "./values.ts";
 /** Rows that readers look at, or skip, as one. */
 const GROUP_ROWS = 120_000;
 /** What a group has at most in memory. Wide rows are fewer in each. */
-const GROUP_VALUES = 2_000_000;
+export const GROUP_VALUES = 2_000_000;
 const GROUP_TEXT_LENGTH = 32 * 1024 * 1024;
 
 /** Writes rows to a Parquet file, a group at a time. */

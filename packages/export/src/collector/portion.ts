@@ -71,8 +71,10 @@ export async function* portionOf(
       }
     }
   const isLast = untilSlot === slotStrategy.slotCount;
-  const { doneBytes, totalBytes } = reader;
-  yield { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes: Math.min(doneBytes, totalBytes) };
+  const { totalBytes } = reader;
+  // The reader does not count the indexes at the ends of the files.
+  const doneBytes = isLast ? totalBytes : Math.min(reader.doneBytes, totalBytes);
+  yield { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes };
 }
 
 /** The path and those above it. */

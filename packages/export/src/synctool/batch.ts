@@ -4,11 +4,12 @@ import type { Entry, PortionEnd } from "../packs.ts";
 import { isSeriesTable } from "../series-table.ts";
 import type { Changes } from "../table/changes.ts";
 import type { TableExport } from "../table/table-export.ts";
-import { type Reached, slotsWithin, transactionsOf } from "./borders.ts";
+import { type Reached, rowCounterOf, slotsWithin, transactionsOf } from "./borders.ts";
 import type { Tables } from "./tables.ts";
 
 /** Where a portion lies. */
 interface Portion {
+  readonly group: number;
   /** Of its group. */
   readonly slots: Slots;
   readonly fromSlot: number;
@@ -18,6 +19,8 @@ interface Portion {
 interface Planned {
   readonly changes: Changes;
   readonly reached: Reached[];
+  /** By group. */
+  readonly rows: Map<number, number>;
 }
 
 /** Portions of several groups that become one commit of each table. A commit for each group would make many small files. */
@@ -37,35 +40,37 @@ export class Batch {
   }
 
   /** Takes a portion wholly, or not at all. */
-  async take(entries: AsyncIterable<Entry>, portion: Portion): Promise<PortionEnd & { readonly rows: number }> {
-    const touched = new Set<Planned>();
-    let rows = 0;
+  async take(entries: AsyncIterable<Entry>, portion: Portion): Promise<PortionEnd> {
+    /** The new rows of each table. */
+    const touched = new Map<Planned, number>();
     try {
       for await (const entry of entries) {
         if (entry.kind === "end") {
           const runs = slotsWithin(portion.slots, portion.fromSlot, entry.untilSlot);
-          for (const { changes, reached } of touched) {
+          for (const [{ changes, reached, rows }, added] of touched) {
             changes.keep();
+            if (added > 0) rows.set(portion.group, (rows.get(portion.group) ?? 0) + added);
             reached.push(...runs.map(([from, to]) => ({ from, to, border: portion.border })));
           }
-          return { ...entry, rows };
+          return entry;
         }
         const planned = await this.#plannedFor(await this.#tables.of(entry.table));
-        touched.add(planned);
+        const before = touched.get(planned) ?? 0;
+        touched.set(planned, before);
         if (entry.kind === "deletion") planned.changes.addDeletion(entry);
         else {
           const added = await planned.changes.addRows(entry.device, entry.measurements, entry.block, entry.meanings);
-          if (!isSeriesTable(entry.table)) rows += added;
+          if (!isSeriesTable(entry.table)) touched.set(planned, before + added);
         }
       }
       throw new RingtideError("INTERNAL", "a portion without an end");
     } finally {
-      for (const { changes } of touched) changes.undo();
+      for (const { changes } of touched.keys()) changes.undo();
     }
   }
 
   async #plannedFor(table: TableExport): Promise<Planned> {
-    const planned = this.#planned.get(table) ?? { changes: await table.begin(), reached: [] };
+    const planned = this.#planned.get(table) ?? { changes: await table.begin(), reached: [], rows: new Map() };
     this.#planned.set(table, planned);
     return planned;
   }
@@ -80,8 +85,12 @@ export class Batch {
    * one has only seen the deletion.
    */
   async commit(): Promise<void> {
-    for (const [table, { changes, reached }] of this.#planned) {
+    for (const [table, { changes, reached, rows }] of this.#planned) {
       const progress = reached.flatMap((one) => transactionsOf(this.#feed, one));
+      for (const [group, added] of rows) {
+        const appId = rowCounterOf(this.#feed, group);
+        progress.push({ appId, version: (table.transactions.get(appId) ?? 0) + added });
+      }
       if (reached.length > 0) await table.commit(changes, progress);
     }
     const acts = this.#afterwards;

@@ -23,6 +23,11 @@ export function transactionsOf(feed: number, { from, to, border }: Reached): rea
   ];
 }
 
+/** The transaction that counts the rows which a table has got from a group. */
+export function rowCounterOf(feed: number, group: number): string {
+  return `ringtide:${feed}:rows:${group}`;
+}
+
 /** What a table has ever reached of these slots. Of runs that overlap, the later border holds. */
 export function reachedIn(transactions: ReadonlyMap<string, number>, feed: number, slots: Slots): readonly Reached[] {
   return Array.from(transactions).flatMap(([appId, index]) => {

@@ -1,5 +1,5 @@
 import type { Address, Clock, Disk, Logger, Net, Random } from "@ringtide/common";
-import type { ObjectStore } from "@ringtide/object-store";
+import type { BrowsableStore } from "@ringtide/object-store";
 
 /** What a SyncTool uses of the machine. */
 export interface SyncToolPorts {
@@ -9,7 +9,7 @@ export interface SyncToolPorts {
   readonly logger: Logger;
   /** To nodes and collectors. */
   readonly net: Net;
-  readonly openStore: (url: string) => Promise<ObjectStore>;
+  readonly openStore: (url: string) => Promise<BrowsableStore>;
 }
 
 export interface SyncToolSettings {

@@ -127,7 +127,7 @@ export class Round {
 
   async #takeRange(
     subtask: Subtask,
-    { slots, epoch }: ExportGroup,
+    { group, slots, epoch }: ExportGroup,
     calls: CollectorCalls,
     range: { readonly end: CopyBorder; readonly isFirst: boolean },
   ): Promise<void> {
@@ -139,10 +139,10 @@ export class Round {
         { ...range, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
         signal,
       );
-      const portion = await batch.take(entries, { slots, fromSlot, border: range.end });
+      const portion = await batch.take(entries, { group, slots, fromSlot, border: range.end });
       subtask.runs();
       subtask.underWay = { doneBytes: portion.doneBytes, totalBytes: portion.totalBytes };
-      batch.afterCommit(() => subtask.advanced(portion.rows));
+      batch.afterCommit(() => subtask.advanced(tables.rowsOf(group)));
       [fromSlot, isLast] = [portion.untilSlot, portion.isLast];
       if (!isLast || batch.sizeBytes >= settings.commitBytes) await this.#commit();
     }
@@ -151,7 +151,7 @@ export class Round {
   #noteOf(tables: Versions): string {
     const nonce = randomId(this.#parts.ports.random);
     const text = JSON.stringify({ tables, nonce } satisfies Note);
-    // Of so many tables, the loss of some is noticed.
+    // If the note is too long, track only some of the tables.
     const half = () => Object.fromEntries(Object.entries(tables).filter((_, i) => i % 2 === 1));
     return text.length <= MAX_NOTE_LENGTH ? text : this.#noteOf(half());
   }

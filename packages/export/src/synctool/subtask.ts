@@ -58,9 +58,9 @@ export class Subtask {
     this.state = "RUNNING";
   }
 
-  /** Something of the range is in the tables. */
+  /** Something of the range is in the tables, which have now got `rows` from the group. */
   advanced(rows: number): void {
-    this.rows += rows;
+    this.rows = rows;
     this.#trouble = undefined;
   }
 

@@ -1,6 +1,6 @@
-import { murmur3, type Precision, RingtideError } from "@ringtide/common";
+import { isPrefixPath, murmur3, PathPattern, type Precision, RingtideError } from "@ringtide/common";
 import { isSameBorder } from "@ringtide/engine";
-import type { ObjectStore } from "@ringtide/object-store";
+import { type BrowsableStore, isSafeName } from "@ringtide/object-store";
 import {
   type CopyBorder,
   type CopyNext,
@@ -10,12 +10,13 @@ import {
   type Slots,
   type TableProgress,
 } from "@ringtide/proto";
-import { seriesTableOf } from "../series-table.ts";
+import { isSeriesTable, seriesTableOf } from "../series-table.ts";
 import { TableExport, type TableExportOptions } from "../table/table-export.ts";
-import { type Reached, reachedIn } from "./borders.ts";
+import { type Reached, reachedIn, rowCounterOf } from "./borders.ts";
+import { storageGroupAt } from "./find-tables.ts";
 
 export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owner"> {
-  readonly store: ObjectStore;
+  readonly store: BrowsableStore;
   readonly precision: Precision;
   readonly clusterUuid: string;
   readonly task: Pick<ExportTask, "path" | "feed">;
@@ -45,9 +46,19 @@ const NOTED_ID_LENGTH = 8;
 
 /** The folder of the table of a storage group. No `..`, `/` or `%` of a user gets into a path. */
 export function folderOf(storageGroup: string): string {
-  const safe = storageGroup.replaceAll(/[^\w.-]/g, "_").slice(0, MAX_FOLDER_LENGTH);
+  const safe = safePartOf(storageGroup);
   if (safe === storageGroup) return safe;
   return `${safe}-${[0, 1].map((seed) => (murmur3(storageGroup, seed) >>> 0).toString(16).padStart(8, "0")).join("")}`;
+}
+
+function safePartOf(name: string): string {
+  return name.replaceAll(/[^\w.-]/g, "_").slice(0, MAX_FOLDER_LENGTH);
+}
+
+/** False when the name of a folder shows that its table is neither above nor below the path. */
+function mayBeNear(folder: string, path: string): boolean {
+  const name = folder.replace(/-[\da-f]{16}$/, "");
+  return [path, seriesTableOf(path)].map(safePartOf).some((near) => name.startsWith(near) || near.startsWith(name));
 }
 
 /**
@@ -61,6 +72,9 @@ export class Tables {
   readonly #names = new Set<string>();
   /** What the tables had when they were forgotten. A group knows only those with rows of its own. */
   readonly #had = new Map<string, Version>();
+  /** Those of `#names` that only the search in the destination has found. They have a limit of their own. */
+  #foundCount = 0;
+  #hasSearched = false;
 
   constructor(options: TablesOptions) {
     this.#options = options;
@@ -79,16 +93,54 @@ export class Tables {
       }));
   }
 
-  /** Call it before groups are asked. */
+  /** True while no table with rows exists. */
+  get isEmpty(): boolean {
+    return this.#existing().every(([name]) => isSeriesTable(name));
+  }
+
+  /** The rows that the tables have got from a group, over this feed. */
+  rowsOf(group: number): number {
+    const counter = rowCounterOf(this.#options.task.feed, group);
+    return this.all.reduce((rows, { transactions }) => rows + (transactions.get(counter) ?? 0), 0);
+  }
+
+  /** Call it before groups are asked, with all storage groups of the cluster. */
   async read(storageGroups: readonly string[]): Promise<void> {
-    const names = storageGroups.flatMap((name) => [name, seriesTableOf(name)]);
+    const prefix = new PathPattern(this.#options.task.path).exactPrefix.join(".") || "root";
+    const near = storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
+    const names = near.flatMap((name) => [name, seriesTableOf(name)]);
     for (const name of [...names, ...this.#names]) if (!this.#open.has(name)) await this.#read(name);
+    if (!this.#hasSearched) await this.#search(prefix);
+    this.#hasSearched = true;
+  }
+
+  /**
+   * Finds the tables of storage groups that were dropped, which may still lack deletions. The notes of the groups are not
+   * enough: a group hears of a new table only in the round after its first commit.
+   */
+  async #search(prefix: string): Promise<void> {
+    const { store, logger, clusterUuid: cluster, task } = this.#options;
+    const known = new Set(Array.from(this.#names, folderOf));
+    for (const folder of await store.folders()) {
+      if (known.has(folder) || !isSafeName(folder) || !mayBeNear(folder, prefix)) continue;
+      if (this.#foundCount >= MAX_STORAGE_GROUPS) {
+        logger.warn("too many tables of deleted storage groups: some may miss deletions", { destination: store.url });
+        return;
+      }
+      const name = await storageGroupAt({ ...this.#options, folder }, { cluster, path: exportScope(task.path) });
+      // A copy of a table under another name is not the task's.
+      if (name === undefined || folderOf(name) !== folder) continue;
+      this.#names.add(name);
+      this.#foundCount++;
+      await this.#read(name);
+    }
   }
 
   /** What is known of the tables may be old: the next `read` reads them again. */
   forget(): void {
     for (const [name, table] of this.#existing()) this.#had.set(name, versionOf(table));
     this.#open.clear();
+    this.#hasSearched = false;
   }
 
   /** The table for rows of a range that is under way. */
@@ -102,7 +154,7 @@ export class Tables {
 
   async #read(name: string): Promise<TableExport> {
     const { clusterUuid, task } = this.#options;
-    if (!this.#names.has(name) && this.#names.size >= 2 * MAX_STORAGE_GROUPS)
+    if (!this.#names.has(name) && this.#names.size - this.#foundCount >= 2 * MAX_STORAGE_GROUPS)
       throw new RingtideError(
         "EXPORT_REFUSED",
         `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: export it with several tasks of narrower paths`,

@@ -1,14 +1,4 @@
-import {
-  asRingtideError,
-  type Clock,
-  type ErrorCode,
-  hasCode,
-  isPrefixPath,
-  PathPattern,
-  RingtideError,
-  randomId,
-  sleep,
-} from "@ringtide/common";
+import { asRingtideError, type Clock, type ErrorCode, hasCode, RingtideError, randomId, sleep } from "@ringtide/common";
 import { requireConditions } from "@ringtide/object-store";
 import { type ExportPlan, requireAllowedDestination, type TaskProgress } from "@ringtide/proto";
 import { requireNoTable } from "../table/owner.ts";
@@ -32,6 +22,8 @@ const FOR_PEOPLE: readonly ErrorCode[] = [
 ];
 /** No bucket, or a file in the place of a folder. Later, another SyncTool may have removed files that this one was writing. */
 const FOR_PEOPLE_AT_FIRST: readonly ErrorCode[] = ["DISK_NOT_FOUND", "DISK_EXISTS"];
+/** Another program may renew the credentials in their file. */
+const NEW_CREDENTIALS_MS = 60_000;
 const LOOK_EVERY_MS = 1000;
 /** Steps of tidying between two rounds. Each joins eight files. */
 const TIDY_STEPS = 8;
@@ -46,6 +38,10 @@ export class TaskRun {
   #tables: Tables | undefined;
   #isAccepted: boolean | undefined;
   #failure: RingtideError | undefined;
+  /** When a task that has failed is tried again without an operator. */
+  #retryMs = Number.POSITIVE_INFINITY;
+  /** All groups have been read, and none had rows for the task. */
+  #isEmpty = false;
   /** A person has asked to go on although a table is lost. */
   #mayBeginAnew = false;
 
@@ -89,6 +85,7 @@ export class TaskRun {
     return {
       ...{ id: this.#task.id, subtasks, tables: this.#tables?.progress ?? [] },
       ...(this.#isAccepted !== undefined && { isAccepted: this.#isAccepted }),
+      ...(this.#isEmpty && subtasks.every(({ rows }) => rows === 0) && { isEmpty: true }),
       ...(cause !== undefined && { failure: { code: cause.code, text: cause.message } }),
     };
   }
@@ -105,8 +102,9 @@ export class TaskRun {
     while (!signal.aborted) {
       const all = Array.from(this.#subtasks.values());
       const due = all.filter(({ isDue }) => isDue);
+      const mayRetry = this.#task.denied === undefined && clock.monotonicMs() >= this.#retryMs;
       try {
-        if (this.#cause === undefined && due.length > 0) await this.#round(due);
+        if ((this.#cause === undefined || mayRetry) && due.length > 0) await this.#round(due);
         else if (all.every(({ state }) => state === "SUCCESS")) await this.#finish();
         else await sleep(clock, this.#pauseMs(all), signal);
       } catch (error) {
@@ -122,20 +120,17 @@ export class TaskRun {
 
   async #round(due: readonly Subtask[]): Promise<void> {
     const tables = this.#tables ?? (await this.#accept());
-    await tables.read(this.#storageGroups);
+    await tables.read(this.#plan.storageGroups);
+    for (const subtask of this.#subtasks.values()) subtask.rows = tables.rowsOf(subtask.group.group);
     await new Round({ ...this.#parts, task: this.#task, tables, signal: this.#ending.signal }).run(due);
     this.#mayBeginAnew = false;
+    this.#failure = undefined;
+    this.#isEmpty = tables.isEmpty && this.#subtasks.values().every(({ hasCaughtUp }) => hasCaughtUp);
     for (const table of tables.all)
       for (let step = 0; step < TIDY_STEPS; step++) {
         this.#ending.signal.throwIfAborted();
         if (!(await this.#parts.inTurn(() => table.tidy(this.#plan.isTimeSure)))) break;
       }
-  }
-
-  /** Those that may have series of the task. */
-  get #storageGroups(): readonly string[] {
-    const prefix = new PathPattern(this.#task.path).exactPrefix.join(".") || "root";
-    return this.#plan.storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
   }
 
   /** Looks at the destination before anything is written there. */
@@ -147,7 +142,7 @@ export class TaskRun {
     await requireNoTable(store);
     const { clusterUuid, precision } = this.#plan;
     const tables = new Tables({ ...ports, ...settings, clock: clusterClock, store, task, clusterUuid, precision });
-    await tables.read(this.#storageGroups);
+    await tables.read(this.#plan.storageGroups);
     await requireConditions(store, String(randomId(ports.random)));
     [this.#tables, this.#isAccepted] = [tables, true];
     return tables;
@@ -158,22 +153,26 @@ export class TaskRun {
     // Until the next plan has come.
     await sleep(ports.clock, LOOK_EVERY_MS, this.#ending.signal);
     if (this.#subtasks.values().some(({ state }) => state !== "SUCCESS")) return;
-    await cluster.ask({ do: "finishExport", id: this.#task.id });
+    await cluster.ask({ do: "finishExport", id: this.#task.id, isEmpty: this.#isEmpty });
   }
 
   async #failed(error: RingtideError, due: readonly Subtask[]): Promise<void> {
     const { id, feed, path, destination } = this.#task;
-    const { logger } = this.#parts.ports;
+    const { logger, clock } = this.#parts.ports;
     const facts = { path, destination, code: error.code, reason: error.message };
     this.#tables?.forget();
     const beginsAnew = error instanceof FeedBroken && (!error.isTableLost || this.#mayBeginAnew);
     const isFirst = this.#tables === undefined;
     if (!beginsAnew && (hasCode(error, ...FOR_PEOPLE) || (isFirst && hasCode(error, ...FOR_PEOPLE_AT_FIRST)))) {
-      logger.error("a task has failed, and waits for synctool-helper.sh retry", facts);
+      if (this.#failure?.code !== error.code)
+        logger.error("a task has failed, and waits for synctool-helper.sh retry", facts);
       this.#failure = error;
+      this.#retryMs =
+        clock.monotonicMs() + (hasCode(error, "UNAUTHENTICATED") ? NEW_CREDENTIALS_MS : Number.POSITIVE_INFINITY);
       if (isFirst) this.#isAccepted = false;
       return;
     }
+    this.#failure = undefined;
     logger.warn(beginsAnew ? "all rows of a task are compared with its tables" : "a task is tried again", facts);
     for (const subtask of due) if (subtask.isDue) subtask.wait(error.message);
     if (beginsAnew)

@@ -71,6 +71,10 @@ export class TableColumns {
   readonly #siblings = new Map<number, readonly number[]>();
   /** The number of the column, by measurement and type. */
   readonly #places = new Map<string, number>();
+  /** As the table has them, by name. Other programs may have added comments. */
+  readonly #stored: ReadonlyMap<string, DeltaField>;
+  /** The name of a column that another program has added, or given another type. */
+  readonly foreign: string | undefined;
 
   constructor(precision: Precision, metaData?: MetaData) {
     this.#precision = precision;
@@ -82,6 +86,9 @@ export class TableColumns {
       const { "ringtide.measurement": measurement, "ringtide.type": type } = metadata;
       if (typeof measurement === "string") this.#add({ name, measurement, type: type as ColumnType });
     }
+    this.#stored = new Map(fields.map((field) => [field.name, field]));
+    const types = new Map(this.#fields.map(({ name, type }) => [name, type]));
+    this.foreign = fields.find(({ name, type }) => types.get(name) !== type)?.name;
   }
 
   get count(): number {
@@ -152,8 +159,15 @@ export class TableColumns {
 
   /** The schema in the words of Delta. */
   get schemaString(): string {
+    return JSON.stringify({
+      type: "struct",
+      fields: this.#fields.map((field) => this.#stored.get(field.name) ?? field),
+    });
+  }
+
+  get #fields(): readonly DeltaField[] {
     const field = (name: string, type: string, metadata = {}): DeltaField => ({ name, type, nullable: true, metadata });
-    const fields = [
+    return [
       field(DEVICE, "string"),
       field(TIME, "timestamp"),
       ...(this.#precision === "ns" ? [field(TIME_NS, "long")] : []),
@@ -162,7 +176,6 @@ export class TableColumns {
       ),
       field(MONTH, "string"),
     ];
-    return JSON.stringify({ type: "struct", fields });
   }
 
   #add(column: SeriesColumn): number {

@@ -4,8 +4,8 @@ import type { ObjectStore } from "@ringtide/object-store";
 import { RowWriter, type Values } from "@ringtide/parquet";
 import { readAt } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
+import { type FileSpan, statsOf } from "./file-stats.ts";
 import type { Rows } from "./rows.ts";
-import { type FileSpan, statsOf } from "./table-file.ts";
 import { earlier, later, microsOf } from "./times.ts";
 
 export interface FileWriterOptions {
@@ -20,8 +20,6 @@ export interface FileWriterOptions {
   readonly month: string;
   /** Of the names of new files. */
   readonly prefix: string;
-  /** False when the table has the same rows as before. */
-  readonly dataChange: boolean;
   readonly wallMs: () => number;
   readonly groupValues?: number;
 }
@@ -41,6 +39,8 @@ export class MonthWriter {
   readonly #options: FileWriterOptions;
   readonly #added: AddedFile[] = [];
   #open: Open | undefined;
+  /** In all files. */
+  rows = 0;
 
   constructor(options: FileWriterOptions) {
     this.#options = options;
@@ -59,6 +59,7 @@ export class MonthWriter {
       firstMicros: earlier(first, firstMicros),
       lastMicros: later(last, lastMicros),
     };
+    this.rows += times.length;
     const nothing: Values = times.map(() => null);
     const values = Array.from({ length: tableColumns.count }, (_, column) => columns.get(column) ?? nothing);
     const devices: Values = times.map(() => device);
@@ -95,7 +96,7 @@ export class MonthWriter {
   async #end(): Promise<void> {
     const open = this.#open;
     if (open === undefined) return;
-    const { store, folder, month, prefix, random, dataChange, wallMs } = this.#options;
+    const { store, folder, month, prefix, random, wallMs } = this.#options;
     const { writer, file, path, span } = open;
     await writer.end();
     const size = await file.sizeBytes();
@@ -103,7 +104,7 @@ export class MonthWriter {
     const key = `${folder}/${name}`;
     await store.put(key, { sizeBytes: size, read: (offset, length) => readAt(file, path, offset, length) });
     this.#added.push({
-      ...{ path: name, partitionValues: { month }, size, dataChange },
+      ...{ path: name, partitionValues: { month }, size, dataChange: true },
       modificationTime: Math.floor(wallMs()),
       stats: statsOf(writer.rows, span),
     });

@@ -1,13 +1,15 @@
-import type { Precision } from "@ringtide/common";
+import { type Precision, RingtideError } from "@ringtide/common";
 import type { AddedFile } from "@ringtide/delta";
 import type { ObjectStore } from "@ringtide/object-store";
 import type { TableColumns } from "./columns.ts";
 import { type Deletion, withoutDeleted } from "./deletions.ts";
+import { byCodePoints } from "./device-order.ts";
+import { boundsIn } from "./file-stats.ts";
 import type { MonthWriter } from "./file-writer.ts";
 import { mergeSources, type Rows } from "./rows.ts";
-import { byCodeUnits, type Spool } from "./spool.ts";
-import { spanOf, TableFile } from "./table-file.ts";
-import { type Month, microsOf, ticksAt } from "./times.ts";
+import type { Spool } from "./spool.ts";
+import { TableFile } from "./table-file.ts";
+import { type Month, microsOf, tickAfter, ticksAt } from "./times.ts";
 
 /** The new rows and deletions of a month, and the files that the table has of it. */
 export interface MonthChange {
@@ -41,12 +43,12 @@ export async function writeMonth(change: MonthChange, writer: MonthWriter): Prom
     if (fate === "changes") changed.push(opened);
     if (fate !== "shrinks") continue;
     // By itself: the deletion of one device may hit all files of the month, and each that is open takes memory.
-    for (const device of opened.devices)
+    for (const device of opened.devices.toSorted(byCodePoints))
       for await (const rows of keptOf(opened, device)) await writer.add(device, rows);
     await writer.finish();
   }
   const devices = new Set([...spool.devicesIn(month), ...changed.flatMap((file) => file.devices)]);
-  for (const device of Array.from(devices).sort(byCodeUnits)) {
+  for (const device of Array.from(devices).sort(byCodePoints)) {
     const older = changed.map((file) => keptOf(file, device));
     for await (const rows of mergeSources([...older, ...spool.sourcesOf(device, month)], columns.siblings))
       await writer.add(device, rows);
@@ -54,33 +56,37 @@ export async function writeMonth(change: MonthChange, writer: MonthWriter): Prom
   return replaced;
 }
 
-/** Joins files of a month. The table has the same rows as before. */
+/** Joins files of a month. Returns the number of rows that it has read. */
 export async function joinFiles(
   files: readonly AddedFile[],
   place: Pick<MonthChange, "store" | "folder" | "precision" | "columns">,
   writer: MonthWriter,
-): Promise<void> {
+): Promise<number> {
   const { columns } = place;
   const opened = await Promise.all(files.map((file) => openFile(file, place)));
   const devices = new Set(opened.flatMap((file) => file.devices));
-  for (const device of Array.from(devices).sort(byCodeUnits))
+  for (const device of Array.from(devices).sort(byCodePoints))
     for await (const rows of mergeSources(
       opened.map((file) => file.rowsOf(device, columns)),
       columns.siblings,
     ))
       await writer.add(device, rows);
+  return opened.reduce((sum, { rows }) => sum + rows, 0);
 }
 
 /** What the log of the table says is enough for most files: new rows are later than all that they have. */
-function isConcerned(file: AddedFile, { spool, deletions, precision }: MonthChange): boolean {
-  const known = spanOf(file);
-  if (known === undefined) return true;
-  const { firstDevice, lastDevice, firstMicros, lastMicros } = known;
-  const isInside = (device: string) => device >= firstDevice && device <= lastDevice;
+export function isConcerned(
+  file: AddedFile,
+  { spool, deletions, precision }: Pick<MonthChange, "spool" | "deletions" | "precision">,
+): boolean {
+  const { times, devices } = boundsIn(file);
+  if (times === undefined) return true;
+  const { firstMicros, lastMicros } = times;
+  const isInside = (device: string) => devices === undefined || (device >= devices[0] && device <= devices[1]);
   const overlaps = ({ from, to }: Deletion) =>
     microsOf(from, precision) <= lastMicros && microsOf(to, precision) >= firstMicros;
   for (const [device, all] of deletions) if (isInside(device) && all.some(overlaps)) return true;
-  const span = { from: ticksAt(firstMicros, precision), to: ticksAt(lastMicros + 1n, precision) + 1n };
+  const span = { from: ticksAt(firstMicros, precision), to: tickAfter(lastMicros, precision) };
   return spool.devicesIn(span).some(isInside);
 }
 
@@ -88,8 +94,14 @@ function openFile(
   file: AddedFile,
   { store, folder, precision }: Pick<MonthChange, "store" | "folder" | "precision">,
 ): Promise<TableFile> {
-  const read = async (offset: number, length: number) =>
-    (await store.read(`${folder}/${file.path}`, offset, length)) ?? new Uint8Array();
+  const read = async (offset: number, length: number) => {
+    const bytes = await store.read(`${folder}/${file.path}`, offset, length);
+    if (bytes !== undefined) return bytes;
+    throw new RingtideError(
+      "DISK_NOT_FOUND",
+      `${store.url}/${folder}/${file.path} is gone: another program has removed it`,
+    );
+  };
   return TableFile.open(file, { sizeBytes: file.size, read }, precision);
 }
 

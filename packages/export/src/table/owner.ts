@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
-import type { MetaData } from "@ringtide/delta";
-import type { ObjectStore } from "@ringtide/object-store";
+import type { AddedFile, MetaData } from "@ringtide/delta";
+import { isSafeName, type ObjectStore } from "@ringtide/object-store";
 
 /** Whose rows a table has. It stands among the properties of the table. */
 export interface TableOwner {
@@ -18,6 +18,43 @@ const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
 export function writerOf(path: string): number | undefined {
   const number = DATA_FILE.exec(path)?.[1];
   return number === undefined ? undefined : Number(number);
+}
+
+/** False for a file that another engine has written, as by OPTIMIZE. Nothing is known about the order of its rows. */
+export function isOwnFile({ path }: AddedFile): boolean {
+  return DATA_FILE.test(path);
+}
+
+/** The object for a path of the log, which is a URI. Undefined when it is outside of the table, or no name of a store. */
+export function objectOf(folder: string, path: string): string | undefined {
+  const decoded = path.replaceAll(/%([0-7][\da-f])/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return isSafeName(`${folder}/${decoded}`) ? `${folder}/${decoded}` : undefined;
+}
+
+/** The error for a change of another program that the export cannot follow. */
+export function foreignChange(
+  { store, folder }: { readonly store: ObjectStore; readonly folder: string },
+  what: string,
+): RingtideError {
+  return new RingtideError(
+    "EXPORT_REFUSED",
+    `${store.url}/${folder}: another program has ${what}. Undo that with the same program, or move the table away to start over with the rows that the cluster still has`,
+  );
+}
+
+/** The storage group of a table, if it belongs to this cluster and task. */
+export function storageGroupIn(
+  metaData: MetaData | undefined,
+  owner: Omit<TableOwner, "storageGroup">,
+): string | undefined {
+  const {
+    "ringtide.cluster": cluster,
+    "ringtide.path": path,
+    "ringtide.storageGroup": of,
+  } = metaData?.configuration ?? {};
+  return cluster === owner.cluster && path === owner.path ? of : undefined;
 }
 
 export function propertiesOf({ cluster, path, storageGroup }: TableOwner): Readonly<Record<string, string>> {

@@ -103,12 +103,10 @@ export class Spool {
     }
   }
 
-  /** The devices with rows from one time up to another one, sorted. */
+  /** The devices with rows from one time up to another one. */
   devicesIn({ from, to }: Pick<Month, "from" | "to">): readonly string[] {
     const has = (blocks: readonly SpooledBlock[]) => blocks.some(({ first, last }) => first < to && last >= from);
-    return Array.from(this.#devices)
-      .flatMap(([device, blocks]) => (has(blocks) ? [device] : []))
-      .sort(byCodeUnits);
+    return Array.from(this.#devices).flatMap(([device, blocks]) => (has(blocks) ? [device] : []));
   }
 
   /**
@@ -157,9 +155,4 @@ export class Spool {
     await this.#file.close();
     await this.#disk.unlink(this.#path);
   }
-}
-
-/** The order of devices in files, and of Parquet's statistics of texts but for rare signs. */
-export function byCodeUnits(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

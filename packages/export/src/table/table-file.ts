@@ -1,44 +1,18 @@
-import type { Precision } from "@ringtide/common";
+import { type Precision, RingtideError } from "@ringtide/common";
 import type { AddedFile } from "@ringtide/delta";
 import { type FileBytes, type RowGroup, RowReader, type Values } from "@ringtide/parquet";
 import { DEVICE, type TableColumns, TIME, TIME_NS } from "./columns.ts";
 import type { Rows } from "./rows.ts";
-import { msAbove, msBelow, ticksAt } from "./times.ts";
+import { ticksAt } from "./times.ts";
 
-/** What the log of the table says of the rows of a file. */
-export interface FileSpan {
-  readonly firstDevice: string;
-  readonly lastDevice: string;
-  readonly firstMicros: bigint;
-  readonly lastMicros: bigint;
-}
+/** Release 0.3.0 took the files of other engines for sorted, and copied their order into its own. */
+export class UnsortedFile extends RingtideError {
+  readonly file: AddedFile;
 
-const MICROS_IN_MS = 1000n;
-
-/** Undefined when another program has written the file without these statistics. */
-export function spanOf({ stats }: AddedFile): FileSpan | undefined {
-  const { minValues = {}, maxValues = {} } = JSON.parse(stats ?? "{}") as Partial<
-    Record<string, Record<string, string>>
-  >;
-  const [firstDevice, lastDevice] = [minValues[DEVICE], maxValues[DEVICE]];
-  const [first, last] = [Date.parse(minValues[TIME] ?? ""), Date.parse(maxValues[TIME] ?? "")];
-  if (firstDevice === undefined || lastDevice === undefined || Number.isNaN(first + last)) return undefined;
-  return {
-    firstDevice,
-    lastDevice,
-    firstMicros: BigInt(first) * MICROS_IN_MS,
-    lastMicros: BigInt(last) * MICROS_IN_MS,
-  };
-}
-
-/** The statistics of a new file. They have milliseconds, so they may span a little more than its rows. */
-export function statsOf(rows: number, { firstDevice, lastDevice, firstMicros, lastMicros }: FileSpan): string {
-  return JSON.stringify({
-    numRecords: rows,
-    minValues: { [DEVICE]: firstDevice, [TIME]: new Date(msBelow(firstMicros)).toISOString() },
-    maxValues: { [DEVICE]: lastDevice, [TIME]: new Date(msAbove(lastMicros)).toISOString() },
-    nullCount: { [DEVICE]: 0, [TIME]: 0 },
-  });
+  constructor(file: AddedFile) {
+    super("DISK_CORRUPT", `the rows of ${file.path} are not in order of time`);
+    this.file = file;
+  }
 }
 
 /** Rows of a device in a group of rows. */
@@ -50,8 +24,8 @@ interface Run {
 }
 
 /**
- * A file of the table, whose rows may have to change. It is sorted by device and time. In memory are the places of its
- * devices, and the columns of one group of rows: so ask for devices in their order.
+ * A file that Ringtide has written, whose rows may have to change. In memory are the places of its devices, and the columns
+ * of one group of rows: so ask for devices in their order. Reading throws `UnsortedFile` unless the times of a device ascend.
  */
 export class TableFile {
   readonly file: AddedFile;
@@ -82,27 +56,42 @@ export class TableFile {
     return opened;
   }
 
-  /** In their order. */
+  get rows(): number {
+    return this.#reader.groups.at(-1)?.to ?? 0;
+  }
+
   get devices(): readonly string[] {
     return Array.from(this.#runs.keys());
   }
 
   /** The times of the rows of a device, a piece at a time. */
   async *timesOf(device: string): AsyncGenerator<readonly bigint[]> {
-    for (const run of this.#runs.get(device) ?? []) yield await this.#timesIn(run);
+    for await (const { times } of this.#runsOf(device)) yield times;
   }
 
   async *rowsOf(device: string, columns: TableColumns): AsyncGenerator<Rows, undefined> {
-    for (const run of this.#runs.get(device) ?? []) {
+    for await (const { run, times } of this.#runsOf(device)) {
       const values = new Map<number, Values>();
       for (let column = 0; column < columns.count; column++) {
         const name = columns.nameOf(column);
         if (this.#reader.columns.has(name))
           values.set(column, (await this.#read(run.group, name)).slice(run.from, run.to));
       }
-      yield { times: await this.#timesIn(run), columns: values };
+      yield { times, columns: values };
     }
     return undefined;
+  }
+
+  async *#runsOf(device: string): AsyncGenerator<{ readonly run: Run; readonly times: readonly bigint[] }> {
+    let last: bigint | undefined;
+    for (const run of this.#runs.get(device) ?? []) {
+      const times = await this.#timesIn(run);
+      for (const time of times) {
+        if (last !== undefined && time <= last) throw new UnsortedFile(this.file);
+        last = time;
+      }
+      yield { run, times };
+    }
   }
 
   async #timesIn({ group, from, to }: Run): Promise<readonly bigint[]> {

@@ -1,4 +1,5 @@
 import type { AddedFile } from "@ringtide/delta";
+import { isOwnFile } from "./owner.ts";
 
 /** Files of about one size are joined when there are so many of them. */
 const FILES_AT_ONCE = 8;
@@ -12,7 +13,8 @@ const LARGE_BYTES = 64 * 1024 * 1024;
 export function filesToJoin(files: Iterable<AddedFile>): readonly AddedFile[] | undefined {
   const tiers = new Map<string, AddedFile[]>();
   for (const file of files) {
-    if (file.size >= LARGE_BYTES) continue;
+    // The layout that another engine has chosen stays while its rows do not change.
+    if (file.size >= LARGE_BYTES || !isOwnFile(file)) continue;
     const tier = Math.floor(Math.log(Math.max(file.size, 1)) / Math.log(FILES_AT_ONCE));
     const key = `${tier} ${JSON.stringify(file.partitionValues)}`;
     const others = tiers.get(key) ?? [];

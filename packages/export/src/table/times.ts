@@ -17,6 +17,11 @@ export function ticksAt(micros: bigint, precision: Precision): bigint {
   return precision === "ms" ? floorDivided(micros, MICROS_IN_MS) : micros;
 }
 
+/** The first tick that is after all of a microsecond. */
+export function tickAfter(micros: bigint, precision: Precision): bigint {
+  return precision === "ns" ? ticksAt(micros + 1n, precision) : ticksAt(micros, precision) + 1n;
+}
+
 /** The milliseconds of a time, rounded down. */
 export function msBelow(micros: bigint): number {
   return Number(floorDivided(micros, MICROS_IN_MS));
@@ -58,6 +63,12 @@ export function monthOf(ticks: bigint, precision: Precision): Month | undefined 
   };
   const name = `${String(year).padStart(4, "0")}-${String(month + 1).padStart(2, "0")}`;
   return { name, from: start(month), to: start(month + 1) };
+}
+
+/** The month of a partition. Undefined for a value that another program has made up. */
+export function monthNamed(name: string, precision: Precision): Month | undefined {
+  const ms = /^\d{4}-\d\d$/.test(name) ? Date.parse(`${name}-01T00:00:00Z`) : Number.NaN;
+  return Number.isNaN(ms) ? undefined : monthOf(BigInt(ms) * TICKS_IN_MS[precision], precision);
 }
 
 export function earlier(a: bigint, b: bigint): bigint {

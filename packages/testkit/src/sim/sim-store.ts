@@ -1,5 +1,5 @@
 import { type ErrorCode, RingtideError, sleep } from "@ringtide/common";
-import type { ObjectStore } from "@ringtide/object-store";
+import type { BrowsableStore, ObjectStore } from "@ringtide/object-store";
 import type { Process, World } from "../ports/world.ts";
 
 /** An object store in memory, for all processes of a world. A call may take effect after its caller has died or given up. */
@@ -27,7 +27,7 @@ export class SimStore {
   }
 
   /** As a process sees it. */
-  open(url: string, { clock, random }: Process): ObjectStore {
+  open(url: string, { clock, random }: Process): BrowsableStore {
     return this.#storeOf(url, async (act, kind) => {
       await sleep(clock, random.between(0.1, 2));
       if (this.refusal !== undefined) throw new RingtideError(this.refusal, `${url} does not take the call`);
@@ -48,7 +48,7 @@ export class SimStore {
     });
   }
 
-  #storeOf(url: string, call: <T>(act: () => [T], kind: "read" | "put" | "change") => Promise<[T]>): ObjectStore {
+  #storeOf(url: string, call: <T>(act: () => [T], kind: "read" | "put" | "change") => Promise<[T]>): BrowsableStore {
     const { objects } = this;
     return {
       url,
@@ -60,6 +60,19 @@ export class SimStore {
         await call(() => [objects.set(`${url}/${name}`, bytes)], "put");
       },
       remove: async (name) => void (await call(() => [objects.delete(`${url}/${name}`)], "change")),
+      folders: async () => {
+        const [keys] = await call(() => [Array.from(objects.keys())], "read");
+        const names = keys.flatMap((key) =>
+          key.startsWith(`${url}/`)
+            ? key
+                .slice(url.length + 1)
+                .split("/")
+                .slice(0, -1)
+                .slice(0, 1)
+            : [],
+        );
+        return Array.from(new Set(names));
+      },
       async *list(folder) {
         const [all] = await call(() => [Array.from(objects)], "read");
         for (const [key, { length }] of all)

@@ -40,9 +40,10 @@ export class TableReader {
       if (commit === undefined) return this.#rows;
       this.version++;
       const actions = actionsIn(commit);
-      for (const { remove } of actions) {
+      for (const { add, remove } of actions) {
         if (remove?.dataChange === true) this.replacedFiles++;
-        for (const key of this.#files.get(remove?.path ?? "")?.keys() ?? []) this.#rows.delete(key);
+        // A file that is added again, with other statistics, replaces itself.
+        for (const key of this.#files.get((remove ?? add)?.path ?? "")?.keys() ?? []) this.#rows.delete(key);
       }
       for (const { add } of actions) if (add !== undefined) await this.#add(add.path);
     }
