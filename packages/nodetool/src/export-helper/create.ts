@@ -65,7 +65,8 @@ export const create: Command = {
       note(`the cluster knows no SyncTool at ${synctool}. Whichever works takes the task`);
     const order = { path: String(path), mode, destination: await wholeUrl(String(dest), before) };
     const command = { do: "createExport", ...order, ...(typeof ts === "string" && { from: ts }) } as const;
-    const { task } = await operate<CreatedExport>(address, command, access);
+    const { task, note: pathNote } = await operate<CreatedExport>(address, command, access);
+    if (pathNote !== undefined) note(printable(`note: ${pathNote}`));
     const report = await verdictOn(task, call);
     if (report?.isAccepted === false) {
       const refusal = report.failure?.text ?? "the SyncTool cannot write there";

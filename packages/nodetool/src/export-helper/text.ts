@@ -31,12 +31,13 @@ function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): str
 
 export function statusText({ tasks }: ExportsReport): string {
   if (tasks.length === 0) return "there are no tasks";
-  const subtasks = tasks.flatMap(({ path, subtasks }) =>
+  const subtasks = tasks.flatMap(({ path, subtasks, isAccepted }) =>
     subtasks.map((one) => [
       path,
       one.group,
       one.state,
-      progressText(one),
+      // The counts are in the tables, and only a SyncTool that has read them knows them.
+      isAccepted === true ? progressText(one) : "",
       secondsText(one.lagSeconds),
       one.collector ?? "",
     ]),
@@ -54,7 +55,8 @@ export function statusText({ tasks }: ExportsReport): string {
 }
 
 /** What a person has to know of a task. */
-export function remarksOf({ failure, subtasks, tables, start, lost, missesDeletions }: TaskReport): readonly string[] {
+export function remarksOf(task: TaskReport): readonly string[] {
+  const { failure, subtasks, tables, start, lost, missesDeletions, isEmpty, from } = task;
   const waiting = Map.groupBy(subtasks, ({ reason }) => reason);
   waiting.delete(undefined);
   const waits = Array.from(waiting, ([reason, some]) => {
@@ -65,6 +67,7 @@ export function remarksOf({ failure, subtasks, tables, start, lost, missesDeleti
     ...(failure === undefined
       ? waits
       : [`${failure.code}: ${failure.text}`, "once that is mended: synctool-helper.sh retry"]),
+    ...(isEmpty === true ? [`no rows have matched so far: check the path${from === undefined ? "" : " and -ts"}`] : []),
     ...(start === "compared"
       ? ["its tables are older than its feed: all rows are compared once, and deletions in between are missing"]
       : []),

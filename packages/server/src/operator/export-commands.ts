@@ -23,11 +23,11 @@ export const EXPORT_COMMANDS: ReadonlyMap<unknown, Command> = new Map<string, Co
 ]);
 
 /** An order about the task of a path. The audit names it, but not its destination, which may have a password by mistake. */
-function ofUser(act: (serving: Serving, fields: Fields, user: string) => Promise<unknown>): Command {
+function ofUser(act: Command): Command {
   return (serving, fields, principal) => {
     const path = textOf(fields, "path");
     const order = JSON.stringify({ do: fields["do"], path });
-    return serving.sessions.order(principal, order, () => act(serving, fields, principal.name), needsToExport(path));
+    return serving.sessions.order(principal, order, () => act(serving, fields, principal), needsToExport(path));
   };
 }
 

@@ -9,7 +9,9 @@ import {
   exportScope,
   requireAllowedDestination,
 } from "@ringtide/proto";
+import type { Principal } from "@ringtide/session";
 import { parseTimestamp } from "@ringtide/sql";
+import { noteOnPath } from "../exports/path-note.ts";
 import { runningTools } from "../exports/programs.ts";
 import { type Fields, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
@@ -20,11 +22,11 @@ import { copyReport, forgetLosses } from "./sync.ts";
 
 const MAX_REASON_LENGTH = 1000;
 
-export async function createExport(serving: Serving, fields: Fields, user: string): Promise<CreatedExport> {
+export async function createExport(serving: Serving, fields: Fields, principal: Principal): Promise<CreatedExport> {
   const { cluster, random } = serving;
   const { coordinator, metaState, time } = cluster;
   const destination = destinationUrl(textOf(fields, "destination"));
-  const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user };
+  const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user: principal.name };
   const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
   await requireFeature(cluster, "exports", "rows can be exported");
   const [tool] = runningTools(statuses);
@@ -35,8 +37,10 @@ export async function createExport(serving: Serving, fields: Fields, user: strin
     order: { ...order, createdMs: Math.floor(time.nowMs) },
   });
   const task = metaState.exports.tasks.find((one) => one.id === id);
-  if (task !== undefined) return { task };
-  throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it: see status");
+  if (task === undefined)
+    throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it: see status");
+  const note = await noteOnPath(serving, principal, task.path);
+  return { task, ...(note !== undefined && { note }) };
 }
 
 function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {

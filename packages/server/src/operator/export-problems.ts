@@ -11,6 +11,7 @@ const PATIENCE_SECONDS = 300;
 export function exportProblems(evidence: Evidence): readonly Problem[] {
   return exportsReport(evidence).tasks.flatMap((task) => [
     ...standstill(task),
+    ...emptiness(task, evidence),
     ...expiring(task, evidence),
     ...losses(task),
   ]);
@@ -37,6 +38,18 @@ function standstill(task: TaskReport): readonly Problem[] {
       problem: "export-waits",
       text: `${nameOf(task)} has waited for ${durationText((first.waitingSeconds ?? 0) * 1000)} in ${waiting.length} groups: ${first.reason}`,
       advice: "mend that; the task goes on by itself",
+    },
+  ];
+}
+
+function emptiness(task: TaskReport, { nowMs }: Evidence): readonly Problem[] {
+  const ageMs = nowMs - task.createdMs;
+  if (task.isEmpty !== true || ageMs < PATIENCE_SECONDS * 1000) return [];
+  return [
+    {
+      problem: "export-empty",
+      text: `${nameOf(task)} has found no rows since it was created ${durationText(ageMs)} ago`,
+      advice: `check its path${task.from === undefined ? "" : " and -ts"}. If the task is a mistake: synctool-helper.sh delete -t '${task.path}'`,
     },
   ];
 }

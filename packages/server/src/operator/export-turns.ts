@@ -68,7 +68,8 @@ function toolOf(value: unknown): ToolProgress {
 
 export async function finishExport({ cluster }: Serving, fields: Fields): Promise<Changed> {
   const end = { id: numberOf(fields, "id"), outcome: "SUCCESS", endedMs: Math.floor(cluster.time.nowMs) } as const;
-  const { affected } = await cluster.coordinator.writeMeta(undefined, { kind: "endExport", ...end });
+  const remark = fields["isEmpty"] === true && { reason: "no rows matched the path, so no table was written" };
+  const { affected } = await cluster.coordinator.writeMeta(undefined, { kind: "endExport", ...end, ...remark });
   return { changed: affected > 0 };
 }
 

@@ -1,0 +1,34 @@
+import { asRingtideError } from "@ringtide/common";
+import type { Principal } from "@ringtide/session";
+import type { Serving } from "../readiness.ts";
+
+const TIMEOUT_MS = 3000;
+
+/**
+ * A note when no series matches the path of a new task. That is no error: the series may come later. The query has the
+ * rights of the user, so its hint names nothing that the user may not read.
+ */
+export async function noteOnPath(
+  { sessions }: Serving,
+  principal: Principal,
+  path: string,
+): Promise<string | undefined> {
+  const session = sessions.ownSession();
+  session.principal = principal;
+  const pattern = { text: path, place: { offset: 0, length: 0 } };
+  try {
+    const result = await sessions.perform(
+      session,
+      { kind: "showTimeseries", path: pattern, limit: 1, offset: 0 },
+      {
+        ...{ sql: `SHOW TIMESERIES ${path} LIMIT 1`, statementId: 1, numbering: undefined },
+        ...{ timeoutMs: TIMEOUT_MS, consistency: "mid", signal: new AbortController().signal },
+      },
+    );
+    if (result.kind !== "rows") return undefined;
+    for await (const { rows } of result.rows.batches) if (rows > 0) return undefined;
+    return result.rows.notes?.find((note) => note.startsWith("no series")) ?? `no series match ${path}`;
+  } catch (error) {
+    return `could not check whether any series match ${path}: ${asRingtideError(error).message}`;
+  }
+}
