@@ -2,6 +2,10 @@ import { constants, getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import { parseFlags, printable, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError, writeRunFile } from "@ringtide/common/node";
+import { onStopSignal } from "../conventions.ts";
+
+/** Below the 30 s after which container runtimes kill a process. */
+const STOP_GRACE_MS = 25_000;
 
 /** What the command line of a program of the export says. */
 export interface ServiceArguments {
@@ -28,8 +32,9 @@ export function giveWay(): void {
 /** Aborted by SIGTERM and Ctrl-C. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController();
-  for (const signal of ["SIGTERM", "SIGINT"] as const)
-    process.on(signal, () => stop.abort(new RingtideError("SHUTTING_DOWN", `stopped by ${signal}`)));
+  onStopSignal((signal) => stop.abort(new RingtideError("SHUTTING_DOWN", `stopped by ${signal}`)), {
+    graceMs: STOP_GRACE_MS,
+  });
   return stop.signal;
 }
 
