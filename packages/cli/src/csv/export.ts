@@ -1,5 +1,6 @@
 import { counted, hasInto, RingtideError, skipBlank } from "@ringtide/common";
 import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
+import { withoutFormulas } from "../shell/csv.ts";
 import type { Rows } from "../shell/format.ts";
 import { shownValue, textOf } from "../shell/values.ts";
 import { writeWhole } from "../whole-file.ts";
@@ -16,6 +17,10 @@ export interface ExportParts {
   readonly rowsPerFile: number;
   readonly hasTypes: boolean;
   readonly quotes: Quotes;
+  /** Texts and names that a spreadsheet would run as formulas get an apostrophe. */
+  readonly forSpreadsheets: boolean;
+  /** Called for each such text, whether it is changed or not. */
+  readonly onFormula: () => void;
   readonly timeOf: (ticks: bigint) => string;
   readonly report: Report;
   readonly signal: AbortSignal;
@@ -69,18 +74,26 @@ export async function exportRows(result: Rows, parts: ExportParts): Promise<{ ro
   return { rows, files };
 }
 
-function titlesOf({ columns, hasTime }: Rows, { hasTypes, quotes }: ExportParts): string {
+function titlesOf({ columns, hasTime }: Rows, parts: ExportParts): string {
+  const { hasTypes, quotes } = parts;
   const titles = columns.map(({ name, type }, i) =>
     hasTypes && hasTime && !(i === 0 && name === "Device") ? `${name}(${type})` : name,
   );
-  return `${[...(hasTime ? ["Time"] : []), ...titles].map((title) => bare(title, quotes)).join(",")}\n`;
+  return `${[...(hasTime ? ["Time"] : []), ...titles].map((title) => bare(guarded(title, parts), quotes)).join(",")}\n`;
+}
+
+function guarded(text: string, { forSpreadsheets, onFormula }: ExportParts): string {
+  const safe = withoutFormulas(text);
+  if (safe !== text) onFormula();
+  return forSpreadsheets ? safe : text;
 }
 
 type FieldWriter = (value: Value) => string;
 
-function writerOf(type: string, { quotes }: ExportParts): FieldWriter {
-  if (type === "Device") return (value) => bare(textOf(value), quotes);
-  if (type === "TEXT" || type === "STRING") return (value) => inQuotes(value as string, quotes);
+function writerOf(type: string, parts: ExportParts): FieldWriter {
+  const { quotes } = parts;
+  if (type === "Device") return (value) => bare(guarded(textOf(value), parts), quotes);
+  if (type === "TEXT" || type === "STRING") return (value) => inQuotes(guarded(value as string, parts), quotes);
   // IoTDB's tool reads a TIMESTAMP as a number only.
   return type === "DATE" ? (value) => dateText(value as number) : textOf;
 }

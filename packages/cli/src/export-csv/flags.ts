@@ -22,8 +22,7 @@ const NAMES = {
 const USAGE = `$0 [-h HOST] [-p PORT] -td DIR -q SQL|-s FILE
 
 Writes the rows of queries to DIR/dump0.csv, dump1.csv and so on, which import-csv.sh reads back without loss.`;
-const EPILOGUE = `Exit code: 0; 1 after an error; 130 after Ctrl-C. A file gets its name when it is whole.
-Texts are written as they are stored. For spreadsheets there is start-cli.sh --format csv --for-spreadsheets.`;
+const EPILOGUE = `Exit code: 0; 1 after an error; 130 after Ctrl-C. A file gets its name when it is whole.`;
 
 export function parseFlags(argv: readonly string[]) {
   // -t is the folder in IoTDB's newer releases, and the time limit in those that have -td.
@@ -48,6 +47,17 @@ export function parseFlags(argv: readonly string[]) {
       default: "doubled" as const,
       describe: "as in RFC 4180, or as IoTDB's tool reads texts",
     })
+    .option("for-spreadsheets", {
+      type: "boolean",
+      default: false,
+      describe: "an apostrophe before texts that a spreadsheet would run as formulas",
+    })
+    .option("exact", { type: "boolean", default: false, describe: "no note about formulas among the texts" })
+    .option("consistency", {
+      choices: ["strong", "mid", "weak"] as const,
+      default: "strong" as const,
+      describe: "mid and weak work without a majority of the nodes, and may miss the newest rows",
+    })
     .option("timeout", {
       type: "number",
       default: 0,
@@ -63,6 +73,8 @@ export function parseFlags(argv: readonly string[]) {
       if ((flags.query === undefined) === (flags["sql-file"] === undefined))
         throw new Error("give either a query with -q or a file of queries with -s");
       if (!Number.isInteger(flags.timeout)) throw new Error("-timeout must be a whole number of ms");
+      if (flags.exact && flags["for-spreadsheets"])
+        throw new Error("--exact and --for-spreadsheets exclude each other");
       checkShared(flags);
       checkCount("-lpf", flags["lines-per-file"]);
       timeWriter(flags["time-format"], "ms", "UTC");

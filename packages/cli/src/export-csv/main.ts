@@ -8,6 +8,7 @@ import { exportRows, requireQuery } from "../csv/export.ts";
 import { type Running, runProgram } from "../csv/program.ts";
 import { piecesOf } from "../csv/text.ts";
 import { timeWriter } from "../csv/time-format.ts";
+import { FORMULA_NOTE } from "../shell/csv.ts";
 import { decodeLines } from "../shell/decode.ts";
 import { parseFlags } from "./flags.ts";
 
@@ -29,17 +30,24 @@ async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
 }
 
 async function exportQuery(sql: string, number: number, { session, report, signal }: Running): Promise<void> {
-  const { target, prefixFileName, linesPerFile, timeout, quotes } = flags;
+  const { target, prefixFileName, linesPerFile, timeout, quotes, consistency, forSpreadsheets } = flags;
   const pathOf = (part: number) =>
     join(target, `${prefixFileName}${number}${linesPerFile === undefined ? "" : `_${part}`}.csv`);
   const timeOf = timeWriter(flags.timeFormat, session.cluster.precision as Precision, flags.zone ?? "UTC");
-  const result = await session.execute(sql, { signal, ...(timeout > 0 && { timeoutMs: timeout }) });
+  const result = await session.execute(sql, { signal, consistency, ...(timeout > 0 && { timeoutMs: timeout }) });
   const parts = { pathOf, rowsPerFile: linesPerFile ?? Infinity, hasTypes: flags.datatype, quotes, timeOf };
-  const { rows, files } = await exportRows(result, { ...parts, report, signal }).catch((error: unknown) => {
-    report.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
-    throw error;
-  });
+  let hasFormulas = false;
+  const onFormula = () => {
+    hasFormulas = true;
+  };
+  const { rows, files } = await exportRows(result, { ...parts, forSpreadsheets, onFormula, report, signal }).catch(
+    (error: unknown) => {
+      report.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
+      throw error;
+    },
+  );
   for (const note of result.notes) report.say(`note: ${note}`);
+  if (hasFormulas && !forSpreadsheets && !flags.exact) report.say(FORMULA_NOTE);
   if (["local", "replica"].includes(result.served))
     report.say("note: served by a replica that may be behind the leader");
   if (linesPerFile !== undefined && existsSync(pathOf(files)))

@@ -37,9 +37,9 @@ Short forms, on one line and without a semicolon:
   \\dd [PATH]        devices
   \\d PATH           the series of a device, or below a path; without a path: devices
   \\plot SELECT ...  draws the answer; alone: that of the last SELECT
-  \\import FILE [INTO DEVICE]
+  \\import FILE [INTO DEVICE] [FLAGS]
                     imports a CSV file: docs/csv.md
-  \\export FILE SELECT ...
+  \\export FILE [--for-spreadsheets] SELECT ...
                     writes the answer to a CSV file
   \\pager [on|off]   whether long answers go through a pager
   \\?                this text; also: help

@@ -5,11 +5,12 @@ import yargs from "yargs";
 import { exportRows, requireQuery } from "../csv/export.ts";
 import { importFile } from "../csv/import.ts";
 import type { ReadOptions } from "../csv/options.ts";
-import { withOwnNames } from "../csv/program.ts";
+import { type Running, withOwnNames } from "../csv/program.ts";
 import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
 import { Report } from "../csv/report.ts";
 import { timeWriter } from "../csv/time-format.ts";
 import type { Command } from "./commands.ts";
+import { FORMULA_NOTE } from "./csv.ts";
 import { runStatement, type ShellOptions } from "./statement.ts";
 
 /* \import and \export. */
@@ -28,17 +29,32 @@ export async function runCsvCommand(
       const { summary } = await importFile(path, { session, options: optionsOf(rest, options), report, signal });
       return report.say(summary);
     }
-    requireQuery(rest);
-    const timeOf = timeWriter("ISO8601", options.style.precision, options.style.zone);
-    const parts = { pathOf: () => path, rowsPerFile: Infinity, hasTypes: true, timeOf, report, signal };
-    await runStatement(session, rest, options, signal, {
-      print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled" })).rows,
-    });
+    await exportTo(path, rest, options, { session, report, signal });
   } catch (error) {
     const { code, message } = options.explained(error);
     report.clear();
     options.say(`${code}: ${printable(message)}\n`);
   }
+}
+
+/** `text` is the query, after an optional flag. */
+async function exportTo(path: string, text: string, options: ShellOptions, running: Running): Promise<void> {
+  const { session, report, signal } = running;
+  const { style, consistency = "strong" } = options;
+  const [, flag, sql = ""] = /^(?:--(for-spreadsheets|exact)\s+)?(.*)$/s.exec(text) ?? [];
+  requireQuery(sql);
+  const forSpreadsheets = flag === undefined ? style.forSpreadsheets : flag === "for-spreadsheets";
+  let hasFormulas = false;
+  const onFormula = () => {
+    hasFormulas = true;
+  };
+  const timeOf = timeWriter("ISO8601", style.precision, style.zone);
+  const parts = { pathOf: () => path, rowsPerFile: Infinity, hasTypes: true, timeOf, forSpreadsheets, onFormula };
+  const isWritten = await runStatement(session, sql, { ...options, consistency }, signal, {
+    print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled", report, signal })).rows,
+  });
+  if (isWritten && hasFormulas && !forSpreadsheets && flag === undefined && options.isExact !== true)
+    options.say(`${FORMULA_NOTE}. Write the flag between the file and the query\n`);
 }
 
 /** Of `INTO root.plant.d1 --dates dmy`. */

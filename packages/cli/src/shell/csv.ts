@@ -3,6 +3,9 @@ import type { Value } from "@ringtide/tsfile";
 import type { Printer, RowStyle } from "./format.ts";
 import { textOf } from "./values.ts";
 
+export const FORMULA_NOTE =
+  "note: a spreadsheet would run some of these texts as formulas. --for-spreadsheets prevents that; --exact says that no spreadsheet reads them";
+
 /**
  * CSV by RFC 4180, with a line of names. Null is an empty field; an empty text is "". At a terminal, control characters
  * are escaped.
@@ -41,7 +44,7 @@ const GAP = /[;\t\r\n]["\s]*/g;
 const NUMBER = /^-(?:\d+(?:\.\d+)?(?:e[+-]?\d+)?|Infinity)$/;
 
 /** Puts an apostrophe before a text that would be a formula, and before each part of it that could become one. */
-function withoutFormulas(text: string): string {
+export function withoutFormulas(text: string): string {
   if (NUMBER.test(text)) return text;
   const parts = text.replaceAll(GAP, (gap, at: number) => (SIGN.test(text.charAt(at + gap.length)) ? `${gap}'` : gap));
   return FORMULA.test(text) ? `'${parts}` : parts;

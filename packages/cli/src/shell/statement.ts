@@ -8,6 +8,8 @@ export interface ShellOptions {
   readonly style: RowStyle;
   /** Undefined: the node's default. */
   readonly consistency: "strong" | "mid" | "weak" | undefined;
+  /** No spreadsheet reads the CSV, so formulas in it need no note. */
+  readonly isExact?: boolean;
   /** 0: the node's default. */
   readonly timeoutMs: number;
   /** Also print row counts and times. */
