@@ -36,6 +36,8 @@ async function read(
   return rows;
 }
 
+/** For files whose times count the rows. */
+const TICKS: ReadOptions = { into: "root.a.d", unit: "ms" };
 const at = (text: string) => BigInt(Date.parse(text));
 const CLEAN = 'Time,kWh,note\n2026-04-03 10:00:00,1234.5,"für 5 €, ""a""\nb"\n2026-04-13 22:30:00,-2,\n';
 const ROWS = [
@@ -74,9 +76,9 @@ it.each<[string, Content]>([
 it.each<[Content, string, string]>([
   ["Time,v\n03/04/2026,1\n04/04/2026,2\n", "CSV_AMBIGUOUS", "line 2: '03/04/2026' could be two days"],
   ["Time,v\n13/04/2026,1\n04/14/2026,2\n", "CSV_AMBIGUOUS", "different orders"],
-  ['Time,v\n1,"1,234"\n', "CSV_AMBIGUOUS", "--decimal point or --decimal comma"],
-  ["Time;a;b\n1;1,5;1.234\n", "CSV_AMBIGUOUS", "'1.234' in the column 'b'"],
-  ["Time;a\n1;1.200\n", "CSV_AMBIGUOUS", "'1.200' in the column 'a'"],
+  ['Time,v\n2026-01-01,"1,234"\n', "CSV_AMBIGUOUS", "--decimal point or --decimal comma"],
+  ["Time;a;b\n2026-01-01;1,5;1.234\n", "CSV_AMBIGUOUS", "'1.234' in the column 'b'"],
+  ["Time;a\n2026-01-01;1.200\n", "CSV_AMBIGUOUS", "'1.200' in the column 'a'"],
   ["Time,v\n1775210400,1\n", "CSV_AMBIGUOUS", "-tp s"],
   ["Time,v\n202604031000,1\n202604031010,2\n", "CSV_AMBIGUOUS", "'202604031000' could be a date"],
   ["Time,v\n46023.5,1\n", "CSV_AMBIGUOUS", "--dates spreadsheet"],
@@ -94,6 +96,7 @@ it.each<[string, ReadOptions, string]>([
   ["03/04/2026", { dates: "mdy" }, "2026-03-04T00:00Z"],
   ["46023.5", { dates: "spreadsheet", zone: "+01:00" }, "2026-01-01T11:00Z"],
   ["1775210400.25", { unit: "s" }, "2026-04-03T10:00:00.250Z"],
+  ["2026-01-01 00:00:00.0019", {}, "2026-01-01T00:00:00.001Z"],
   ["2026-07-01 12:00", { zone: "Europe/Berlin" }, "2026-07-01T10:00Z"],
 ])("reads the time %s with %j", async (time, options, expected) => {
   expect(await read(`Time,root.a.d.v\n${time},1\n`, options)).toEqual([[at(expected), 1]]);
@@ -111,9 +114,8 @@ it("decides dates by the whole column, also by its last row", async () => {
   expect(rows[0]).toEqual([at("2026-03-04T00:00Z"), 1]);
 });
 
-it("rejects rows instead of cutting or guessing, and goes on behind a wrong quote", async () => {
+it("rejects rows instead of guessing, and goes on behind a wrong quote", async () => {
   const rows = [
-    ["2026-01-01 00:00:00.0001,1", "finer than ms"],
     [",1", "no time"],
     ["Sum,1", "'Sum' is no time"],
     ["46023,1", "a number among dates"],
@@ -132,7 +134,7 @@ it("rejects rows instead of cutting or guessing, and goes on behind a wrong quot
 });
 
 it("gives a column the type that all its rows allow", async () => {
-  expect(await read("Time,a,b,c,d,e\n1,007,9007199254740993,TRUE,1e3,1\n2,8,1,false,N/A,off\n")).toEqual([
+  expect(await read("Time,a,b,c,d,e\n1,007,9007199254740993,TRUE,1e3,1\n2,8,1,false,N/A,off\n", TICKS)).toEqual([
     [1n, "007", 9007199254740993n, true, 1000, "1"],
     [2n, "8", 1n, false, null, "off"],
   ]);
@@ -154,7 +156,7 @@ it.each([
 it("reads rows that span the pieces in which a file is read", async () => {
   const texts = Array.from({ length: 300 }, (_, i) => `ä"\r\n,`.repeat(i === 150 ? 50_000 : i));
   const lines = texts.map((text, i) => `${i},"${text.replaceAll('"', '""')}"\r\n`);
-  expect(await read(`Time,s\r\n${lines.join("")}`)).toEqual(texts.map((text, i) => [BigInt(i), text]));
+  expect(await read(`Time,s\r\n${lines.join("")}`, TICKS)).toEqual(texts.map((text, i) => [BigInt(i), text]));
 });
 
 it("reads a type in the brackets of East Asian keyboards", async () => {
@@ -194,18 +196,18 @@ it("reads days and timestamps in the order of the file's times, and never guesse
 
 it("makes no texts of a column that has only words for no value", async () => {
   const file = "Time,v\n1,NA\n2,#N/A\n";
-  expect(await read(file)).toEqual([
+  expect(await read(file, TICKS)).toEqual([
     [1n, null],
     [2n, null],
   ]);
-  expect(await read(file, { into: "root.a.d" }, "TEXT")).toEqual([
+  expect(await read(file, TICKS, "TEXT")).toEqual([
     [1n, "NA"],
     [2n, "#N/A"],
   ]);
 });
 
 it("guesses no decimal sign for a series of numbers whose column has texts too", async () => {
-  expect(await read("Time\tv\n1\t1,234\n2\toff\n3\t7\n", { into: "root.a.d" }, "DOUBLE")).toEqual([
+  expect(await read("Time\tv\n1\t1,234\n2\toff\n3\t7\n", TICKS, "DOUBLE")).toEqual([
     expect.stringContaining("say --decimal point or --decimal comma"),
     "'off' is no DOUBLE",
     [3n, 7],

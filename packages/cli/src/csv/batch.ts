@@ -31,9 +31,9 @@ interface Gathered {
 
 /** Rows that follow each other in the file, and are written together. */
 export class Batch {
-  readonly #devices = new Map<string, Gathered>();
+  readonly #devices = new Map<Target, Gathered>();
   /** Rows beyond the year 9999. Most clusters refuse them, and would refuse the rows beside them too. */
-  readonly #lateDevices = new Map<string, Gathered>();
+  readonly #lateDevices = new Map<Target, Gathered>();
   readonly #lateFrom: bigint;
   readonly #rejected: Rejected[] = [];
   /** The values of the row that is being added. */
@@ -44,6 +44,12 @@ export class Batch {
   /** No less than the rows take as tablets. */
   sizeBytes = 0;
   lastLine = 0;
+  /** Rows without any value. */
+  empty = 0;
+  /** Rows whose time has lost digits. */
+  shortened = 0;
+  /** After the write: the rows of devices that were already older than their TTL. */
+  expired = 0;
 
   constructor(precision: Precision) {
     this.#lateFrom = YEAR_10000_MS * TICKS_PER_MS[precision];
@@ -58,6 +64,7 @@ export class Batch {
     const { fields, quoted } = record;
     const values = this.#values;
     let count = 0;
+    let isEmpty = true;
     for (const { columns } of targets)
       for (const { at, name, read } of columns) {
         const value = read(fields[at] ?? "", quoted?.[at] === true);
@@ -66,7 +73,9 @@ export class Batch {
           return;
         }
         values[count++] = value;
+        isEmpty &&= value === null;
       }
+    if (isEmpty) this.empty++;
     let from = 0;
     for (const target of targets) {
       this.#gather(record, time, target, from);
@@ -81,10 +90,10 @@ export class Batch {
     while (empty < width && this.#values[from + empty] === null) empty++;
     if (empty === width) return;
     const devices = time < this.#lateFrom ? this.#devices : this.#lateDevices;
-    let gathered = devices.get(target.device);
+    let gathered = devices.get(target);
     if (gathered === undefined) {
       gathered = { target, records: [], times: [], columns: target.columns.map(() => []) };
-      devices.set(target.device, gathered);
+      devices.set(target, gathered);
     }
     gathered.records.push(record);
     gathered.times.push(time);
@@ -107,12 +116,13 @@ export class Batch {
   async write(how: WriteParts): Promise<readonly Rejected[]> {
     const usual = await writeAll([...this.#devices.values()], how);
     const late = await writeAll([...this.#lateDevices.values()], how);
-    return [...this.#rejected, ...usual, ...late].sort((a, b) => a.record.line - b.record.line);
+    this.expired = usual.expired + late.expired;
+    return [...this.#rejected, ...usual.rejected, ...late.rejected].sort((a, b) => a.record.line - b.record.line);
   }
 }
 
 /** Returns the rows that have a value of a series that the cluster has refused. */
-async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<readonly Rejected[]> {
+async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<{ rejected: Rejected[]; expired: number }> {
   const { session, signal, isAligned = false } = how;
   const refused = new Map<string, string>();
   const writer = new Writer(
@@ -135,5 +145,5 @@ async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<read
       for (const [row, record] of records.entries())
         if (columns[i]?.[row] !== null) reasons.set(record, `${name}: ${reason}`);
     }
-  return Array.from(reasons, ([record, reason]) => ({ record, reason }));
+  return { rejected: Array.from(reasons, ([record, reason]) => ({ record, reason })), expired: writer.expiredRows };
 }

@@ -13,9 +13,15 @@ export interface Place {
   readonly rows: number;
   readonly rejected: number;
   readonly rejectedBytes: number;
+  /** Rows without any value. */
+  readonly empty: number;
+  /** Rows whose time has lost digits. */
+  readonly shortened: number;
+  /** Rows of devices that were already older than their TTL. */
+  readonly expired: number;
 }
 
-const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0 };
+const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0, empty: 0, shortened: 0, expired: 0 };
 
 interface BookmarkParts {
   readonly path: string;
@@ -50,7 +56,8 @@ export class Bookmark {
     const note = await readSealedJson(this.#disk, path);
     if (note === undefined) return START;
     this.#hasNote = true;
-    const place = note["place"] as Place;
+    // The notes of 0.3.0 have fewer counts.
+    const place = { ...START, ...(note["place"] as Partial<Place>) };
     const doubt =
       note["fingerprint"] === this.#fingerprint
         ? await this.#lossSince(place, note["storageGroups"] as readonly string[])

@@ -2,17 +2,19 @@ import { mkdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { bytesText, counted, type Precision } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
+import { expiredRowsNote } from "../ttls.ts";
 import { Batch, type WriteParts } from "./batch.ts";
 import { Bookmark, type Place } from "./bookmark.ts";
-import { timeTextOf } from "./layout.ts";
 import { type ReadOptions, Refusal } from "./options.ts";
-import { isRow, type Plan, planOf, wrongWidth } from "./plan.ts";
-import { type CsvRecord, recordsOf } from "./records.ts";
+import { type Plan, planOf, REDO } from "./plan.ts";
+import type { CsvRecord } from "./records.ts";
 import { addRejects, REJECTS_SUFFIX } from "./rejects.ts";
+import { checkRepeats } from "./repeat-advice.ts";
+import { type Repeats, repeatsOf } from "./repeats.ts";
 import { type Report, rateText } from "./report.ts";
-import { Targets } from "./targets.ts";
+import { Rows } from "./rows.ts";
 import { unreadable } from "./text.ts";
-import { TimeReader } from "./times.ts";
+import { checkValues, mayBeInDoubt, valueNotices } from "./value-advice.ts";
 
 export const BATCH_FIELDS = 100_000;
 /** With no more than this, the rows of a device are one insert, and the later of two with one time wins. */
@@ -44,6 +46,8 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const precision = session.cluster.precision as Precision;
   const passed = (bytes: number) => report.progress(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
   const plan = await planOf(path, { options, precision, signal, say, passed });
+  const rows = new Rows(plan, session);
+  const repeats = await check(rows, passed);
   for (const column of plan.foreign) say(`left out: ${column}`);
   if (directory !== undefined)
     await mkdir(directory, { recursive: true }).catch((error: unknown) => {
@@ -53,14 +57,55 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const rejectsPath = `${stem}${REJECTS_SUFFIX}`;
   const bookmark = new Bookmark({ path: `${stem}.progress`, rejectsPath, session, say });
   const first = await bookmark.read(plan.file, options);
-  const { rows, rejected } = await new Import({ ...parts, plan, bookmark, rejectsPath, first, sizeBytes }).run();
+  const place = await new Import({ ...parts, plan, rows, bookmark, rejectsPath, first, sizeBytes }).run();
   await bookmark.end();
   report.clear();
-  const rest = rejected === 0 ? "" : `; rejected: ${counted(rejected, "row")}, in ${rejectsPath}`;
+  for (const notice of [...timeNotices(rows, place, repeats), ...valueNotices(plan, rows.targets.uses)])
+    say(`${path}: ${notice}`);
+  const { rejected, empty, expired } = place;
+  const others = Object.entries({ "repeated times": repeats.rows, "without values": empty, rejected })
+    .filter(([, count]) => count > 0)
+    .map(([what, count]) => `; ${what}: ${counted(count, "row")}`);
+  const stored = counted(Math.max(0, place.rows - rejected - empty - repeats.rows), "row");
+  const hidden = expired === 0 ? "" : `; already expired: ${counted(expired, "row")}`;
   return {
-    summary: `imported ${counted(rows - rejected, "row")} of ${path}${rest}`,
+    summary: `imported ${stored} of ${path}${hidden}${others.join("")}${rejected === 0 ? "" : `, in ${rejectsPath}`}`,
     isWhole: rejected === 0 && plan.foreign.length === 0,
   };
+}
+
+/** The checks before the first write that need the types of the cluster, or the times of all rows. */
+async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
+  const { plan, targets } = rows;
+  const { sample } = plan.layout;
+  await targets.learn(sample);
+  const [refusal, ...others] = sample.map((record) => targets.of(record));
+  if (refusal instanceof Refusal && others.every((one) => one instanceof Refusal) && refusal.reason.endsWith("--into"))
+    throw unreadable(plan.file.path, refusal.reason);
+  await rows.findRepeatedHours(passed);
+  const repeats = await repeatsOf(rows, passed);
+  // First, because a column of values looks mixed until its rows are told apart.
+  checkRepeats(plan, repeats);
+  const hasKeys = plan.deviceColumns.length > 0 || plan.measurementAt !== undefined;
+  if (hasKeys && plan.columns.some((column) => mayBeInDoubt(column, plan)))
+    for await (const records of rows.read(passed)) await targets.learn(records);
+  checkValues(plan, targets.uses);
+  return repeats;
+}
+
+function* timeNotices({ plan, precision }: Rows, { shortened, expired }: Place, repeats: Repeats): Generator<string> {
+  const { rows, conflicts, firstConflict } = repeats;
+  if (firstConflict !== undefined)
+    yield `${counted(conflicts, "row")} replaced values of an earlier row with the same time, first in line ${firstConflict.line}`;
+  if (rows > conflicts)
+    yield `${counted(rows - conflicts, "row")} repeated the time of an earlier row without changing any of its values`;
+  if (shortened > 0)
+    yield `the digits below ${precision}, which is the cluster's precision, were dropped from ${counted(shortened, "time")}`;
+  if (expired > 0) yield expiredRowsNote(expired);
+  if (!plan.assumesUtc) return;
+  const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
+  const hint = named === undefined ? "" : `, although line ${named.line} mentions a zone`;
+  yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
 }
 
 async function sizeOf(path: string): Promise<number> {
@@ -73,35 +118,31 @@ async function sizeOf(path: string): Promise<number> {
 
 interface RunParts extends ImportParts {
   readonly plan: Plan;
+  readonly rows: Rows;
   readonly bookmark: Bookmark;
   readonly rejectsPath: string;
   readonly first: Place;
   readonly sizeBytes: number;
 }
 
-/** The second pass. One batch is written while the next is read, so later rows overwrite earlier ones. */
+/** The last pass. One batch is written while the next is read, so later rows overwrite earlier ones. */
 class Import {
   readonly #parts: RunParts;
   readonly #precision: Precision;
-  readonly #times: TimeReader;
-  readonly #targets: Targets;
   #place: Place;
   #batch: Batch;
   #writing: Promise<void> = Promise.resolve();
   #nextNoteMs = 0;
 
   constructor(parts: RunParts) {
-    const { session, plan, options, report } = parts;
     this.#parts = parts;
     this.#place = parts.first;
-    this.#precision = session.cluster.precision as Precision;
+    this.#precision = parts.rows.precision;
     this.#batch = new Batch(this.#precision);
-    this.#times = new TimeReader(plan.times, options, this.#precision);
-    this.#targets = new Targets({ session, plan, times: this.#times, into: options.into, say: report.say });
   }
 
   async run(): Promise<Place> {
-    const { plan, report, options } = this.#parts;
+    const { plan, report } = this.#parts;
     try {
       await this.#readAll();
       await this.#writing;
@@ -111,13 +152,11 @@ class Import {
       report.say(`the import of ${plan.file.path} has stopped. Start it again with the same arguments, and it goes on`);
       throw error;
     }
-    if (this.#times.hasUsedZone && options.zone === undefined)
-      report.say(`${plan.file.path}: dates without an offset were read as UTC; --zone names another zone`);
     return this.#place;
   }
 
   async #readAll(): Promise<void> {
-    const { plan, first, report, session, sizeBytes, batchFields = BATCH_FIELDS } = this.#parts;
+    const { rows, first, report, session, sizeBytes, batchFields = BATCH_FIELDS } = this.#parts;
     const batchBytes = Math.min(BATCH_BYTES, session.cluster.maxWriteBytes / 8);
     const beganMs = performance.now();
     const passed = (bytes: number) =>
@@ -125,10 +164,10 @@ class Import {
         const rate = rateText(this.#place.rows - first.rows, beganMs);
         return `${bytesText(bytes)} of ${bytesText(sizeBytes)}, ${rate}, ${this.#place.rejected} rejected`;
       });
-    for await (const records of recordsOf(plan.file, plan.layout.dialect, passed)) {
-      const rows = records.filter((record) => record.line > first.line && isRow(record, plan.layout));
-      await this.#targets.learn(rows);
-      for (const record of rows) {
+    for await (const all of rows.read(passed)) {
+      const records = all.filter(({ line }) => line > first.line);
+      await rows.targets.learn(records);
+      for (const record of records) {
         const batch = this.#batch;
         if (batch.fields >= batchFields || batch.sizeBytes + Batch.sizeOf(record) > batchBytes) await this.#send();
         this.#add(record);
@@ -137,10 +176,11 @@ class Import {
   }
 
   #add(record: CsvRecord): void {
-    const { plan } = this.#parts;
-    const wrong = wrongWidth(record, plan.layout, plan);
-    const time = wrong === undefined ? this.#times.ticksOf(timeTextOf(record, plan.layout)) : new Refusal(wrong);
-    const targets = this.#targets.of(record);
+    const { rows } = this.#parts;
+    const shortenedBefore = rows.times.shortened;
+    const time = rows.timeOf(record);
+    this.#batch.shortened += rows.times.shortened - shortenedBefore;
+    const targets = rows.targets.of(record);
     if (time instanceof Refusal) this.#batch.reject(record, time.reason);
     else if (targets instanceof Refusal) this.#batch.reject(record, targets.reason);
     else this.#batch.add(record, time, targets);
@@ -165,6 +205,9 @@ class Import {
       line: batch.lastLine,
       rows: before.rows + batch.rows,
       rejected: before.rejected + rejected.length,
+      empty: before.empty + batch.empty,
+      shortened: before.shortened + batch.shortened,
+      expired: before.expired + batch.expired,
       rejectedBytes:
         rejected.length === 0
           ? before.rejectedBytes

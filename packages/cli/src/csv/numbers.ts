@@ -29,6 +29,26 @@ export function plainNumber(given: string, sign: DecimalSign): string | undefine
   return word[2] === undefined ? `${word[1]}Infinity` : "NaN";
 }
 
+const SI_UNIT =
+  "[pnuµμmcdhkMG]?(?:m|g|s|l|L|A|V|W|Wh|VA|VAh|[vV][aA][rR]h?|Ah|Hz|Pa|bar|J|N|Nm|Ω|Ohm|S|Sv|mol|B|bit|t)";
+const OTHER_UNIT =
+  "[°º]\\s?[CFK]?|℃|℉|[Dd]eg\\s?[CF]?|[CFK]|%\\s?(?:RH|rH|rF)?|‰|pp[mbt]|psi[ag]?|mb|mmHg|inHg|atm|in|ft|mi|mph|kph|kmh|kn|kts?|rpm|RPM|dB[Am]?|lx|lux|Lux|pH|NTU|min|sec|h|d|gal|gpm|cfm|lbs?|kwh|KWh|KW|[Vv]olts?|[Aa]mps?|[€$£]";
+const UNIT_PART = String.raw`(?:${SI_UNIT}|${OTHER_UNIT})(?:\^?[23]|[²³])?`;
+const UNIT = new RegExp(String.raw`^${UNIT_PART}(?:\s?[/·*]\s?${UNIT_PART}){0,2}$`, "u");
+const NUMBER_AND_REST = /^([+\u2212-]?[\d.,'’]*\d)(\s?)([^\d\s.,:+-].{0,15})$/u;
+
+/** True for the symbol of a common unit, such as `kWh`, `°C` or `µg/m³`. */
+export function isUnit(text: string): boolean {
+  return text.length <= 16 && UNIT.test(text);
+}
+
+/** The number and the unit of `21.5 °C`. Undefined for other texts, and for labels such as `4A`. */
+export function splitUnit(text: string): readonly [number: string, unit: string] | undefined {
+  const [, number = "", space, unit = ""] = (text.length <= 48 && NUMBER_AND_REST.exec(text)) || [];
+  const mayBeLabel = space === "" && /^[ABCFJKLNSd]$/.test(unit) && /^\d+$/.test(number);
+  return !mayBeLabel && isUnit(unit) ? [number, unit] : undefined;
+}
+
 const [ZERO, NINE, POINT, MINUS] = [48, 57, 46, 45];
 /** Numbers of so many digits are exact in a double, and so are these powers. Their quotient is then rounded once. */
 const POWERS_OF_TEN = Array.from({ length: 16 }, (_, digits) => Number(`1e${digits}`));

@@ -1,30 +1,37 @@
 import { counted, type Precision } from "@ringtide/common";
-import type { DataTypeName } from "@ringtide/tsfile";
-import { ColumnSurvey } from "./column-survey.ts";
-import { type Layout, timeTextOf } from "./layout.ts";
-import { type DecimalSign, type ReadOptions, shown } from "./options.ts";
+import { isFixedOffset } from "@ringtide/sql";
+import { hasReasons, type Layout, MAX_COLUMNS, timeTextOf, tooWide } from "./layout.ts";
+import { type DateOrder, type ReadOptions, Refusal, shown } from "./options.ts";
+import { type PlannedColumn, ValueSurvey } from "./planned-columns.ts";
 import { layoutWithQuotes } from "./quotes.ts";
 import { type Decided, decidedIn } from "./reason-title.ts";
 import { type CsvRecord, isBlank, recordsOf } from "./records.ts";
-import { ambiguous, encodingOf, type TextFile } from "./text.ts";
-import { type TimeForm, TimeSurvey } from "./times.ts";
-import { type Title, type Titles, titlesOf } from "./titles.ts";
-import type { ValueForm } from "./values.ts";
+import { RowOrder } from "./row-order.ts";
+import { ambiguous, encodingOf, type TextFile, unreadable } from "./text.ts";
+import { positionsOf } from "./time-columns.ts";
+import { TimeSurvey } from "./time-survey.ts";
+import { type TimeForm, TimeReader } from "./times.ts";
+import { keyOf, type Titles, titlesOf } from "./titles.ts";
+import { zoneInHeader } from "./zones.ts";
 
 /* The first pass over a file. It decides all that must be the same for all rows, before any is written. */
-
-export interface PlannedColumn extends Title, ValueForm {
-  /** What all its values allow, for a series that neither the title nor the cluster knows. */
-  readonly inferred: DataTypeName;
-  /** Why that is TEXT, though the column has numbers. */
-  readonly whyText: string | undefined;
-}
 
 export interface Plan extends Titles {
   readonly file: TextFile;
   readonly layout: Layout;
+  /** The user's options, with what the header adds to them. */
+  readonly options: ReadOptions;
+  /** The series of all columns. With --measurement-column, those of all measurements. */
   readonly columns: readonly PlannedColumn[];
+  /** By the text in the column of measurements, or by "" without one. */
+  readonly columnsByMeasurement: ReadonlyMap<string, readonly PlannedColumn[]>;
   readonly times: TimeForm;
+  /** The number of rows that have a time. */
+  readonly rows: number;
+  /** The times of each series rise from row to row, so none is repeated. */
+  readonly isAscending: boolean;
+  /** Some dates have no zone, and none is known. */
+  readonly assumesUtc: boolean;
   /** What the whole file shows, and a few of its rows may not. */
   readonly decided: Decided;
 }
@@ -38,109 +45,203 @@ interface PlanParts {
   readonly passed: (bytes: number) => void;
 }
 
+/** Rows that are imported again with other flags do not replace those that were read wrongly. */
+export const REDO = "delete the imported rows and import again with";
+
 /** CSV_UNREADABLE and CSV_AMBIGUOUS say what keeps the file from being read. */
 export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
-  const { options, precision, signal, say, passed } = parts;
-  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal);
-  if (isGuessed) say(`${path} is no UTF-8, and is read as ${encoding}; --encoding names another`);
+  const { precision, signal, passed } = parts;
+  const say = (what: string) => parts.say(`${path}: ${what}`);
+  const { encoding, isGuessed } = await encodingOf(path, parts.options.encoding, signal);
+  if (isGuessed) say(`it is not UTF-8 and is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
   const file = { path, encoding, signal };
-  const layout = await layoutWithQuotes(file, options);
-  if (layout.dialect.quotes === "backslash" && options.quotes === undefined)
-    say(`${path}: quotes and backslashes are read as IoTDB's tool writes them; --quotes doubled reads RFC 4180`);
-  if (layout.headings > 0)
-    say(`${path}: the titles are in line ${layout.titles.line}; skipped above: ${counted(layout.headings, "row")}`);
-  const titles = titlesOf(path, layout, options.into);
-  const survey = new Survey(layout, titles);
+  const layout = await layoutWithQuotes(file, parts.options);
+  if (layout.titles.fields.length > MAX_COLUMNS) throw tooWide(path, layout.titles);
+  const titles = titlesOf(path, layout, parts.options);
+  const header = positionsOf(layout.time).map((at) => layout.titles.fields[at]?.trim() ?? "");
+  const zone = zoneInHeader(timeHeading(layout));
+  const before = hasReasons(layout) ? decidedIn(layout.titles.fields) : undefined;
+  const options = {
+    ...parts.options,
+    dates: parts.options.dates ?? before?.dates,
+    decimal: parts.options.decimal ?? before?.decimal,
+    zone: parts.options.zone ?? before?.zone ?? zone?.zone,
+  };
+  describe(layout, titles, parts.options, say);
+  requireYear(path, layout, options);
+  const survey = new Survey(path, layout, titles, options, precision);
   for await (const records of recordsOf(file, layout.dialect, passed)) for (const record of records) survey.add(record);
-  const before = decidedIn(layout);
-  const known = { ...options, dates: options.dates ?? before.dates, decimal: options.decimal ?? before.decimal };
-  const times = survey.times.form(path, known, precision, titles.isExported);
-  const columns = survey.columns(path, known);
+  survey.check(say);
+  const hasTypes = header[0] === "Time" && titles.columns.some(({ type }) => type !== undefined);
+  const facts = {
+    hasTicks: titles.isExported,
+    hasTypes,
+    header: header.join(","),
+    order: orderIn(timeHeading(layout)),
+  };
+  const times = survey.times.form(path, precision, facts);
+  const { hasLocalTimes } = survey.times;
+  if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
+  const columnsByMeasurement = survey.values.columns();
+  const columns = [...columnsByMeasurement.values()].flat();
+  const { date: _, clock: __, zone: ___, ...otherRoles } = layout.time.roles;
   const decided = {
     dates: times.isOrderKnown ? times.order : undefined,
-    decimal: survey.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
+    decimal: survey.values.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
+    zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
+    roles: Object.values(otherRoles).some((at) => at !== undefined) ? shiftedRoles(layout) : undefined,
   } as const;
-  return { ...titles, file, layout, times, columns, decided };
+  const assumesUtc = options.zone === undefined && (hasLocalTimes || options.dates === "spreadsheet");
+  const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
+  return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumesUtc, decided };
 }
 
-/** True for the records below the titles that have anything. Files that were joined have their titles again. */
-export function isRow(record: CsvRecord, { titles }: Layout): boolean {
-  return record.line > titles.line && !isBlank(record) && record.text !== titles.text;
+/** The headers and units of the time's columns. */
+function timeHeading({ titles, unitRows, time }: Layout): string {
+  return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
 }
 
-const NO_NUMBERS: ReadonlySet<string> = new Set(["TEXT", "STRING", "BLOB", "DATE", "TIMESTAMP"]);
+/** Of a header such as `Date (MM/DD/YYYY)`. */
+function orderIn(heading: string): DateOrder | undefined {
+  if (/\bdd?[-/.]mm?[-/.]yy|\btt\.mm\.jj/i.test(heading)) return "dmy";
+  if (/\bmm?[-/.]dd?[-/.]yy/i.test(heading)) return "mdy";
+  return /yy[-/.]mm[-/.]dd/i.test(heading) ? "ymd" : undefined;
+}
 
-function isNumeric({ title, values }: { readonly title: Title; readonly values: ColumnSurvey }): boolean {
-  return !NO_NUMBERS.has(title.type ?? values.type());
+/** The columns of the time, as they are in the file of rejected rows. */
+function shiftedRoles(layout: Layout): Decided["roles"] {
+  const shift = hasReasons(layout) ? 0 : 1;
+  const roles = Object.entries(layout.time.roles);
+  return Object.fromEntries(roles.map(([role, at]) => [role, at === undefined ? at : at + shift]));
+}
+
+/** Says what was guessed about the layout, and what is skipped. */
+function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (what: string) => void): void {
+  const { dialect, preamble, unitRows, time } = layout;
+  const nameOf = (at: number) => shown(layout.titles.fields[at]?.trim() ?? "");
+  if (dialect.quotes === "backslash" && options.quotes === undefined)
+    say("quotes and backslashes are read as IoTDB's tool writes them; --quotes doubled reads RFC 4180");
+  if (preamble.length > 0)
+    say(
+      `skipped ${counted(preamble.length, "row")} above the ${layout.titles.line === 0 ? "data" : `header in line ${layout.titles.line}`}`,
+    );
+  for (const { line, text } of unitRows) say(`skipped line ${line}, which describes the columns: ${shown(text)}`);
+  if (titles.hasRowNumbers) say("skipped the first column, which has row numbers and no header");
+  const timeColumns = [...positionsOf(time), ...(time.roles.zone === undefined ? [] : [time.roles.zone])];
+  if (timeColumns.length > 1) say(`the time is joined from the columns ${timeColumns.map(nameOf).join(", ")}`);
+  else if (
+    options.timeColumn === undefined &&
+    !/^(?:time|timestamp|date ?time|date)$/i.test(layout.titles.fields[layout.timeAt]?.trim() ?? "")
+  )
+    say(`the time is taken from the column ${nameOf(layout.timeAt)}`);
+}
+
+function requireYear(path: string, { time: { roles } }: Layout, options: ReadOptions): void {
+  const lacksYear = roles.year === undefined && (roles.month ?? roles.dayOfYear) !== undefined;
+  if (lacksYear && options.year === undefined)
+    throw ambiguous(path, "the times have no year: name it, as in --year 2026");
+}
+
+function checkZone(
+  path: string,
+  { text, zone, offset }: NonNullable<ReturnType<typeof zoneInHeader>>,
+  given: string | undefined,
+  say: (what: string) => void,
+): void {
+  if (given === undefined && zone === undefined)
+    throw ambiguous(
+      path,
+      `the header names the zone ${shown(text)}, which does not say whether the times follow daylight saving time. If they do, name the region, as in --zone Europe/Berlin; if not, name the offset${offset === undefined ? " with --zone" : `: --zone ${offset}`}`,
+    );
+  if (given === undefined && zone !== "Z") say(`dates are read in the zone ${zone}, as the header says`);
+  else if (given !== undefined && zone !== undefined && given !== zone && !(zone === "Z" && /^UTC$/i.test(given)))
+    say(`the header names the zone ${shown(text)}, but dates are read in ${given}, as --zone says`);
+}
+
+/** True for the records below the header that have anything. Files that were joined have their header again. */
+export function isRow(record: CsvRecord, layout: Layout): boolean {
+  return record.line > layout.lastHeaderLine && !isBlank(record) && !isHeader(record, layout);
+}
+
+function isHeader({ text }: CsvRecord, { titles, unitRows }: Layout): boolean {
+  return text === titles.text || (unitRows.length > 0 && unitRows.some((row) => row.text === text));
 }
 
 class Survey {
+  readonly #path: string;
   readonly #layout: Layout;
   readonly #titles: Titles;
-  readonly #columns: readonly { readonly title: Title; readonly values: ColumnSurvey }[];
-  readonly times = new TimeSurvey();
+  readonly #options: ReadOptions;
+  /** The form of the times is known only at the end. With this guess, most files need no pass for repeated times. */
+  readonly #guess: TimeForm;
+  readonly #reader: TimeReader;
+  readonly #order: RowOrder;
+  readonly times: TimeSurvey;
+  readonly values: ValueSurvey;
+  rows = 0;
+  #headers = 0;
+  #firstWrongWidth: string | undefined;
 
-  constructor(layout: Layout, titles: Titles) {
+  constructor(path: string, layout: Layout, titles: Titles, options: ReadOptions, precision: Precision) {
+    const order = options.dates === undefined || options.dates === "spreadsheet" ? "dmy" : options.dates;
+    this.#path = path;
     this.#layout = layout;
     this.#titles = titles;
-    this.#columns = titles.columns.map((title) => ({ title, values: new ColumnSurvey() }));
+    this.#options = options;
+    this.#guess = { order, isOrderKnown: true, hasDates: false };
+    this.#reader = new TimeReader(this.#guess, options, precision);
+    this.#order = new RowOrder(precision);
+    this.times = new TimeSurvey(options);
+    this.values = new ValueSurvey(path, layout, titles, options);
   }
 
   /** Rows that will be rejected, such as sums, say nothing about the others. */
   add(record: CsvRecord): void {
-    const { fields, quoted, line } = record;
+    const { fields, line } = record;
     const layout = this.#layout;
-    if (!isRow(record, layout) || fields.length === 0 || !this.times.add(timeTextOf(record, layout), line)) return;
-    if (wrongWidth(record, layout, this.#titles) !== undefined) return;
-    // Where all fields have quotes, or a field needs them, they do not tell texts from numbers.
-    const marksTexts = this.#titles.isExported && quoted !== undefined && quoted[layout.timeAt] !== true;
-    for (const { title, values } of this.#columns) {
-      const field = fields[title.at] ?? "";
-      const isQuoted = quoted?.[title.at] === true;
-      const isText = marksTexts && isQuoted && field !== "" && !field.includes(layout.dialect.separator);
-      values.add(field, isQuoted, isText, line);
+    if (!isRow(record, layout)) {
+      if (line > layout.lastHeaderLine && isHeader(record, layout)) this.#headers++;
+      return;
     }
+    const time = timeTextOf(record, layout);
+    if (fields.length === 0 || !this.times.add(time, line)) return;
+    const wrong = wrongWidth(record, layout, this.#titles);
+    if (wrong !== undefined) {
+      this.#firstWrongWidth ??= `line ${line}: ${wrong}`;
+      return;
+    }
+    this.rows++;
+    this.values.add(record);
+    if (!this.#order.isAscending && this.#options.start === undefined && this.#options.year === undefined) return;
+    const ticks = this.#reader.ticksOf(time);
+    this.#order.add(keyOf(fields, this.#titles), ticks instanceof Refusal ? undefined : ticks, line);
   }
 
-  /** True when a column of numbers has one that only this decimal sign reads. */
-  has(sign: DecimalSign): boolean {
-    return this.#columns.some((column) => isNumeric(column) && column.values.only[sign] > 0);
+  check(say: (what: string) => void): void {
+    const { start, year, unit } = this.#options;
+    if (this.#headers > 0) say(`skipped ${counted(this.#headers, "row")} in which the header is repeated`);
+    if (this.rows === 0 && this.#firstWrongWidth !== undefined && !hasReasons(this.#layout))
+      throw unreadable(
+        this.#path,
+        `no row matches the header; ${this.#firstWrongWidth}. If the rows are right, name all their columns with --header 'Time,a,b'`,
+      );
+    const line = this.#order.wrapLine;
+    if (line !== undefined && (year !== undefined || (start !== undefined && unit === undefined)))
+      throw ambiguous(
+        this.#path,
+        `line ${line}: the time goes back, so the rows from here on may be of another ${year === undefined ? "day" : "year"}: split the file there`,
+      );
   }
 
-  columns(path: string, options: ReadOptions): readonly PlannedColumn[] {
-    const hasSemicolons = this.#layout.dialect.separator === ";";
-    const file = { point: this.has("point"), comma: this.has("comma"), hasSemicolons };
-    return this.#columns.map(({ title, values }) => {
-      const decimal = options.decimal ?? decimalOf(values, file);
-      if (decimal === undefined && isNumeric({ title, values }))
-        throw ambiguous(
-          path,
-          `${values.twofold.comma ?? values.twofold.point} in the column ${shown(title.name)} could be a fraction or thousands: say --decimal point or --decimal comma`,
-        );
-      const hasNullWord = this.#titles.isExported && !values.hasBareTexts;
-      const { whyText } = values;
-      const isPadded = title.at > 0 && this.#layout.titles.fields.slice(1).every((field) => field.startsWith(" "));
-      return {
-        ...title,
-        decimal,
-        hasNullWord,
-        isPadded,
-        inferred: values.type(options.types),
-        whyText,
-      };
-    });
+  isAscendingIn({ order }: TimeForm): boolean {
+    return this.#order.isAscending && order === this.#guess.order;
   }
 }
 
-/** A sign separates thousands only where the column allows no other reading. Undefined: the user has to say. */
-function decimalOf(
-  { only, twofold }: ColumnSurvey,
-  file: Readonly<Record<DecimalSign | "hasSemicolons", boolean>>,
-): DecimalSign | undefined {
-  if (only.point + only.comma > 0) return only.comma > only.point ? "comma" : "point";
-  const suggestsComma = file.comma || (file.hasSemicolons && !file.point);
-  if (twofold.comma === undefined) return twofold.point !== undefined && suggestsComma ? undefined : "point";
-  return twofold.point === undefined && !file.point && suggestsComma ? "comma" : undefined;
+/** True when a local time of the file may occur twice. */
+export function mayChangeClocks({ options: { zone }, layout }: Plan): boolean {
+  const namesRegions = layout.sample.some((record) => /[a-z]\/[a-z]/i.test(timeTextOf(record, layout)));
+  return namesRegions || (zone !== undefined && !isFixedOffset(zone));
 }
 
 /** Why the fields of a row cannot be matched with the titles. Empty columns without a title do not count. */
@@ -149,8 +250,9 @@ export function wrongWidth({ fields }: CsvRecord, { titles }: Layout, { untitled
   if (fields.length === width && untitled.length === 0) return undefined;
   if (fields.length === 0) return "a quote is not closed or has something behind it";
   const isFilled = (field: string | undefined) => (field ?? "").trim() !== "";
-  if (fields.slice(width).some(isFilled) || titles.fields.slice(fields.length).some(isFilled))
+  const lacksField = titles.fields.findLastIndex(isFilled) >= fields.length;
+  if (lacksField || fields.slice(width).some(isFilled))
     return `the row has ${counted(fields.length, "field")} and the titles have ${width}`;
   const stray = untitled.find((at) => isFilled(fields[at]));
-  return stray === undefined ? undefined : `column ${stray + 1} has a value and no title`;
+  return stray === undefined ? undefined : `column ${stray + 1} has a value and no title: see --name-columns`;
 }

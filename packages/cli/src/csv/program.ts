@@ -11,6 +11,7 @@ import {
 import { offsetsOf } from "@ringtide/sql";
 import { abortOnInterrupt, EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
+import { withListsJoined } from "./read-flags.ts";
 import { Report } from "./report.ts";
 
 /* What import-csv.sh and export-csv.sh share: flags, the session, Ctrl-C and the exit code. */
@@ -39,7 +40,7 @@ const SHARED_NAMES = {
 /** Gives IoTDB's flags our names: yargs would read `-tz` as two flags, and `-05:00` behind it as more. */
 export function withOwnNames(argv: readonly string[], own: Readonly<Record<string, string>>): string[] {
   const names = new Map(Object.entries({ "--zone": "zone", ...SHARED_NAMES, ...own }));
-  const given = withPasswordFlag(argv);
+  const given = withListsJoined(withPasswordFlag(argv));
   const words: string[] = [];
   for (let i = 0; i < given.length; i++) {
     const word = given[i] ?? "";

@@ -4,6 +4,7 @@ import { type TextFile, textOf, unreadable } from "./text.ts";
 export type Quotes = "doubled" | "backslash";
 
 export interface Dialect {
+  /** A space stands for any number of spaces and tabs. */
   readonly separator: string;
   /** A carriage return before a line feed belongs to it. */
   readonly newline: "\n" | "\r";
@@ -76,7 +77,8 @@ class Splitter {
       let own = withoutReturn(text.slice(at, end));
       let split: Omit<Split, "end"> | undefined;
       const line = this.line;
-      if (quotes === "backslash") split = splitEscaped(own, separator);
+      if (separator === " ") split = splitSpaced(own);
+      else if (quotes === "backslash") split = splitEscaped(own, separator);
       else if (!own.includes('"')) split = { fields: own.split(separator), quoted: undefined };
       else {
         const found = splitQuoted(text, at, end, this.#dialect);
@@ -98,6 +100,12 @@ class Splitter {
 
 function withoutReturn(line: string): string {
   return line.endsWith("\r") ? line.slice(0, -1) : line;
+}
+
+function splitSpaced(line: string): Omit<Split, "end"> {
+  const words = line.match(/"(?:[^"]|"")*"(?!\S)|\S+/g) ?? [""];
+  const quoted = words.map((word) => word.length > 1 && word.startsWith('"') && word.endsWith('"'));
+  return { fields: words.map((word, at) => (quoted[at] ? word.slice(1, -1).replaceAll('""', '"') : word)), quoted };
 }
 
 function afterSpaces(text: string, from: number): number {

@@ -1,9 +1,9 @@
 import { truncate, writeFile } from "node:fs/promises";
 import { diskError } from "@ringtide/common/node";
 import type { Rejected } from "./batch.ts";
-import type { Layout } from "./layout.ts";
+import { hasReasons, type Layout } from "./layout.ts";
 import type { Plan } from "./plan.ts";
-import { hasReasons, reasonTitle } from "./reason-title.ts";
+import { reasonTitle } from "./reason-title.ts";
 
 export const REJECTS_SUFFIX = ".failed.csv";
 
@@ -18,14 +18,15 @@ export async function addRejects(
   rows: readonly Rejected[],
 ) {
   const { separator } = layout.dialect;
+  const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
   const lines = rows.map(({ record, reason }) => {
     // Without these signs it is one field, however the file quotes.
     const plain = reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
-    return `line ${record.line}: ${plain.replaceAll(separator, " ")}${separator}${withoutReason(record.text, layout)}\n`;
+    return `${field(`line ${record.line}: ${plain}`)}${separator}${withoutReason(record.text, layout)}\n`;
   });
   // The mark tells spreadsheets that it is UTF-8, and an import too, whatever --encoding says.
   if (sizeBytes === 0)
-    lines.unshift(`\ufeff${reasonTitle(decided)}${separator}${withoutReason(layout.titles.text, layout)}\n`);
+    lines.unshift(`\ufeff${field(reasonTitle(decided))}${separator}${withoutReason(layout.titles.text, layout)}\n`);
   const bytes = Buffer.from(lines.join(""));
   try {
     if (sizeBytes > 0) await truncate(path, sizeBytes);
@@ -38,5 +39,7 @@ export async function addRejects(
 
 /** A row that is rejected again gets its new reason only. */
 function withoutReason(text: string, layout: Layout): string {
-  return hasReasons(layout) ? text.slice(text.indexOf(layout.dialect.separator) + 1) : text;
+  if (!hasReasons(layout)) return text;
+  const from = text.startsWith('"') ? text.indexOf('"', 1) : 0;
+  return text.slice(text.indexOf(layout.dialect.separator, from) + 1);
 }

@@ -1,13 +1,15 @@
 import { inLanes } from "@ringtide/backup";
-import { type Session, sql } from "@ringtide/client";
-import { asRingtideError, hasCode, splitPath, splitSeries } from "@ringtide/common";
+import type { Session } from "@ringtide/client";
+import { asRingtideError, splitPath } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
-import type { SeriesTypeName } from "@ringtide/tsfile";
-import { Refusal, shown } from "./options.ts";
-import type { Plan, PlannedColumn } from "./plan.ts";
+import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
+import { ownText, Refusal, shown } from "./options.ts";
+import type { Plan } from "./plan.ts";
+import type { PlannedColumn } from "./planned-columns.ts";
 import type { CsvRecord } from "./records.ts";
+import { SeriesTypes } from "./series-types.ts";
 import type { TimeReader } from "./times.ts";
-import { nodeOf } from "./titles.ts";
+import { keyOf, nodeOf } from "./titles.ts";
 import { type ValueReader, valueReader } from "./values.ts";
 
 /** A device, and the columns of the file that go to it. */
@@ -16,11 +18,18 @@ export interface Target {
   readonly columns: readonly TargetColumn[];
 }
 
-interface TargetColumn {
+/** A column of the file, and a type as which it is stored. */
+export interface ColumnUse {
+  readonly column: PlannedColumn;
+  readonly type: SeriesTypeName;
+  /** Only the values say which type a series gets. */
+  isInferred: boolean;
+}
+
+interface TargetColumn extends ColumnUse {
   readonly at: number;
   readonly name: string;
   readonly measurement: string;
-  readonly type: SeriesTypeName;
   readonly read: ValueReader;
 }
 
@@ -28,104 +37,108 @@ interface TargetParts {
   readonly session: Session;
   readonly plan: Plan;
   readonly times: TimeReader;
-  readonly into: string | undefined;
-  readonly say: (line: string) => void;
 }
 
 const QUERIES_AT_ONCE = 8;
-/** With more devices than this, the cluster is asked for their types again. */
-const MAX_KNOWN_DEVICES = 50_000;
+/** With more keys than this, the cluster is asked for their types again. */
+const MAX_KNOWN_KEYS = 50_000;
 
-/** Knows where the values of a row go, and as which type: that of the title, of the series, or of all values. */
+/**
+ * Knows where the values of a row go, and as which type: that of the title, of the series, of its template, or of all
+ * values.
+ */
 export class Targets {
   readonly #parts: TargetParts;
-  /** By the text in the column Device, or by "" without one. */
+  readonly #types: SeriesTypes;
+  /** By the key of a row. */
   readonly #known = new Map<string, readonly Target[] | Refusal>();
+  /** With --measurement-column, many keys have the same device. */
+  readonly #typesByDevice = new Map<string, ReturnType<SeriesTypes["of"]>>();
   /** Devices share their columns. */
-  readonly #columns = new Map<string, TargetColumn>();
+  readonly #columns = new Map<PlannedColumn, TargetColumn[]>();
 
   constructor(parts: TargetParts) {
     this.#parts = parts;
+    this.#types = new SeriesTypes(parts.session, parts.plan.file.signal);
+  }
+
+  /** The columns of the records that were learnt. */
+  get uses(): readonly ColumnUse[] {
+    return [...this.#columns.values()].flat();
   }
 
   /** Has to be awaited before `of` is asked for these records. */
   async learn(records: readonly CsvRecord[]): Promise<void> {
-    if (this.#known.size > MAX_KNOWN_DEVICES) this.#known.clear();
-    const keys = new Set(records.map((record) => this.#keyOf(record)).filter((key) => !this.#known.has(key)));
-    await inLanes(keys, QUERIES_AT_ONCE, async (key) => {
-      // A part of a text would keep the whole piece of the file in memory.
-      const copy = Buffer.from(key).toString();
-      this.#known.set(copy, await this.#find(copy));
+    const { plan } = this.#parts;
+    if (this.#known.size > MAX_KNOWN_KEYS) {
+      this.#known.clear();
+      this.#typesByDevice.clear();
+    }
+    const unknown = new Map<string, CsvRecord>();
+    for (const record of records) {
+      const key = keyOf(record.fields, plan);
+      if (!this.#known.has(key)) unknown.set(key, record);
+    }
+    await inLanes(unknown, QUERIES_AT_ONCE, async ([key, { fields }]) => {
+      this.#known.set(ownText(key), await this.#find(fields));
     });
   }
 
   of(record: CsvRecord): readonly Target[] | Refusal {
-    return this.#known.get(this.#keyOf(record)) as readonly Target[] | Refusal;
+    return this.#known.get(keyOf(record.fields, this.#parts.plan)) as readonly Target[] | Refusal;
   }
 
-  #keyOf({ fields }: CsvRecord): string {
-    const { deviceAt } = this.#parts.plan;
-    return deviceAt === undefined ? "" : (fields[deviceAt] ?? "");
-  }
-
-  async #find(key: string): Promise<readonly Target[] | Refusal> {
-    const { columns, deviceAt } = this.#parts.plan;
-    const named = deviceAt === undefined ? "" : deviceOf(key.trim(), this.#parts.into);
+  async #find(fields: readonly string[]): Promise<readonly Target[] | Refusal> {
+    const { columnsByMeasurement, deviceColumns, measurementAt, options } = this.#parts.plan;
+    const textAt = (at: number) => ownText(fields[at]?.trim() ?? "");
+    const columns = columnsByMeasurement.get(measurementAt === undefined ? "" : textAt(measurementAt));
+    if (columns === undefined) return new Refusal("the row has no measurement");
+    const named = deviceColumns.length === 0 ? "" : deviceOf(deviceColumns.map(textAt), options.into);
     if (named instanceof Refusal) return named;
     const targets: Target[] = [];
     await inLanes(
       Map.groupBy(columns, ({ device }) => device ?? named),
       QUERIES_AT_ONCE,
       async ([device, own]) => {
-        const types = own.every(({ type }) => type !== undefined) ? undefined : await this.#typesOf(device);
-        const columns = own.map((column) => this.#column(column, types?.get(`${device}.${column.measurement}`)));
-        targets.push({ device, columns });
+        const typeOf = own.every(({ type }) => type !== undefined) ? undefined : await this.#typesOf(device);
+        const all = own.map((column) => this.#column(column, typeOf?.(column.measurement)));
+        for (let from = 0; from < all.length; from += MAX_BLOCK_COLUMNS)
+          targets.push({ device, columns: all.slice(from, from + MAX_BLOCK_COLUMNS) });
       },
     );
     return targets;
   }
 
-  #column(column: PlannedColumn, existing: SeriesTypeName | undefined): TargetColumn {
-    const { plan, times, say } = this.#parts;
-    const { at, name, measurement, whyText } = column;
-    const type = column.type ?? existing ?? column.inferred;
-    const known = this.#columns.get(`${at} ${type}`);
-    if (known !== undefined) return known;
-    if (column.type === undefined && existing === undefined && whyText !== undefined)
-      say(
-        `${plan.file.path}: ${name} becomes TEXT, because ${whyText}. For numbers, delete the series and write the title ${name}(DOUBLE)`,
-      );
-    const made = { at, name, measurement, type, read: valueReader(type, column, times) };
-    this.#columns.set(`${at} ${type}`, made);
-    return made;
+  #typesOf(device: string): ReturnType<SeriesTypes["of"]> {
+    const types = this.#typesByDevice.get(device) ?? this.#types.of(device);
+    if (this.#parts.plan.measurementAt !== undefined) this.#typesByDevice.set(device, types);
+    return types;
   }
 
-  /** None for a user who may write and not look, and for a name that only tablets can say. */
-  async #typesOf(device: string): Promise<ReadonlyMap<string, SeriesTypeName>> {
-    const { session, plan } = this.#parts;
-    const types = new Map<string, SeriesTypeName>();
-    try {
-      const result = await session.execute(sql`SHOW TIMESERIES ${sql.path(device)}`, { signal: plan.file.signal });
-      const names = result.columns.map(({ name }) => name.toLowerCase());
-      for await (const { values } of result) {
-        const [path, alias] = [String(values[0]), values[names.indexOf("alias")]];
-        const type = values[names.indexOf("datatype")] as SeriesTypeName;
-        types.set(path, type);
-        if (typeof alias === "string") types.set(`${splitSeries(path).device}.${alias}`, type);
-      }
-    } catch (error) {
-      if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID", "PATH_NOT_FOUND", "SQL_SYNTAX")) throw error;
+  #column(column: PlannedColumn, existing: SeriesTypeName | undefined): TargetColumn {
+    const { at, name, measurement } = column;
+    const type = column.type ?? existing ?? column.inferred;
+    const known = this.#columns.get(column) ?? [];
+    this.#columns.set(column, known);
+    let found = known.find((one) => one.type === type);
+    if (found === undefined) {
+      const read = valueReader(type, column, this.#parts.times);
+      found = { column, at, name, measurement, type, read, isInferred: false };
+      known.push(found);
     }
-    return types;
+    found.isInferred ||= column.type === undefined && existing === undefined;
+    return found;
   }
 }
 
-function deviceOf(text: string, into: string | undefined): string | Refusal {
-  if (text === "") return new Refusal("the row has no device");
+/** `levels`: the fields of the device's columns. The first may be a whole path. */
+function deviceOf(levels: readonly string[], into: string | undefined): string | Refusal {
+  const [text = "", ...below] = levels;
+  if (levels.includes("")) return new Refusal("the row has no device");
   const isPath = text.startsWith("root.");
   if (isPath === (into !== undefined))
     return new Refusal(`the device ${shown(text)} ${isPath ? "is a path: leave out" : "is no path: it needs"} --into`);
-  const device = isPath ? ownPath(text) : `${into}.${nodeOf(text)}`;
+  const device = [isPath ? ownPath(text) : `${into}.${nodeOf(text)}`, ...below.map(nodeOf)].join(".");
   try {
     splitPath(device);
     return device;

@@ -1,155 +1,114 @@
 import { asRingtideError, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { isFixedOffset, offsetsOf, parseTimestamp } from "@ringtide/sql";
-import { DATE_ORDERS, isoOf } from "./dates.ts";
+import { DATE_ORDERS, DAY_MS, isoOf } from "./dates.ts";
 import { type DateOrder, type ReadOptions, Refusal, shown } from "./options.ts";
-import { ambiguous, unreadable } from "./text.ts";
+import { type TimePattern, timePattern } from "./time-pattern.ts";
 
-/* The column of times: one form for all its rows, and the ticks of each. */
+/* Makes ticks of the times of a file. */
 
-const NUMBER = /^([+-]?\d{1,20})(?:[.,](\d{1,20}))?$/;
+export const NUMBER = /^([+-]?\d{1,20})(?:[.,](\d{1,20}))?$/;
+/** Hours, minutes, seconds and their fraction. */
+export const DURATION = /^(\d{1,6}):([0-5]\d):([0-5]\d)(?:[.,](\d{1,20}))?$/;
 const WHOLE = /^-?\d{1,18}$/;
-/** The minute, the seconds, their fraction, and the offset. */
-const ISO = /^(-?\d{4}-\d\d-\d\d[T ]\d\d:\d\d):([0-5]\d)(?:\.(\d+))?(Z|[+\u2212-][\d:]{2,8})?$/;
-const NANOS = { s: 1_000_000_000n, ms: 1_000_000n, us: 1000n, ns: 1n } as const;
+/** The minute, the seconds, their fraction, and an offset or the name of a zone in brackets. */
+export const ISO =
+  /^(-?\d{4}-\d\d-\d\d[T ]\d\d:\d\d):([0-5]\d)(?:\.(\d+))?(Z|[+\u2212-]\d\d[\d:]{0,6}|\[(?:[A-Z]{2,4}T|\w+\/[\w/+-]+)\])?$/;
+export const NANOS = {
+  d: 86_400_000_000_000n,
+  h: 3_600_000_000_000n,
+  min: 60_000_000_000n,
+  s: 1_000_000_000n,
+  ms: 1_000_000n,
+  us: 1000n,
+  ns: 1n,
+} as const;
 const DIGITS = { ms: 3, us: 6, ns: 9 } as const;
-const DAY_MS = 86_400_000;
 /** The number that spreadsheets have for 1970-01-01. */
 const DAY_OF_1970 = 25_569;
 /** An export writes times beyond the year 9999 as numbers, also among dates. */
 const BEYOND_DATES_MS = 2.5e14;
-/** From 1973 to 2200. Other numbers are more likely in another unit, unless they only count rows. */
-const LIKELY_MS = [1e11, 7.3e12] as const;
-/** 202604031000 for 2026-04-03 10:00. As milliseconds it would pass for a time in 1976. */
-const PACKED_MINUTE = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[01]\d|2[0-4])[0-5]\d$/;
-const MAX_COUNTING = 10_000;
-
-interface Example {
-  readonly line: number;
-  readonly text: string;
-}
+/** Until April 1970. A logger whose clock is not set yet writes such times. */
+const SMALL_MS = 10_000_000_000n;
 
 export interface TimeForm {
   readonly order: DateOrder;
   /** False when other orders fit all times too. */
   readonly isOrderKnown: boolean;
   readonly hasDates: boolean;
+  /** The times are recent, so a small number among them is not one. */
+  readonly refusesSmall?: boolean;
 }
 
-const placeOf = ({ line, text }: Example) => `line ${line}: ${shown(text)}`;
+/** A local time in the hour that is repeated when the clocks go back. Only the order of the rows can decide it. */
+export class RepeatedHour extends Refusal {
+  readonly earlier: bigint;
+  readonly later: bigint;
 
-/** Looks at all times of a file, and then says how they are written. */
-export class TimeSurvey {
-  readonly #fits = { dmy: 0, mdy: 0, ymd: 0 };
-  /** For each order, the first date that fits others only. */
-  readonly #misfits: Partial<Record<DateOrder, Example>> = {};
-  #twofold: Example | undefined;
-  #first: Example | undefined;
-  #dates = 0;
-  #numbers = 0;
-  #wholeNumbers = 0;
-  #largest = 0;
-  #mayBePacked = true;
-
-  /** False when the text is no time, however it is read. */
-  add(text: string, line: number): boolean {
-    this.#first ??= { line, text };
-    if (NUMBER.test(text)) {
-      this.#numbers++;
-      this.#mayBePacked &&= PACKED_MINUTE.test(text);
-      if (!/[.,]\d*[1-9]/.test(text)) this.#wholeNumbers++;
-      this.#largest = Math.max(this.#largest, Math.abs(Number.parseInt(text, 10)));
-      return true;
-    }
-    if (!ISO.test(text) && !this.#addReadings(text, line)) return false;
-    this.#dates++;
-    return true;
-  }
-
-  #addReadings(text: string, line: number): boolean {
-    const readings = DATE_ORDERS.map((order) => isoOf(text, order));
-    const different = new Set(readings.filter((iso) => iso !== undefined));
-    if (different.size === 0) return false;
-    if (different.size > 1) this.#twofold ??= { line, text };
-    for (const [i, order] of DATE_ORDERS.entries()) {
-      if (readings[i] === undefined) this.#misfits[order] ??= { line, text };
-      else this.#fits[order]++;
-    }
-    return true;
-  }
-
-  /** `hasTicks`: the file has the titles of IoTDB, whose numbers are times as they are stored. */
-  form(path: string, options: ReadOptions, precision: Precision, hasTicks: boolean): TimeForm {
-    const { dates, unit } = options;
-    const hasDates = this.#dates > 0 && (hasTicks || this.#dates >= this.#numbers);
-    if (this.#first !== undefined && this.#dates + this.#numbers === 0)
-      throw unreadable(
-        path,
-        `${placeOf(this.#first)} is no time, and no other row has one: write times as 2026-01-31 10:00:00, or name their column with --time-column`,
-      );
-    if (this.#first !== undefined && !hasDates && unit === undefined && dates !== "spreadsheet") {
-      if (this.#mayBePacked && !hasTicks)
-        throw ambiguous(
-          path,
-          `${placeOf(this.#first)} could be a date and a minute: write times as 2026-01-31 10:00, or name their unit with -tp`,
-        );
-      const ms = this.#largest / Number(TICKS_PER_MS[precision]);
-      const isLikely = hasTicks || this.#largest < MAX_COUNTING || (ms >= LIKELY_MS[0] && ms <= LIKELY_MS[1]);
-      if (!isLikely || this.#wholeNumbers * 2 < this.#numbers)
-        throw ambiguous(
-          path,
-          `${placeOf(this.#first)} is hardly a time in ${precision} since 1970: name the unit with -tp s, ms, us or ns, or say --dates spreadsheet for days since 1900`,
-        );
-    }
-    if (dates !== undefined && dates !== "spreadsheet") return { order: dates, isOrderKnown: true, hasDates };
-    const isOrderKnown = DATE_ORDERS.filter((order) => this.#misfits[order] === undefined).length === 1;
-    return { order: this.#order(path), isOrderKnown, hasDates };
-  }
-
-  #order(path: string): DateOrder {
-    const fitting = DATE_ORDERS.filter((order) => this.#misfits[order] === undefined);
-    const flags = (orders: readonly DateOrder[]) => orders.map((order) => `--dates ${order}`).join(" or ");
-    if (fitting.length > 1 && this.#twofold !== undefined)
-      throw ambiguous(path, `${placeOf(this.#twofold)} could be two days, and no row decides: say ${flags(fitting)}`);
-    if (fitting[0] !== undefined) return fitting[0];
-    const [best = "dmy", second = "mdy"] = DATE_ORDERS.toSorted((a, b) => this.#fits[b] - this.#fits[a]);
-    const places = [best, second].map((order) => placeOf(this.#misfits[order] as Example)).join(" and ");
-    throw ambiguous(
-      path,
-      `${places} have day and month in different orders: say ${flags([best, second])}, and the other rows are rejected`,
-    );
+  constructor(reason: string, earlier: bigint, later: bigint) {
+    super(reason);
+    this.earlier = earlier;
+    this.later = later;
   }
 }
 
-/** Makes ticks of the times of a file. */
+export function patternOf({ timeFormat, year }: ReadOptions): TimePattern | undefined {
+  return timeFormat === undefined ? undefined : timePattern(timeFormat, year);
+}
+
 export class TimeReader {
   readonly #form: TimeForm;
   readonly #options: ReadOptions;
   readonly #precision: Precision;
+  readonly #pattern: TimePattern | undefined;
+  /** The time from which numbers count. */
+  readonly #start: bigint;
+  readonly #smallest: bigint | undefined;
   /** Rows follow each other closely, and the rules of a zone are slow to ask. */
   #minute = "";
   #minuteTicks: bigint | Refusal = 0n;
-  /** True once a date had no offset of its own. */
-  hasUsedZone = false;
+  /** The number of times whose digits below the precision were dropped. */
+  shortened = 0;
 
   constructor(form: TimeForm, options: ReadOptions, precision: Precision) {
+    const { start, zone = "UTC" } = options;
     this.#form = form;
     this.#options = options;
     this.#precision = precision;
+    this.#pattern = patternOf(options);
+    this.#start = start === undefined ? 0n : parseTimestamp(start, { precision, zone });
+    this.#smallest = form.refusesSmall === true ? SMALL_MS * TICKS_PER_MS[precision] : undefined;
   }
 
   ticksOf(text: string): bigint | Refusal {
-    const { unit = this.#precision, dates } = this.#options;
+    const { unit = this.#precision, dates, start } = this.#options;
     const { hasDates, order } = this.#form;
-    if (!hasDates && unit === this.#precision && dates !== "spreadsheet" && WHOLE.test(text)) return BigInt(text);
+    if (text === "") return new Refusal("the row has no time");
+    if (this.#pattern !== undefined) return this.#ofDate(ISO.exec(this.#pattern(text) ?? ""), text);
+    if (!hasDates && unit === this.#precision && dates !== "spreadsheet" && WHOLE.test(text)) {
+      const ticks = start === undefined ? BigInt(text) : this.#start + BigInt(text);
+      if (this.#smallest === undefined || ticks >= this.#smallest)
+        return start === undefined ? ticks : inRange(ticks, text);
+      return new Refusal(`${shown(text)} would be a time in 1970 among recent ones: correct it`);
+    }
     const date = ISO.exec(text);
     if (date !== null) return this.#ofDate(date, text);
-    if (text === "") return new Refusal("the row has no time");
     const [, whole, fraction = ""] = NUMBER.exec(text) ?? [];
+    if (whole === undefined && start !== undefined) return this.#ofClock(start, text);
     if (whole === undefined) return this.#ofDate(ISO.exec(isoOf(text, order) ?? ""), text);
     if (dates === "spreadsheet") return this.#ofDate(ISO.exec(isoOfDays(Number(`${whole}.${fraction}`))), text);
     if (hasDates && this.#options.unit === undefined && Math.abs(Number(whole)) < BEYOND_DATES_MS)
-      return new Refusal(`${shown(text)} is a number among dates: write a date or name its unit with -tp`);
-    return this.#ticks(0n, BigInt(whole + fraction) * NANOS[unit], fraction.length, text);
+      return new Refusal(`${shown(text)} is a number among dates: write it as a date`);
+    return this.#ofNumber(BigInt(whole + fraction) * NANOS[unit], fraction.length, text);
+  }
+
+  /** A time of day, if --start is a day. Otherwise the time since the start. */
+  #ofClock(start: string, text: string): bigint | Refusal {
+    const [, hours, minutes, seconds, fraction = ""] = DURATION.exec(text) ?? [];
+    if (!start.includes(":") && !(Number(hours) > 23))
+      return this.#ofDate(ISO.exec(isoOf(`${start} ${text}`, "ymd") ?? ""), text);
+    if (hours === undefined) return new Refusal(`${shown(text)} is no elapsed time of the form H:mm:ss`);
+    const whole = Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds);
+    return this.#ofNumber(BigInt(`${whole}${fraction}`) * NANOS.s, fraction.length, text);
   }
 
   /** A value of a DATE or TIMESTAMP as `isoOf` gives it. It has the order of the file's times, and decides none. */
@@ -167,58 +126,67 @@ export class TimeReader {
 
   #ofDate(date: RegExpExecArray | null, text: string): bigint | Refusal {
     if (date === null) return new Refusal(`${shown(text)} is no time`);
-    const [, minute = "", seconds = "", fraction = "", offset = ""] = date;
-    if (minute + offset !== this.#minute) {
-      this.#minute = minute + offset;
-      this.#minuteTicks = this.#ofMinute(minute, offset);
+    const [, minute = "", seconds = "", fraction = "", zone = ""] = date;
+    if (minute + zone !== this.#minute) {
+      this.#minute = minute + zone;
+      this.#minuteTicks = this.#ofMinute(minute, zone);
     }
-    if (this.#minuteTicks instanceof Refusal) return this.#minuteTicks;
-    const spareDigits = DIGITS[this.#precision] - fraction.length;
-    // Most rows come here. The ticks of a minute are exact in a number, which is faster than a bigint.
-    if (spareDigits >= 0)
-      return inRange(this.#minuteTicks + BigInt(Number(seconds + fraction) * 10 ** spareDigits), text);
-    if (fraction.length > 20) return new Refusal(`${shown(text)} is no time`);
-    return this.#ticks(this.#minuteTicks, BigInt(seconds + fraction) * NANOS.s, fraction.length, text);
+    const base = this.#minuteTicks;
+    if (base instanceof Refusal && !(base instanceof RepeatedHour)) return base;
+    const digits = DIGITS[this.#precision];
+    const kept = fraction.length > digits ? fraction.slice(0, digits) : fraction;
+    if (kept !== fraction && /[1-9]/.test(fraction.slice(digits))) this.shortened++;
+    // The ticks of a minute are exact in a number, which is faster than a bigint.
+    const ticks = BigInt(Number(seconds + kept) * 10 ** (digits - kept.length));
+    if (base instanceof RepeatedHour) return new RepeatedHour(base.reason, base.earlier + ticks, base.later + ticks);
+    return inRange(base + ticks, text);
   }
 
-  #ofMinute(minute: string, offset: string): bigint | Refusal {
-    const { zone = "UTC" } = this.#options;
-    this.hasUsedZone ||= offset === "";
+  #ofMinute(given: string, suffix: string): bigint | Refusal {
+    const name = suffix.startsWith("[") ? suffix.slice(1, -1) : undefined;
+    const zone = name?.includes("/") === true ? name : (this.#options.zone ?? "UTC");
+    const offset = name === undefined ? suffix : "";
+    const ticksPerMs = TICKS_PER_MS[this.#precision];
     try {
+      const minute = given.endsWith("24:00") ? nextMidnight(given) : given;
       // In ms, because the first minute of the range of ns begins before it.
       const ms = parseTimestamp(`${minute}:00${offset}`, { precision: "ms", zone });
-      const doubt = offset === "" && !isFixedOffset(zone) ? doubtAbout(minute, Number(ms), zone) : undefined;
-      return doubt ?? ms * TICKS_PER_MS[this.#precision];
+      if (offset !== "" || isFixedOffset(zone)) return ms * ticksPerMs;
+      const offsetAt = offsetsOf(zone);
+      const [now, later] = [offsetAt(Number(ms)), offsetAt(Number(ms) + DAY_MS)];
+      const secondMs = Number(ms) + (now - later) * 1000;
+      if (later < now && offsetAt(secondMs) === later) {
+        const reason = `${shown(minute)} occurs twice in ${zone}, and the order of the rows does not show which: add its offset`;
+        return new RepeatedHour(reason, ms * ticksPerMs, BigInt(secondMs) * ticksPerMs);
+      }
+      if (new Date(Number(ms) + now * 1000).toISOString().slice(-13, -8) === minute.slice(-5)) return ms * ticksPerMs;
+      return new Refusal(`${shown(minute)} is skipped in ${zone} when the clocks go forward: add its offset`);
     } catch (error) {
       return new Refusal(asRingtideError(error).message);
     }
   }
 
-  /** `base` and nanoseconds that have `decimals` digits too many. */
-  #ticks(base: bigint, scaledNanos: bigint, decimals: number, text: string): bigint | Refusal {
+  /** Of nanoseconds that have `decimals` digits too many. Rounded, because 0.3 s is often written 0.29999999. */
+  #ofNumber(scaledNanos: bigint, decimals: number, text: string): bigint | Refusal {
     const divisor = NANOS[this.#precision] * 10n ** BigInt(decimals);
-    if (scaledNanos % divisor !== 0n)
-      return new Refusal(`${shown(text)} is finer than ${this.#precision} which the cluster keeps`);
-    return inRange(base + scaledNanos / divisor, text);
+    if (scaledNanos % divisor !== 0n) this.shortened++;
+    const half = (scaledNanos < 0n ? -divisor : divisor) / 2n;
+    return inRange(this.#start + (scaledNanos + half) / divisor, text);
   }
+}
+
+/** 24:00 ends its day. */
+function nextMidnight(minute: string): string {
+  const ms = parseTimestamp(minute.slice(0, -6), { precision: "ms", zone: "UTC" });
+  return new Date(Number(ms) + DAY_MS).toISOString().slice(0, 16);
 }
 
 function inRange(ticks: bigint, text: string): bigint | Refusal {
   return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is beyond the range of times`);
 }
 
-/** Where clocks change, two rows would get the same time, and one would overwrite the other. */
-function doubtAbout(minute: string, ms: number, zone: string): Refusal | undefined {
-  const offsetAt = offsetsOf(zone);
-  const [now, later] = [offsetAt(ms), offsetAt(ms + DAY_MS)];
-  const isTwice = later < now && offsetAt(ms + (now - later) * 1000) === later;
-  const isSkipped = new Date(ms + now * 1000).toISOString().slice(-13, -8) !== minute.slice(-5);
-  if (!isTwice && !isSkipped) return undefined;
-  return new Refusal(`${shown(minute)} ${isTwice ? "occurs twice" : "is skipped"} in ${zone}: add its offset`);
-}
-
 /** A fraction of a day is seldom exact. It is rounded to the finest unit that spreadsheets show. */
-function isoOfDays(days: number): string {
+export function isoOfDays(days: number): string {
   const date = new Date(Math.round((days - DAY_OF_1970) * DAY_MS));
   return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, -1);
 }

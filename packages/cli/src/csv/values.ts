@@ -15,6 +15,11 @@ export interface ValueForm {
   readonly hasNullWord: boolean;
   /** The file has a space behind each separator, which is no part of a text. */
   readonly isPadded: boolean;
+  /** What follows each number. */
+  readonly unit?: string | undefined;
+  /** True for the words of --null, in a column of texts and in another. */
+  readonly isNullText?: ((text: string) => boolean) | undefined;
+  readonly isNull?: ((text: string) => boolean) | undefined;
 }
 
 const BOOLEANS = new Map([
@@ -26,9 +31,10 @@ const BOOLEANS = new Map([
 const FLOAT_DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeReader): ValueReader {
-  const { decimal, hasNullWord, isPadded } = form;
+  const { decimal, hasNullWord, isPadded, unit, isNull, isNullText } = form;
   if (type === "TEXT" || type === "STRING")
     return (field, isQuoted) => {
+      if (isNullText?.(field.trim()) === true) return null;
       if (isQuoted) return field;
       const text = isPadded && field.startsWith(" ") ? field.slice(1) : field;
       return text === "" || (hasNullWord && text === "null") ? null : text;
@@ -39,9 +45,12 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
       : readerOf(type, decimal, times);
   const readField = (field: string) => {
     const text = field.trim();
-    return isMissing(text) ? null : (read(text) ?? new Refusal(`${shown(text)} is no ${type}`));
+    if (isMissing(text) || isNull?.(text) === true) return null;
+    const number = unit !== undefined && text.endsWith(unit) ? text.slice(0, -unit.length).trimEnd() : text;
+    return read(number) ?? new Refusal(`${shown(text)} is no ${type}`);
   };
-  return type === "DOUBLE" && decimal === "point" ? (field) => shortDecimal(field) ?? readField(field) : readField;
+  const isPlain = type === "DOUBLE" && decimal === "point" && isNull === undefined;
+  return isPlain ? (field) => shortDecimal(field) ?? readField(field) : readField;
 }
 
 type TextReader = (text: string) => Value | Refusal | undefined;

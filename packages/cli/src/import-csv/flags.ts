@@ -18,7 +18,7 @@ const NAMES = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE] FILE|DIR…
 
-Imports CSV files. Their titles are Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with or without types, or any names together with --into. Encoding, separator and the forms of dates and numbers are found in the file. Rejected rows go to FILE.failed.csv. An import that was stopped goes on when it is started again with the same arguments.`;
+Imports CSV files. Their titles are Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with or without types, or any names together with --into. Encoding, separator and the forms of dates and numbers are found in the file. If anything is unclear, the import stops before it writes, and names the flag that decides. Rejected rows go to FILE.failed.csv. An import that was stopped goes on when it is started again with the same arguments.`;
 const EPILOGUE = `Exit code: 0 when all is imported; 1 when something was rejected or left out, or the import has stopped; 130 after Ctrl-C.
 The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -lpf, -tn.`;
 
@@ -41,6 +41,7 @@ export function parseFlags(argv: readonly string[]) {
     .help("help")
     .example("$0 dump0.csv", "what export-csv.sh or IoTDB's tool has written")
     .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "a table of a spreadsheet")
+    .example("$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv", "one row for each tag and time")
     .epilogue(EPILOGUE)
     .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
     .check((flags) => {

@@ -1,0 +1,82 @@
+import { type Session, sql } from "@ringtide/client";
+import { hasCode, isPrefixPath, splitSeries } from "@ringtide/common";
+import type { SeriesTypeName } from "@ringtide/tsfile";
+
+type Types = ReadonlyMap<string, SeriesTypeName>;
+
+/** Asks the cluster which types the series of a device have, or will get from a template. */
+export class SeriesTypes {
+  readonly #session: Session;
+  readonly #signal: AbortSignal;
+  #templatePaths: Promise<readonly (readonly [path: string, template: string])[]> | undefined;
+  readonly #templates = new Map<string, Promise<Types>>();
+
+  constructor(session: Session, signal: AbortSignal) {
+    this.#session = session;
+    this.#signal = signal;
+  }
+
+  /** Returns what gives the type of a measurement or an alias, if there is one. */
+  async of(device: string): Promise<(measurement: string) => SeriesTypeName | undefined> {
+    const own = new Map<string, SeriesTypeName>();
+    for await (const [path, alias, type] of this.#rows(
+      () => sql`SHOW TIMESERIES ${sql.path(device)}`,
+      "alias",
+      "datatype",
+    )) {
+      const series = splitSeries(String(path));
+      if (series.device !== device) continue;
+      own.set(series.measurement, type as SeriesTypeName);
+      if (typeof alias === "string") own.set(alias, type as SeriesTypeName);
+    }
+    this.#templatePaths ??= this.#findTemplatePaths();
+    const [, template] = (await this.#templatePaths).find(([path]) => isPrefixPath(path, device)) ?? [];
+    if (template !== undefined && !this.#templates.has(template))
+      this.#templates.set(template, this.#typesIn(template));
+    const owed = await this.#templates.get(template ?? "");
+    return (measurement) => own.get(measurement) ?? owed?.get(measurement);
+  }
+
+  async #findTemplatePaths(): Promise<readonly (readonly [string, string])[]> {
+    const paths: (readonly [string, string])[] = [];
+    for (const [name] of await Array.fromAsync(this.#rows(() => "SHOW SCHEMA TEMPLATES")))
+      for await (const [path] of this.#rows(() => `SHOW PATHS SET SCHEMA TEMPLATE ${backQuoted(String(name))}`))
+        paths.push([String(path), String(name)]);
+    return paths;
+  }
+
+  async #typesIn(template: string): Promise<Types> {
+    const rows = this.#rows(() => `SHOW NODES IN SCHEMA TEMPLATE ${backQuoted(template)}`, "datatype");
+    return new Map(await Array.fromAsync(rows, ([name, type]) => [String(name), type as SeriesTypeName] as const));
+  }
+
+  /**
+   * The first column and the named ones. There are no rows for a user who may write and not look, for a name that only
+   * tablets can say, and for templates in a cluster that has none yet.
+   */
+  async *#rows(statement: () => Parameters<Session["execute"]>[0], ...wanted: readonly string[]) {
+    try {
+      const result = await this.#session.execute(statement(), { signal: this.#signal });
+      const names = result.columns.map(({ name }) => name.toLowerCase());
+      const places = [0, ...wanted.map((name) => names.indexOf(name))];
+      for await (const { values } of result) yield places.map((at) => values[at]);
+    } catch (error) {
+      if (
+        !hasCode(
+          error,
+          "NO_PERMISSION",
+          "PATH_INVALID",
+          "PATH_NOT_FOUND",
+          "SQL_SYNTAX",
+          "UNSUPPORTED",
+          "TEMPLATE_NOT_FOUND",
+        )
+      )
+        throw error;
+    }
+  }
+}
+
+function backQuoted(name: string): string {
+  return `\`${name.replaceAll("`", "``")}\``;
+}

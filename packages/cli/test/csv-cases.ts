@@ -1,0 +1,307 @@
+import type { Points } from "./csv-files.ts";
+
+/* Small files in the forms that loggers, weather services and historians write. */
+
+export interface Case {
+  readonly file: string;
+  readonly flags?: string;
+  /** The import stops once for each of these, and its message has these flags, which are then added. */
+  readonly advice?: readonly string[];
+  readonly points: Points;
+  /** Parts of what the last import says. */
+  readonly says?: readonly string[];
+}
+
+const [T0, T1] = ["2026-03-13T08:00", "2026-03-13T09:00"];
+const V = { v: [`${T0}=1`, `${T1}=2`] };
+/** A file whose two rows are at T0 and T1. */
+const timed = (header: string, first: string, second: string, more: Partial<Case> = {}): Case => ({
+  file: `${header},v\n${first},1\n${second},2\n`,
+  points: V,
+  ...more,
+});
+const at = (...points: readonly (readonly [string, number])[]) => ({ v: points.map(([time, v]) => `${time}=${v}`) });
+const hourly = (count: number, row: (time: string, i: number) => string) =>
+  Array.from({ length: count }, (_, i) => row(new Date(Date.UTC(2026, 2, 13, i)).toISOString().slice(0, 16), i));
+
+export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
+  "year, month, day and hour": timed("Year,Month,Day,Hour", "2026,3,13,8", "2026,3,13,9", {
+    says: ["joined from the columns 'Year', 'Month', 'Day', 'Hour'"],
+  }),
+  "parts down to seconds": timed("YEAR,MO,DY,HR,MIN,SEC", "2026,03,13,08,0,0", "2026,03,13,09,00,0.0"),
+  "parts in German": timed("Tag,Monat,Jahr,Stunde", "13,3,26,8", "13,3,26,9"),
+  "parts with the name of a month and a clock": timed("Year,Month,Day,Time", "2026,Mar,13,8:00", "2026,Mar,13,9:00"),
+  "a day of the year and HHMM": timed("Year,DOY,HHMM", "2026,72,800", "2026,72,900"),
+  "a day of the year with a fraction": timed("year,doy", "2026,72.33333333", "2026,72.375"),
+  "half hours": timed("Year,DoY,Hour", "2026,72,0.5", "2026,72,24", {
+    points: at(["2026-03-13T00:30", 1], ["2026-03-14T00:00", 2]),
+  }),
+  "year and month": timed("year,month", "2026,1", "2026,2", {
+    points: at(["2026-01-01T00:00", 1], ["2026-02-01T00:00", 2]),
+  }),
+  "a date and an hour": timed("Date,Hour", "2026-03-13,8", "2026-03-13,9"),
+  "a date without separators and an hour": timed("# YYYYMMDD,HH", "20260313,8", "20260313,9"),
+  "a date and an hour apart": {
+    file: "dteday,season,hr,v\n2026-03-13,1,8,1\n2026-03-13,1,9,2\n",
+    points: { ...V, season: [`${T0}=1`, `${T1}=1`] },
+  },
+  "a clock with milliseconds beside it": timed("Date,Time,Millitm", "2026-03-13,08:00:00,5", "2026-03-13,08:00:00,50", {
+    points: at([`${T0}:00.005`, 1], [`${T0}:00.050`, 2]),
+  }),
+  "a whole time beside a column Day": {
+    file: `Day,Read at,v\n5,${T0},1\n5,${T1},2\n`,
+    points: { ...V, Day: [`${T0}=5`, `${T1}=5`] },
+  },
+  "a date beside a column Time of durations": {
+    file: `Time,Date,v\n12,${T0},1\n15,${T1},2\n`,
+    points: { ...V, Time: [`${T0}=12`, `${T1}=15`] },
+  },
+  "no year": timed("Month,Day,Hour", "3,13,8", "3,13,9", { advice: ["--year 2026"] }),
+  "parts with unknown names": timed("a,b,c,d", "2026,3,13,8", "2026,3,13,9", {
+    flags: "--time-column a,b,c,d --time-format 'yyyy M d H'",
+  }),
+  "seconds since a start": timed("Time", "0", "1.5", {
+    advice: ["--start '2026-01-31 10:00' -tp s"],
+    points: at(["2026-01-31T10:00", 1], ["2026-01-31T10:00:01.500", 2]),
+  }),
+  "whole seconds since a start": timed("Time", "1", "2", {
+    advice: ["--start '2026-01-31 10:00' -tp s"],
+    points: at(["2026-01-31T10:00:01", 1], ["2026-01-31T10:00:02", 2]),
+  }),
+  "a start without a unit": timed("Elapsed (s)", "0", "3600", { flags: `--start ${T0}`, advice: ["-tp s"] }),
+  "times of day": timed("Time", "08:00:00", "09:00:00", {
+    advice: ["--start 2026-01-31"],
+    points: at(["2026-01-31T08:00", 1], ["2026-01-31T09:00", 2]),
+  }),
+  "seconds since 1970": timed("epoch", "1773388800", "1773392400", { advice: ["-tp s"] }),
+  "microseconds since 1970": timed("Time", "1773388800000000", "1773392400000000", { advice: ["-tp us"] }),
+  "the days of a spreadsheet": timed("Date", "46094.3333333333", "46094.375", { advice: ["--dates spreadsheet"] }),
+  "hours without separators": timed("MESS_DATUM", "2026031308", "2026031309", { advice: ["--time-format yyyyMMddHH"] }),
+  "minutes without separators": timed("Timestamp", "202603130800", "202603130900", {
+    advice: ["--time-format yyyyMMddHHmm"],
+  }),
+  "years alone": timed("Year", "2025", "2026", {
+    advice: ["--time-format yyyy"],
+    points: at(["2025-01-01T00:00", 1], ["2026-01-01T00:00", 2]),
+  }),
+};
+
+const BY_TAG = { TT1: [`${T0}=71.5`, `${T1}=72`], Pump: [`${T0}='on'`, `${T1}='off'`] };
+const BY_STATION = { "a.v": [`${T0}=1`, `${T1}=3`], "b.v": [`${T0}=2`, `${T1}=4`] };
+const OCTOBER = ["01:30", "02:00", "02:30", "02:00", "02:30", "03:00"].map((time, i) => `25.10.2026 ${time};${i}`);
+const OCTOBER_POINTS = {
+  v: ["24T23:30=0", "25T00:00=1", "25T00:30=2", "25T01:00=3", "25T01:30=4", "25T02:00=5"].map(
+    (one) => `2026-10-${one}`,
+  ),
+};
+
+export const REPEATED_TIMES: Readonly<Record<string, Case>> = {
+  "one row for each tag": {
+    file: `Timestamp,Tag,Value\n${T0},TT1,71.5\n${T0},Pump,on\n${T1},TT1,72\n${T1},Pump,off\n`,
+    advice: ["--measurement-column Tag"],
+    points: BY_TAG,
+    says: ["imported 4 rows of FILE"],
+  },
+  "tags with a quality and failed readings": {
+    file: `Time,TagName,Value,Quality\n${T0},a,1.5,Good\n${T0},b,2,Good\n${T1},a,Bad,Bad\n${T1},b,3,Good\n`,
+    advice: ["--measurement-column TagName", "--null Bad"],
+    points: {
+      a: [`${T0}=1.5`],
+      b: [`${T0}=2`, `${T1}=3`],
+      a_Quality: [`${T0}='Good'`, `${T1}='Bad'`],
+      b_Quality: [`${T0}='Good'`, `${T1}='Good'`],
+    },
+  },
+  "stations one after the other": {
+    file: `Time,v,Station\n${T0},1,a\n${T1},3,a\n${T0},2,b\n${T1},4,b\n`,
+    advice: ["--device-column Station"],
+    points: BY_STATION,
+  },
+  "stations under an unknown header": {
+    file: `Time,Wo,v\n${T0},a,1\n${T0},b,2\n${T1},a,3\n${T1},b,4\n`,
+    advice: ["--device-column Wo"],
+    points: BY_STATION,
+  },
+  "numbered sensors beside numbered records": {
+    file: `id,Time,sensor_id,v\n1,${T0},7,1\n2,${T0},8,2\n3,${T1},7,3\n4,${T1},8,4\n`,
+    advice: ["--device-column sensor_id"],
+    points: {
+      ...{ "7.v": BY_STATION["a.v"], "7.id": [`${T0}=1`, `${T1}=3`] },
+      ...{ "8.v": BY_STATION["b.v"], "8.id": [`${T0}=2`, `${T1}=4`] },
+    },
+  },
+  "stations and parameters": {
+    file: `location,utc,parameter,value\na,${T0},no2,1\na,${T0},o3,2\nb,${T0},no2,3\nb,${T0},o3,4\n`,
+    advice: ["--device-column location --measurement-column parameter"],
+    points: { "a.no2": [`${T0}=1`], "a.o3": [`${T0}=2`], "b.no2": [`${T0}=3`], "b.o3": [`${T0}=4`] },
+  },
+  "a second station in one row of many": {
+    file: `Time,Station,v\n${hourly(20, (time, i) => `${time},a,${i}\n`).join("")}${T0},b,7\n`,
+    advice: ["--device-column Station"],
+    points: { "a.v": hourly(20, (time, i) => `${time}=${i}`), "b.v": [`${T0}=7`] },
+  },
+  "days beside finer times": {
+    file: `Date,Read at,v\n2026-03-13,${T0},1\n2026-03-13,${T1},2\n`,
+    advice: ['--time-column "Read at"'],
+    points: { ...V, Date: [`${T0}='2026-03-13'`, `${T1}='2026-03-13'`] },
+  },
+  "many corrections": {
+    file: `Time,v\n${T0},5\n${T1},2\n${T0},1\n`,
+    advice: ["--duplicates last"],
+    points: V,
+    says: ["1 row replaced values", "imported 2 rows of FILE; repeated times: 1 row"],
+  },
+  "one correction, with another wind": {
+    file: `Time,wind,v\n${hourly(20, (time, i) => `${time},N,${i}\n`).join("")}${T0},SW,8\n`,
+    points: {
+      v: hourly(20, (time, i) => `${time}=${i}`),
+      wind: hourly(20, (time) => `${time}=${time === T0 ? "'SW'" : "'N'"}`),
+    },
+    says: ["first in line 22", "imported 20 rows of FILE; repeated times: 1 row"],
+  },
+  "copies, and rows that complete each other": {
+    file: `Time,v,w\n${T0},1,\n${T0},1.0,\n${T1},2,\n${T1},,3\n`,
+    points: { ...V, w: [`${T1}=3`] },
+    says: ["imported 2 rows of FILE; repeated times: 2 rows"],
+  },
+  "the doubled hour of October": {
+    file: `Zeit;v\n${OCTOBER.join("\n")}`,
+    advice: ["--zone Europe/Berlin"],
+    points: OCTOBER_POINTS,
+  },
+  "the doubled hour with the newest row first": {
+    file: `Zeit;v\n${OCTOBER.toReversed().join("\n")}`,
+    flags: "-tz Europe/Berlin",
+    points: OCTOBER_POINTS,
+  },
+  "the doubled hour of two stations": {
+    file: `Time,Device,v\n${["a,1", "b,2", "a,3", "b,4"].map((rest) => `2026-11-01 01:00,${rest}\n`).join("")}`,
+    flags: "-tz America/New_York",
+    points: {
+      "a.v": ["2026-11-01T05:00=1", "2026-11-01T06:00=3"],
+      "b.v": ["2026-11-01T05:00=2", "2026-11-01T06:00=4"],
+    },
+  },
+};
+
+const valued = (values: readonly string[], stored: readonly unknown[], more: Partial<Case> = {}): Case => ({
+  file: `Time;v\n${hourly(values.length, (time, i) => `${time};${values[i]}\n`).join("")}`,
+  points: {
+    v: hourly(values.length, (time, i) => `${time}=${String(stored[i])}`).filter((_, i) => stored[i] !== null),
+  },
+  ...more,
+});
+
+export const VALUES: Readonly<Record<string, Case>> = {
+  "one word among numbers": valued(["12.5", "Bad", "9.5"], [12.5, null, 9.5], {
+    advice: ["--null Bad"],
+    says: ["'Bad' in 1 field", "imported 2 rows of FILE; without values: 1 row"],
+  }),
+  "more marks than numbers": valued(["---", "---", "---", "7"], [null, null, null, 7], { advice: ["--null ---"] }),
+  "a word among decimal commas": valued(["1,5", "I/O Timeout"], [1.5, null], { advice: ['--null "I/O Timeout"'] }),
+  "words that are meant": valued(["1", "off"], ["'1'", "'off'"], { advice: ["--type v=TEXT"] }),
+  "limits of detection": valued(["1.5", "<0.5", "2.5"], ["'1.5'", "'<0.5'", "'2.5'"], { advice: ["--type v=TEXT"] }),
+  NaN: valued(["12.5", "NaN", "9.5"], [12.5, null, 9.5], { advice: ["--null NaN"] }),
+  "NaN that is meant": valued(["12.5", "NAN"], [12.5, Number.NaN], { advice: ["--type v=DOUBLE"] }),
+  "a unit in each field": valued(["21,5 °C", "-3 °C"], [21.5, -3], { says: ["without the unit", "v (°C)"] }),
+  "a unit without a space, and a word": valued(["45%", "ERR", "50%"], [45, null, 50], { advice: ["--null ERR"] }),
+  "two units": valued(["1.5 kW", "800 W"], ["'1.5 kW'", "'800 W'"], { advice: ["--type v=TEXT"] }),
+  "a number for no value": valued(["1,5", "-200,0", "-200"], [1.5, null, null], { flags: "--null -200" }),
+  "a doubtful decimal comma": valued(["1.200", "1.300"], [1200, 1300], { advice: ["--decimal comma"] }),
+};
+
+export const FORMS: Readonly<Record<string, Case>> = {
+  "R's row names": { file: `"date","v"\n"1","${T0}",1\n"2","${T1}",2\n`, points: V, says: ["row numbers"] },
+  "the index of pandas": timed(",timestamp", `0,${T0}`, `1,${T1}`),
+  "24:00": timed("Date (MM/DD/YYYY),Time (HH:MM)", "01/01/2026,23:00", "01/01/2026,24:00", {
+    points: at(["2026-01-01T23:00", 1], ["2026-01-02T00:00", 2]),
+  }),
+  "times with dots": timed("Date,Time", "13/03/2026,08.00.00", "13/03/2026,09.00.00"),
+  "short times with dots": timed("Datum,Zeit", "13.03.2026,8.00", "13.03.2026,9.00"),
+  "Oracle's times": timed("Time", "13-MAR-26 08.00.00.000000 AM", "13-MAR-26 09.00.00.000000 AM"),
+  "the basic format of ISO": timed("Time", "20260313T080000Z", "20260313T100000+0100"),
+  "the times of date(1)": timed("Time", "Fri Mar 13 09:00:00 CET 2026", "Fri Mar 13 09:00:00 UTC 2026"),
+  "zone abbreviations": timed("Time", "2026-03-13 09:00 CET", "2026-03-13 05:00:00 EDT"),
+  "zone names": timed("Time", "2026-03-13 09:00 Europe/Berlin", "2026-03-13T10:00+01:00[Europe/Paris]"),
+  "short offsets": timed("Time", "2026-03-13 10:00 GMT+2", "2026-03-13 09:00:00 +0000 UTC"),
+  "an abbreviation with several meanings": timed("Time", "2026-01-13 02:00 CST", "2026-01-13 03:00 CST", {
+    advice: ["--zone America/Chicago"],
+    points: at(["2026-01-13T08:00", 1], ["2026-01-13T09:00", 2]),
+  }),
+  "an offset in the header": timed(
+    '"Title: 1"\n"Date Time, GMT+02:00"',
+    "03/13/26 10:00:00 AM",
+    "03/13/26 11:00:00 AM",
+  ),
+  "an abbreviation in the header": timed("Time (CET)", "2026-03-13 09:00", "2026-03-13 10:00", {
+    advice: ["--zone +01:00"],
+  }),
+  "a column of zones": {
+    file: "# gauge\ndatetime\ttz_cd\tv\n20d\t6s\t14n\n2026-03-13 03:00\tEST\t1\n2026-03-13 05:00\tEDT\t2\n",
+    points: { ...V, tz_cd: [`${T0}='EST'`, `${T1}='EDT'`] },
+  },
+  "digits below the precision": timed("Time", `${T0}:00.0004567`, `${T1}:00.000000`, {
+    says: ["digits below ms", "from 1 time"],
+  }),
+  "a logger's rows of units": {
+    file: `"TOA5","mast","CR1000"\n"TIMESTAMP","v"\n"TS","Volts"\n"","Avg"\n"${T0}",1\n"${T1}",2\n`,
+    points: V,
+    says: ["skipped line 3", "skipped line 4", "imported 2 rows of FILE"],
+  },
+  "units below unknown headers": { file: `Read at,v\nUTC+1,°C\n${T1},1\n2026-03-13T10:00,2\n`, points: V },
+  "a long preamble": { file: `${"# a note, of many\n".repeat(300)}Time,v\n${T0},1\n${T1},2\n`, points: V },
+  "spaces between columns": {
+    file: "#YY  MM DD hh mm   v\n#yr  mo dy hr mn m/s\n2026 03 13 08 00   1\n2026 03 13 09 00   2\n",
+    points: V,
+  },
+  "no header": {
+    file: `${T0},1,3\n${T1},2,4\n`,
+    advice: ["--header 'Time,a,b'"],
+    points: { a: V.v, b: [`${T0}=3`, `${T1}=4`] },
+  },
+  "a header twice": timed("Time,v", `${T0},1`, `${T1},2`, { advice: ["--name-columns"], points: { ...V, v_2: V.v } }),
+  "values without a header": timed("Time,", `${T0},1`, `${T1},2`, {
+    advice: ["--name-columns"],
+    points: { ...V, column_2: V.v },
+  }),
+  "a column that is not wanted": timed("Time,eor", `${T0},eor`, `${T1},eor`, { flags: "--skip-column eor" }),
+  "a form that a message suggests": timed("time", "20260313:0800", "20260313:0900", {
+    advice: ["--time-format 'yyyyMMdd:HHmm'"],
+  }),
+  "a pattern of strftime": timed("When", "8h on 072/2026", "9h on 072/2026", { flags: "--time-format '%Hh on %j/%Y'" }),
+  "days that fit two orders": timed("Time", "03/04/2026", "04/04/2026", {
+    advice: ["--dates dmy"],
+    points: at(["2026-04-03T00:00", 1], ["2026-04-04T00:00", 2]),
+  }),
+};
+
+/** What 0.3.0 imported rightly, and looks like one of the cases above. */
+export const UNCHANGED: Readonly<Record<string, Case>> = {
+  "small ticks in an export": {
+    file: "Time,DEVICE.v\n1,NaN\n",
+    points: { v: ["1970-01-01T00:00:00.001=NaN"] },
+  },
+  "small ticks with a unit": timed("Day", "0", "1", {
+    flags: "-tp s",
+    points: at(["1970-01-01T00:00", 1], ["1970-01-01T00:00:01", 2]),
+  }),
+  "milliseconds since 1970": timed("ts", "1773388800000", "1773392400000"),
+  "a date beside its parts": {
+    file: "year,month,day,date\n2026,3,13,2026-03-13\n",
+    points: { year: ["2026-03-13T00:00=2026"], month: ["2026-03-13T00:00=3"], day: ["2026-03-13T00:00=13"] },
+  },
+  "the hour of each day's peak": {
+    file: "Date,v,Hour\n2026-03-13,1,8\n2026-03-14,2,9\n",
+    points: {
+      v: ["2026-03-13T00:00=1", "2026-03-14T00:00=2"],
+      Hour: ["2026-03-13T00:00=8", "2026-03-14T00:00=9"],
+    },
+  },
+  "notes with a number": valued(["door open", "12", "checked"], ["'door open'", "'12'", "'checked'"]),
+  codes: valued(["007", "12", "15"], ["'007'", "'12'", "'15'"]),
+  "labels that look like units": valued(["4A", "5A"], ["'4A'", "'5A'"]),
+  "identifiers among numbers": valued(["12", "A7", "15"], ["'12'", "'A7'", "'15'"]),
+  "a number that may stand for no value": valued(["1.5", "-9999"], [1.5, -9999]),
+  "copies of rows": { file: `Time,v\n${T0},1\n${T0},1\n${T1},2\n`, points: V },
+  "a zone that overrides the header": timed("Time (UTC)", T1, "2026-03-13T10:00", { flags: "-tz +01:00" }),
+};
