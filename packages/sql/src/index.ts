@@ -28,6 +28,7 @@ export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";
 export { parse } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
+export { NO_RENAMING } from "./refused.ts";
 export {
   aggregateResultType,
   completeParameters,

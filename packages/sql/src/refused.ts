@@ -7,6 +7,14 @@ type Refusal = readonly [words: string, instead: string];
 
 const NO_INDEXES = "there are no indexes of similar sequences. top_k finds the largest values";
 
+/** What to do instead of renaming a series. */
+export const NO_RENAMING =
+  "a series keeps its path. ALTER TIMESERIES … UPSERT ALIAS=name gives it a second name. To move it, copy its points with SELECT … INTO, then use DELETE TIMESERIES";
+const NO_RENAMED_PATHS =
+  "devices and storage groups keep their paths. Copy the points with SELECT ** INTO root.new.::(::) FROM root.old, then delete the old series";
+const NO_RENAMED_USERS = "users are neither renamed nor locked. Create another one, and drop this one";
+const ABOVE_SERIES = "(?:DEVICES?|DATABASES?|STORAGE GROUP)";
+
 /** What the grammars of IoTDB can say, and Ringtide will not do. The first row that fits counts. */
 const REFUSALS: readonly Refusal[] = [
   [
@@ -58,6 +66,9 @@ const REFUSALS: readonly Refusal[] = [
   ["(?:START|STOP) REPAIR DATA", "nodetool verify and nodetool repair look after the replicas"],
   ["VERIFY CONNECTION|SHOW DISK_USAGE", "nodetool status and nodetool doctor tell how the nodes are"],
   ["SET SYSTEM TO ERROR", "the cluster is READONLY or WRITABLE"],
+  [`RENAME ${ABOVE_SERIES}`, NO_RENAMED_PATHS],
+  ["RENAME USER", NO_RENAMED_USERS],
+  ["RENAME(?! ROLE )|MOVE(?= TIMESERIES | ROOT\\.)", NO_RENAMING],
   ["UPDATE", "INSERT at the time of a point replaces its value"],
   ["(?:CREATE|DROP) INDEX|SELECT TOP(?= \\d)", NO_INDEXES],
   ["DESCRIBE|DESC|SHOW METADATA", "SHOW TIMESERIES tells what there is"],
@@ -75,11 +86,18 @@ const REFUSALS: readonly Refusal[] = [
   ],
 ];
 
+/** A path. Quoted names cut it into several pieces. */
+const PATH = "\\S+ (?:(?:'|\\.\\S*) )*";
+
 /** The same for words further behind: what stands before them, the words, and why. */
 const CLAUSES: readonly (readonly [before: string, ...Refusal])[] = [
   ["SELECT .* ", "(?:LIKE|CONTAIN)(?= ?\\()", NO_INDEXES],
   ["SELECT .* LIKE ' ", "ESCAPE", "a backslash before % or _ makes it a character like others"],
-  ["ALTER USER \\S+ ", "RENAME|ACCOUNT", "users are neither renamed nor locked. Create another one, and drop this one"],
+  ["ALTER USER \\S+ ", "RENAME|ACCOUNT", NO_RENAMED_USERS],
+  [`ALTER ${ABOVE_SERIES} ${PATH}`, "RENAME", NO_RENAMED_PATHS],
+  // With two names, the statement was meant to rename a tag, and has an ordinary mistake.
+  [`ALTER TIMESERIES ${PATH}`, "RENAME (?:TO|AS|COLUMN|MEASUREMENT)|RENAME(?= \\S+(?: ;)?$)", NO_RENAMING],
+  [`ALTER (?:SERIES |TIME SERIES |MEASUREMENT |(?=ROOT\\.))${PATH}`, "RENAME", NO_RENAMING],
   [
     "ALTER TIMESERIES \\S+ ",
     "SET (?:DATA TYPE|STORAGE_PROPERTIES)",
