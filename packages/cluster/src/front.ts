@@ -4,6 +4,7 @@ import type { NodeStatus } from "./base/status.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { DevicePlace } from "./coordinator/data-router.ts";
 import type { DeviceWrite, PatternDeletion, Written } from "./coordinator/device-write.ts";
+import type { MetaFreshness } from "./coordinator/meta-freshness.ts";
 import type { NodeQueries } from "./coordinator/node-queries.ts";
 import type { ReadOptions, ReadView } from "./coordinator/read-view.ts";
 import type { ClusterTime } from "./health/cluster-time.ts";
@@ -41,6 +42,7 @@ export interface ClusterFront {
     Coordinator,
     "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive"
   >;
+  readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
   readonly expiry: { readonly defaultTtlMs: number | undefined };
   readonly queries: NodeQueries;

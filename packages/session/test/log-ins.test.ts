@@ -6,8 +6,8 @@ import { scryptPasswords, systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import type { AuditEvent } from "../src/access/audit.ts";
 import { LogInQueue } from "../src/access/log-in-queue.ts";
-import { LogIns } from "../src/access/log-ins.ts";
-import { Rights, type UsersFront } from "../src/access/rights.ts";
+import { type LogInOptions, LogIns } from "../src/access/log-ins.ts";
+import { Rights } from "../src/access/rights.ts";
 
 const PLAIN: Passwords = {
   credentialOf: async (password) => `<${password}>`,
@@ -16,9 +16,15 @@ const PLAIN: Passwords = {
   markOf: (...texts) => JSON.stringify(texts),
 };
 
+const NEVER_AWAY = { pending: () => undefined, hearsMajority: true };
+
 /** A cluster whose nodes know no more than this one. */
-function clusterWith(access: Access, catchUpMetaForWrite = async (): Promise<Served> => "leader"): UsersFront {
+function clusterWith(
+  access: Access,
+  catchUpMetaForWrite = async (): Promise<Served> => "leader",
+): LogInOptions["cluster"] {
   return {
+    metaFreshness: NEVER_AWAY,
     metaState: { access, clusterVersion: 2 },
     coordinator: { catchUpMetaForWrite, writeMeta: () => expect.unreachable() },
   };
@@ -183,7 +189,7 @@ it("an old password is kept in the stronger form after a log-in, and nobody has 
     },
   };
   const metaState: { readonly access: Access; clusterVersion: ClusterVersion } = { access, clusterVersion: 2 };
-  const cluster: UsersFront = { metaState, coordinator };
+  const cluster = { metaState, coordinator, metaFreshness: NEVER_AWAY };
   const audit = () => undefined;
   const logIns = new LogIns({ cluster, clock: systemClock, passwords: scryptPasswords, audit, ownerKey: undefined });
   const as = (password: string) => logIns.logIn({ user: "ann", password, from: "10.0.0.1:5000", door: "client" });

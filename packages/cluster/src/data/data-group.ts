@@ -100,6 +100,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly options: SyncedWritesParts["options"];
   readonly createsSeries: boolean;
   readonly catchUpMeta: () => Promise<unknown>;
+  readonly metaFreshness: { pending(): Promise<void> | undefined };
   readonly knownFeeds: () => Promise<readonly number[]>;
   /** Gives times to rows that come without one. */
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
@@ -210,7 +211,10 @@ export class DataGroup implements GroupReplica {
 
   /** Checks a write completely, then replicates and applies it. */
   async #write(request: GroupRequest, timeoutMs: number): Promise<Applied> {
-    const { shares, agreed } = this.#parts;
+    const { shares, agreed, metaFreshness } = this.#parts;
+    // This node may have been away when the cluster became read-only.
+    const catchingUp = metaFreshness.pending();
+    if (catchingUp !== undefined) await catchingUp;
     if (this.storage.memtableBytes > shares.memtableLimitBytes) {
       throw new RingtideError(
         "OVERLOADED",

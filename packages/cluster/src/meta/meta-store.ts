@@ -137,12 +137,13 @@ export class MetaStore implements StateMachine {
   }
 
   /**
-   * What a node has to know after a crash, before it hears of others: that the cluster asks for passwords, that it has
-   * templates, and what all members know. It may lead a data group by then, and would write entries as for an older
+   * What a node has to know after a crash, before it hears of others: users and passwords, that the cluster is read-only
+   * or has templates, and what all members know. It may lead a data group by then, and would write entries as for an older
    * cluster.
    */
   get #neededAtStart(): string {
-    return `${this.state.access.isOpen} ${this.state.clusterVersion} ${this.state.templates.isEmpty}`;
+    const { access, isReadOnly, clusterVersion, templates } = this.state;
+    return `${access.changes} ${isReadOnly} ${clusterVersion} ${templates.isEmpty}`;
   }
 
   async #save(): Promise<void> {

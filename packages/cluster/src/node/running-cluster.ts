@@ -6,6 +6,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter, type DataRouterParts } from "../coordinator/data-router.ts";
+import { MetaFreshness } from "../coordinator/meta-freshness.ts";
 import { NodeQueries } from "../coordinator/node-queries.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
 import type { ClusterData, ClusterFront } from "../front.ts";
@@ -62,6 +63,7 @@ export class RunningCluster implements ClusterFront {
   readonly snapshots: Snapshots;
   readonly metaState: MetaState;
   readonly coordinator: Coordinator;
+  readonly metaFreshness: MetaFreshness;
   readonly data: ClusterData;
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
@@ -113,6 +115,7 @@ export class RunningCluster implements ClusterFront {
     this.coordinator = new Coordinator({ ...start, ...links, metaState: this.metaState });
     const { metaState, coordinator } = this;
     const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, doubts };
+    this.metaFreshness = new MetaFreshness(parts);
     this.expiry = new Expiry(parts);
     this.queries = new NodeQueries(parts);
     this.data = this.#dataRouter(parts);
@@ -121,6 +124,7 @@ export class RunningCluster implements ClusterFront {
       ...start,
       ...links,
       agreed: metaState,
+      metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
       knownFeeds: async () => {
         await coordinator.confirmMeta();
@@ -224,6 +228,7 @@ export class RunningCluster implements ClusterFront {
     if (nowMs < this.#nextQuietMs && this.#replicas.areQuiet) return;
     this.#nextQuietMs = nowMs + QUIET_INTERVAL_MS;
     this.time.tick();
+    this.metaFreshness.tick();
     this.expiry.tick();
     this.snapshots.tick();
     this.#follower.tick();

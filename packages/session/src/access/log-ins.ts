@@ -1,4 +1,4 @@
-import { type Access, ROOT_USER } from "@ringtide/cluster";
+import { type Access, type ClusterFront, ROOT_USER } from "@ringtide/cluster";
 import { type Clock, DOORS, type DoorName, knows, type Passwords, RingtideError } from "@ringtide/common";
 import type { Audit } from "./audit.ts";
 import { LogInQueue } from "./log-in-queue.ts";
@@ -6,7 +6,7 @@ import type { Principal } from "./principal.ts";
 import type { UsersFront } from "./rights.ts";
 
 export interface LogInOptions {
-  readonly cluster: UsersFront;
+  readonly cluster: UsersFront & Pick<ClusterFront, "metaFreshness">;
   readonly clock: Clock;
   readonly passwords: Passwords;
   readonly audit: Audit;
@@ -27,6 +27,9 @@ export interface LogInRequest {
 
 /** The password that root has in a new cluster, as in IoTDB. */
 const INITIAL_PASSWORD = "root";
+
+/** How long a node asks the meta leader whether a password that it does not know is new. Enough for an election. */
+const CONFIRM_MS = 4000;
 
 /** Right passwords that need no second check. */
 const MAX_KNOWN = 10_000;
@@ -54,20 +57,21 @@ export class LogIns {
   /** UNAUTHENTICATED for a wrong user or password. The error does not tell which. */
   async logIn(given: LogInRequest): Promise<Principal> {
     const request = { ...given, user: given.user.normalize("NFC") };
-    const { access } = this.#options.cluster.metaState;
+    const { metaState, metaFreshness, coordinator } = this.#options.cluster;
+    await metaFreshness.pending();
+    const { access } = metaState;
     if (countsAsRoot(request, access)) {
       // A node that was away may not have heard yet that the cluster asks for passwords.
-      if (!this.#isUpToDate)
-        this.#isUpToDate = (await this.#options.cluster.coordinator.catchUpMetaForWrite()) === "leader";
+      if (!this.#isUpToDate) this.#isUpToDate = (await coordinator.catchUpMetaForWrite()) === "leader";
       if (countsAsRoot(request, access)) return this.#welcome(ROOT_USER, request);
     }
     if (request.user === "") return this.#refuse(request);
     if (await this.#isRight(request)) return this.#welcome(request.user, request);
     // Another node may have just created the user, or changed the password.
     const before = access.changes;
-    await this.#options.cluster.coordinator.catchUpMetaForWrite();
+    const served = await coordinator.catchUpMetaForWrite(metaFreshness.hearsMajority ? CONFIRM_MS : undefined);
     if (access.changes !== before && (await this.#isRight(request))) return this.#welcome(request.user, request);
-    return this.#refuse(request);
+    return served === "leader" ? this.#refuse(request) : this.#refuseUnconfirmed(request);
   }
 
   /**
@@ -94,6 +98,22 @@ export class LogIns {
     throw new RingtideError(
       "UNAUTHENTICATED",
       "this cluster asks for a user and a password, and the caller names none",
+    );
+  }
+
+  /** The password is wrong by this node's state, which may be out of date. */
+  #refuseUnconfirmed({ user, from, door }: LogInRequest): never {
+    const { audit, cluster } = this.#options;
+    audit({ event: "log-in refused", user, from, door: DOORS[door].port, reason: "wrong user or password" });
+    // As for a node that is starting: this code makes clients try another node, or try again.
+    if (cluster.metaFreshness.hearsMajority)
+      throw new RingtideError(
+        "NET_UNREACHABLE",
+        "this node does not know this user and password, and is still catching up with the cluster: try again",
+      );
+    throw new RingtideError(
+      "UNAUTHENTICATED",
+      "the user or the password is wrong, or has changed recently: this node reaches no majority of the cluster to find out",
     );
   }
 

@@ -1,0 +1,88 @@
+import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
+import type { Peers } from "../health/peers.ts";
+import type { MetaState } from "../meta/state.ts";
+import type { Coordinator } from "./coordinator.ts";
+
+interface MetaFreshnessParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metaState: Pick<MetaState, "members">;
+  readonly peers: Pick<Peers, "silentMs">;
+  readonly coordinator: Pick<Coordinator, "catchUpMetaForWrite">;
+  readonly options: { readonly heartbeatMs: number };
+}
+
+/** Statements such as SET SYSTEM TO READONLY do not wait for a node that has been silent for this long. */
+const AWAY_MS = 1000;
+const AWAY_HEARTBEATS = 8;
+/** Enough for an election. Clients' timeouts are longer. */
+const CATCH_UP_MS = 4000;
+
+/**
+ * Knows whether this node may have missed changes of the meta state, because it has just started, was paused or was cut off.
+ * It then catches up once before it accepts a write or a password. Without a majority it goes on with the state that it has.
+ */
+export class MetaFreshness {
+  readonly #parts: MetaFreshnessParts;
+  readonly #awayMs: number;
+  /** When the main loop last ran this code. */
+  #lastRunMs: number;
+  /** Counts absences, the time before the start included. */
+  #absences = 1;
+  /** The last absence after which this node has caught up, and the last after which that has failed. */
+  #caughtUp = 0;
+  #failed = 0;
+  #attempt: Promise<void> | undefined;
+
+  constructor(parts: MetaFreshnessParts) {
+    this.#parts = parts;
+    this.#awayMs = Math.max(AWAY_MS, AWAY_HEARTBEATS * parts.options.heartbeatMs);
+    this.#lastRunMs = parts.clock.monotonicMs();
+  }
+
+  get hearsMajority(): boolean {
+    const { metaState, peers } = this.#parts;
+    const isHeard = ({ id }: { readonly id: NodeId }) => peers.silentMs(id) < this.#awayMs;
+    return metaState.members.filter(isHeard).length * 2 > metaState.members.length;
+  }
+
+  tick(): void {
+    this.#noticePause();
+    if (!this.hearsMajority) this.#absences++;
+  }
+
+  /** What a write or a login has to wait for. Undefined, as it nearly always is: nothing. Never rejects. */
+  pending(): Promise<void> | undefined {
+    this.#noticePause();
+    if (this.#caughtUp === this.#absences || !this.hearsMajority) return undefined;
+    this.#attempt ??= this.#catchUp().finally(() => {
+      this.#attempt = undefined;
+    });
+    // While the meta group has no leader, not every write shall wait for one.
+    return this.#failed === this.#absences ? undefined : this.#attempt;
+  }
+
+  /** Also called by `pending`, because a request may be handled before the first tick after a pause. */
+  #noticePause(): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs - this.#lastRunMs >= this.#awayMs) this.#absences++;
+    this.#lastRunMs = nowMs;
+  }
+
+  async #catchUp(): Promise<void> {
+    const { coordinator, logger } = this.#parts;
+    const absence = this.#absences;
+    let reason = "no leader of the meta group has confirmed it";
+    try {
+      if ((await coordinator.catchUpMetaForWrite(CATCH_UP_MS)) === "leader") {
+        this.#caughtUp = absence;
+        return;
+      }
+    } catch (error) {
+      reason = asRingtideError(error).message;
+    }
+    if (this.#failed !== absence)
+      logger.warn("this node accepts writes and logins with a meta state that may be out of date", { reason });
+    this.#failed = absence;
+  }
+}
