@@ -29,9 +29,18 @@ export class CountingQuery {
 
   /** The node that runs it. */
   async node(): Promise<number> {
+    return Number(await this.#shown("node"));
+  }
+
+  /** What its last run has written. Undefined while the cluster does not keep that. */
+  async points(): Promise<unknown> {
+    return (await this.#shown("points")) ?? undefined;
+  }
+
+  async #shown(column: string): Promise<unknown> {
     const result = await this.#session.execute("SHOW CONTINUOUS QUERIES");
     const [row] = await result.toArray();
-    return Number(row?.values[result.columns.findIndex(({ name }) => name === "node")]);
+    return row?.values[result.columns.findIndex(({ name }) => name === column)];
   }
 
   /** Waits until the present second is written. No window before it is missing. */

@@ -90,7 +90,6 @@ function openSessions(
     precision: cluster.record.precision,
     defaultZone: config.timeZone,
     defaultConsistency: config.consistencyLevel,
-    defaultTtlMs: config.defaultTtl > 0 ? config.defaultTtl : undefined,
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: queryShareBytes(config),
     ...sessionLimits(config),

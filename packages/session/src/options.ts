@@ -21,8 +21,6 @@ export interface SessionServiceOptions {
   /** The time zone of sessions that name none. */
   readonly defaultZone: string;
   readonly defaultConsistency: Consistency;
-  /** The time to live that new storage groups get. Undefined: none. */
-  readonly defaultTtlMs?: number | undefined;
   readonly queryTimeoutMs: number;
   /** Queries that work for this long are logged. */
   readonly slowQueryMs: number;

@@ -70,7 +70,7 @@ export class SessionService {
       guard: this.#guard,
       queries,
       into,
-      continuous: new ContinuousQueries(options, { guard: this.#guard, into }, this.quotesKeywords),
+      continuous: new ContinuousQueries(options, { guard: this.#guard, queries, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options),
       templates: new TemplateChanges(options),

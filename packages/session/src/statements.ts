@@ -171,13 +171,14 @@ const create = numbered<StatementOf<"createTimeseries" | "createAlignedTimeserie
   },
 );
 
-function changeTtl(
+async function changeTtl(
   { path, reach, ttlMs }: Omit<StatementOf<"setTtl">, "kind">,
-  { session, guard, storageGroups }: Execution,
+  { session, guard, storageGroups, continuous }: Execution,
   run: () => Promise<number>,
 ): Promise<Changed> {
   const mayRead = guard.rights.missing(session.principal.name, [{ privilege: "READ_TIMESERIES", path }]) === undefined;
-  return storageGroups.explained({ path, reach, ttlMs, zone: session.zone, mayRead }, run);
+  const { affected, notes } = await storageGroups.explained({ path, reach, ttlMs, zone: session.zone, mayRead }, run);
+  return { affected, notes: [...notes, ...(await continuous.notesOnTtl(session, path))] };
 }
 
 async function changeGroup(
@@ -309,9 +310,9 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     return session.dialect.lists.hasReloadedKeys ? shown(showReloaded(changed)) : done(changed.length);
   },
 
-  createContinuousQuery: numbered(async ({ name }, id, { session, request, continuous }) => ({
-    affected: await continuous.create(session, id, name, request.sql),
-  })),
+  createContinuousQuery: numbered(({ name }, id, { session, request, continuous }) =>
+    continuous.create(session, id, name, request),
+  ),
   dropContinuousQuery: numbered(async ({ name }, id, { continuous }) => ({
     affected: await continuous.drop(id, name),
   })),

@@ -66,7 +66,7 @@ describe("continuous queries", () => {
     expect(await refusal(at.sql("DROP CQ c"))).toMatch(/^CONTINUOUS_QUERY_NOT_FOUND/);
   });
 
-  it("compute each hour three times as in the manual, and have the time of a late run as now()", async () => {
+  it("compute each hour three times with FOR, and have the time of a late run as now()", async () => {
     const at = await running();
     const hour = (number: number) => EPOCH_MS + number * 60 * MINUTE_MS;
     await at.sql(
@@ -107,8 +107,9 @@ describe("continuous queries", () => {
     await at.cluster.run(50_000 / minutes);
     expect(await at.expectAll("every", intervalMs)).toHaveLength(runs);
     expect(await at.windows("newest")).toHaveLength(1);
-    expect(await at.windows("short")).toHaveLength(10);
-    expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, BigInt(runs - 1), 0n, BigInt(runs - 10), 0n]);
+    // The tenth window from the end has begun to expire.
+    expect(await at.windows("short")).toHaveLength(9);
+    expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, BigInt(runs - 1), 0n, BigInt(runs - 9), 0n]);
   });
 
   it("stand still while their target does not fit, say why, and go on by themselves", async () => {

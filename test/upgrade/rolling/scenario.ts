@@ -118,6 +118,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   await cluster.replace(third, "released");
   await cluster.replace(second, "today");
   await cluster.compare("two");
+  expect(await counting?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
   await cluster.replace(third, "today");
   if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
     await eventually("the cluster uses what is new", () =>
@@ -134,6 +135,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   await exporter.follows(2);
   await exporter.end();
   await counting.catchesUp();
+  await expect.poll(() => counting.points()).toBe(1n);
   await counting.drop();
   cluster.say("the export and the continuous query have gone on through restarts");
   expect(cluster.failures).toEqual([]);

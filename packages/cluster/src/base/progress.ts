@@ -6,6 +6,14 @@ export interface ContinuousProgress {
   readonly last?: string;
   /** Runs that were left out. */
   readonly skipped: number;
+  /** Of the last run that had something to compute. Missing before that run, and before cluster version 4. */
+  readonly output?: {
+    readonly points: number;
+    /** The series to which it would have written any values. */
+    readonly targets: number;
+    /** The number of such runs while none of them has written a point. 0 once one has. */
+    readonly emptyRuns: number;
+  };
   /** Why a run has last failed. */
   readonly error?: string;
   /** The next run has failed, for a reason that passes by itself, or for one that a person has to remove. */

@@ -79,7 +79,8 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 }
 
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
-  const { next, last, skipped, error, trouble }: CommandFields = Object(progress);
+  const { next, last, skipped, output, error, trouble }: CommandFields = Object(progress);
+  const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
   return {
     ...{ place, attempt, serial },
@@ -87,6 +88,7 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       ...(isTicks(next) && { next }),
       ...(isTicks(last) && { last }),
       skipped,
+      ...(isCount(points) && isCount(targets) && isCount(emptyRuns) && { output: { points, targets, emptyRuns } }),
       ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
       ...((trouble === "passing" || trouble === "lasting") && { trouble }),
     },

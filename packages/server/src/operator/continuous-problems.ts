@@ -5,13 +5,24 @@ import type { Evidence } from "./facts.ts";
 
 /** One cause often stops many. */
 const MAX_NAMED = 10;
+/** A source may well be empty for a run or two. */
+const MIN_EMPTY_RUNS = 3;
 
 /** Those that wait for the end of the read-only mode are no problem of their own. */
 export function continuousProblems({ continuousQueries = [] }: Evidence): readonly Problem[] {
   const stopped = continuousQueries.filter(({ state }) => state === "standing still");
   const late = continuousQueries.filter(({ state, isLate }) => isLate && (state === "behind" || state === "retrying"));
+  const idle = continuousQueries.filter(
+    ({ output }) => output?.targets === 0 || (output?.emptyRuns ?? 0) >= MIN_EMPTY_RUNS,
+  );
+  const inexact = continuousQueries.filter(({ inexactness }) => inexactness !== undefined);
+  const waiting = ({ name }: ContinuousState) => {
+    const [first, ...others] = continuousQueries.filter(({ waitsFor }) => waitsFor?.order.name === name);
+    if (first === undefined) return "";
+    return `; ${first.name} ${others.length === 0 ? "waits" : `and ${others.length} more wait`} for it`;
+  };
   return [
-    ...named(stopped, ({ error }) => `stands still: ${error}`).map((text) => ({
+    ...named(stopped, (query) => `stands still: ${query.error}${waiting(query)}`).map((text) => ({
       problem: "continuous-query-stands-still",
       text,
       advice: "remove the cause, and it goes on by itself; or DROP CONTINUOUS QUERY (docs/continuous-queries.md)",
@@ -22,6 +33,19 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       problem: "continuous-query-behind",
       text,
       advice: "if the lag in SHOW CONTINUOUS QUERIES grows, let it read less or run less often, or use DISCARD",
+    })),
+    ...named(idle, ({ output }) =>
+      output?.targets === 0 ? "matches no series" : `has written no point in its ${output?.emptyRuns} runs`,
+    ).map((text) => ({
+      problem: "continuous-query-never-writes",
+      text,
+      advice:
+        "run its SELECT to check its paths and conditions; if rows arrive after their run, give it a longer RANGE",
+    })),
+    ...named(inexact, ({ inexactness = "" }) => inexactness).map((text) => ({
+      problem: "continuous-query-inexact",
+      text,
+      advice: "its target differs from what its SELECT gives; to change a query, drop it and create it again",
     })),
   ];
 }

@@ -13,6 +13,14 @@ const WRITES_PER_ATTEMPT = 2 ** 26;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 
+export interface RunOutcome {
+  /** Missing when no window ends in the range of the run. */
+  readonly output?: { readonly points: number; readonly targets: number };
+  /** It has left out windows that no earlier run has written. */
+  readonly isIncomplete?: boolean;
+  readonly warning?: string;
+}
+
 /** A continuous query on the node that runs it, for one attempt. */
 export class Assignment {
   /** As it was when the attempt began. */
@@ -28,6 +36,10 @@ export class Assignment {
   isRunning = false;
   /** After a failure, by the monotonic clock. */
   notBeforeMs = 0;
+  /** Since when the next run has waited for another query, by the monotonic clock. */
+  waitsSinceMs: number | undefined;
+  /** How many ticks a run may read before its rows. It is set once reading further has exceeded the limits of a query. */
+  lookBackLimit: bigint | undefined;
   readonly #notes: ClusterFront["progressNotes"];
   #progress: ContinuousProgress;
   #serial: number;
@@ -51,11 +63,20 @@ export class Assignment {
   }
 
   /** Call it when all points of the run are written. */
-  done(border: bigint, schedule: Schedule): void {
+  done(border: bigint, schedule: Schedule, { output, isIncomplete, warning }: RunOutcome = {}): void {
     const { trouble: _, ...progress } = this.#progress;
     this.#failure = undefined;
     this.#pauseMs = FIRST_PAUSE_MS;
-    this.#note({ ...progress, last: String(border), next: String(schedule.after(border)) });
+    const hasWritten = output?.points !== 0 || progress.output?.emptyRuns === 0;
+    const emptyRuns = hasWritten ? 0 : (progress.output?.emptyRuns ?? 0) + 1;
+    this.#note({
+      ...progress,
+      last: String(border),
+      next: String(schedule.after(border)),
+      skipped: progress.skipped + (isIncomplete === true ? 1 : 0),
+      ...(output !== undefined && { output: { ...output, emptyRuns } }),
+      ...(warning !== undefined && { error: shortened(warning) }),
+    });
   }
 
   /** Leaves out the runs before a border. */
@@ -78,8 +99,7 @@ export class Assignment {
     const trouble = isLasting(error) ? "lasting" : "passing";
     if (this.#failure?.code === code && (trouble === "passing" || this.#failure.message === message)) return false;
     this.#failure = error;
-    const text = `${code}: ${message}`.slice(0, MAX_CONTINUOUS_ERROR_LENGTH).toWellFormed();
-    this.#note({ ...this.#progress, error: text, trouble });
+    this.#note({ ...this.#progress, error: shortened(`${code}: ${message}`), trouble });
     return true;
   }
 
@@ -99,8 +119,12 @@ export class Assignment {
   }
 }
 
+function shortened(text: string): string {
+  return text.slice(0, MAX_CONTINUOUS_ERROR_LENGTH).toWellFormed();
+}
+
 /** True when the run fails again until a person changes rights, series or the query. */
-function isLasting({ code, spec }: RingtideError): boolean {
+export function isLasting({ code, spec }: RingtideError): boolean {
   if (code === "QUERY_CANCELLED" || code === "QUERY_TIMEOUT") return false;
   return spec.judges !== undefined || code === "NO_PERMISSION";
 }

@@ -1,31 +1,48 @@
-import { MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
-import { type RequestId, RingtideError, saltOf } from "@ringtide/common";
+import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
+import { Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { Definitions } from "./definition.ts";
+import { listed } from "../ttl/scope.ts";
+import { Chains } from "./chains.ts";
+import { type Definition, Definitions } from "./definition.ts";
+import { FEEDS_ITSELF } from "./inexactness.ts";
+import type { RunParts } from "./run.ts";
 import { Runner, type RunnerParts } from "./runner.ts";
 import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
+import { tryQuery } from "./trial.ts";
+import { ttlNotesOf } from "./ttl-notes.ts";
+
+/** One TTL may concern hundreds of queries. */
+const MAX_TTL_NOTES = 5;
 
 /** Creates, drops and shows continuous queries, and runs those of this node. */
 export class ContinuousQueries {
   readonly #options: SessionServiceOptions;
-  readonly #definitions: Definitions;
+  readonly #parts: RunnerParts;
   readonly #runner: Runner;
 
-  constructor(options: SessionServiceOptions, parts: Omit<RunnerParts, "definitions">, quotesKeywords: boolean) {
+  constructor(options: SessionServiceOptions, parts: RunParts, quotesKeywords: boolean) {
     this.#options = options;
-    this.#definitions = new Definitions({ precision: options.precision, quotesKeywords });
-    this.#runner = new Runner(options, { ...parts, definitions: this.#definitions });
+    const definitions = new Definitions({ precision: options.precision, quotesKeywords });
+    this.#parts = { ...parts, definitions, chains: new Chains(options, definitions) };
+    this.#runner = new Runner(options, this.#parts);
     options.cluster.whileRunning(this.#runner);
   }
 
-  async create(session: Session, request: RequestId | undefined, name: string, sql: string): Promise<number> {
+  async create(
+    session: Session,
+    id: RequestId | undefined,
+    name: string,
+    request: StatementRequest,
+  ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const { cluster } = this.#options;
+    const { sql } = request;
     if (sql.length > MAX_CONTINUOUS_SQL_LENGTH)
       throw new RingtideError(
         "SQL_SEMANTIC",
@@ -38,15 +55,61 @@ export class ContinuousQueries {
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const order = { name, sql, dialect: dialect.name, zone, user: principal.name, created };
-    const definition = this.#definitions.of(order);
+    const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     const { schedule, statement } = definition;
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
       throw new RingtideError("TIME_OUT_OF_RANGE", "the first run would read times beyond signed 64 bits");
+    // Otherwise a query that another node has just created is missing.
+    await cluster.coordinator.catchUpMetaForWrite();
+    const { chains } = this.#parts;
+    await chains.follow();
+    const inexactness = definition.inexactness ?? (chains.feedsItself(definition, name) ? FEEDS_ITSELF : undefined);
+    // Programs for IoTDB create what their release accepts.
+    if (inexactness !== undefined && dialect.name === "ringtide")
+      throw new RingtideError("SQL_SEMANTIC", `this continuous query ${inexactness}`);
+    const chainNotes = this.#notesOnChains(session, definition, name);
     const salt = saltOf(principal.credential ?? "");
-    return (await cluster.coordinator.writeMeta(request, { kind: "createContinuousQuery", order, salt })).affected;
+    const { affected } = await cluster.coordinator.writeMeta(id, { kind: "createContinuousQuery", order, salt });
+    const notes = [
+      ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
+      ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
+      ...chainNotes,
+      ...ttlNotesOf(`continuous query ${name}`, definition, cluster),
+    ];
+    return { affected, notes };
+  }
+
+  #notesOnChains(session: Session, { reads, writes }: Definition, name: string): readonly string[] {
+    const [sources, rivals] = [reads, writes].map((patterns) => {
+      const others = this.#parts.chains.writersOf(patterns).filter(({ order }) => order.name !== name);
+      return listed([...new Set(others.map((query) => this.#nameFor(session, query)))]);
+    });
+    return [
+      ...(sources ? [`its runs wait until continuous query ${sources} has written their sources`] : []),
+      ...(rivals
+        ? [`continuous query ${rivals} may write to the same series: the later write replaces the other`]
+        : []),
+    ];
+  }
+
+  /** For the answer to a statement that has changed the TTL of a path: what that means for continuous queries. */
+  async notesOnTtl(session: Session, path: string): Promise<readonly string[]> {
+    const { cluster, clock } = this.#options;
+    const pacer = new Pacer(clock);
+    const notes = new Set<string>();
+    for (const query of cluster.metaState.continuousQueries) {
+      if (pacer.isDue) await pacer.pace();
+      const definition = this.#parts.definitions.of(query.order);
+      if (definition instanceof RingtideError) continue;
+      const subject = `continuous query ${this.#nameFor(session, query)}`;
+      for (const note of ttlNotesOf(subject, definition, cluster, path)) notes.add(note);
+    }
+    const more = notes.size - MAX_TTL_NOTES;
+    const rest = more > 0 ? [`${more} more such notes on continuous queries are left out`] : [];
+    return [...notes.values().take(MAX_TTL_NOTES), ...rest];
   }
 
   async drop(request: RequestId | undefined, name: string): Promise<number> {
@@ -55,25 +118,32 @@ export class ContinuousQueries {
     return (await cluster.coordinator.writeMeta(request, { kind: "dropContinuousQuery", name })).affected;
   }
 
-  /** Queries name paths. So a user sees those of others only if he looks after them, or after the cluster. */
   async show(session: Session): Promise<ResultSet> {
     const { cluster, precision } = this.#options;
     const { metaState } = cluster;
     const asksNodes = session.dialect.name === "ringtide" && metaState.continuousQueries.length > 0;
     const states = await this.states(asksNodes ? (await cluster.clusterStatus()).values() : []);
-    const { name } = session.principal;
-    const seesAll = metaState.access.may(name, "MONITOR") || metaState.access.may(name, "DROP_CONTINUOUS_QUERY");
-    const own = new Set(
-      metaState.continuousQueries.flatMap(({ order, isOrphan }) =>
-        order.user === name && !isOrphan ? order.name : [],
-      ),
+    const seen = new Set(
+      metaState.continuousQueries.flatMap((query) => (this.#maySee(session, query) ? query.order.name : [])),
     );
-    return showContinuous(seesAll ? states : states.filter((state) => own.has(state.name)), session, precision);
+    const shown = states.filter(({ name }) => seen.has(name));
+    return showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
+  }
+
+  /** Queries name paths. So a user sees those of others only if he looks after them, or after the cluster. */
+  #maySee({ principal: { name } }: Session, { order, isOrphan }: ContinuousQuery): boolean {
+    const { access } = this.#options.cluster.metaState;
+    const isOwn = order.user === name && isOrphan !== true;
+    return isOwn || access.may(name, "MONITOR") || access.may(name, "DROP_CONTINUOUS_QUERY");
+  }
+
+  #nameFor(session: Session, query: ContinuousQuery): string {
+    return this.#maySee(session, query) ? query.order.name : "(of another user)";
   }
 
   /** How all of them are doing, by the meta state of this node and by what the nodes have told. */
   states(statuses: Iterable<NodeStatus | undefined>): Promise<readonly ContinuousState[]> {
-    return statesOf(this.#options, this.#definitions, statuses);
+    return statesOf(this.#options, this.#parts, statuses);
   }
 
   stop(): void {

@@ -1,22 +1,24 @@
 import type { ContinuousOrder } from "@ringtide/cluster";
 import { asRingtideError, assert, type RingtideError } from "@ringtide/common";
-import {
-  type CreateContinuousQueryStatement,
-  callOf,
-  type Expression,
-  type ParseOptions,
-  parse,
-  type SelectIntoStatement,
-} from "@ringtide/sql";
+import { type CreateContinuousQueryStatement, type ParseOptions, parse } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
-import { type RunRange, Schedule } from "./schedule.ts";
+import { type Dependence, dependencesOf } from "./dependences.ts";
+import { inexactnessOf } from "./inexactness.ts";
+import { pathsOf, type QueryPaths } from "./paths.ts";
+import { RowGrid } from "./row-grid.ts";
+import { Schedule } from "./schedule.ts";
 
 /** What the text of a continuous query means. */
-export interface Definition {
+export interface Definition extends QueryPaths {
   readonly statement: CreateContinuousQueryStatement;
   readonly schedule: Schedule;
+  readonly grid: RowGrid;
   readonly dialect: Dialect;
+  /** What its rows need from before their time. */
+  readonly dependences: readonly Dependence[];
+  /** Why no schedule can give what its SELECT gives over the whole time, and what to do. Undefined: its runs do. */
+  readonly inexactness: string | undefined;
 }
 
 /** Parses each query once, as the session of its creator did. */
@@ -48,22 +50,12 @@ export class Definitions {
     const options = { ...this.#options, zone, syntax: dialect.syntax };
     const statement = parse(sql, options);
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query creates it");
-    return { statement, dialect, schedule: new Schedule(statement, BigInt(created), options) };
+    const schedule = new Schedule(statement, BigInt(created), options);
+    return {
+      ...{ statement, dialect, schedule, ...pathsOf(statement.body, dialect) },
+      grid: new RowGrid(statement, schedule, options),
+      dependences: dependencesOf(statement.body.select, dialect),
+      inexactness: inexactnessOf(statement, schedule, options.precision),
+    };
   }
-}
-
-/** The SELECT INTO of one run. */
-export function statementFor(body: SelectIntoStatement, range: RunRange): SelectIntoStatement {
-  const { select } = body;
-  const start = { kind: "ticks", value: range.start } as const;
-  const end = { kind: "ticks", value: range.end } as const;
-  if (select.groupBy !== undefined)
-    return { ...body, select: { ...select, groupBy: { ...select.groupBy, start, end } } };
-  const time: Expression = { kind: "time" };
-  const conditions = [
-    callOf(">=", [time, { kind: "constant", value: start }]),
-    callOf("<", [time, { kind: "constant", value: end }]),
-    ...(select.where === undefined ? [] : [select.where]),
-  ];
-  return { ...body, select: { ...select, where: callOf("and", conditions) } };
 }

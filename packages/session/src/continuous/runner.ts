@@ -1,17 +1,17 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
-import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
-import type { Guard } from "../access/guard.ts";
-import type { SelectInto } from "../into/select-into.ts";
+import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { earlier } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
-import { Session } from "../session.ts";
 import { Assignment } from "./assignment.ts";
-import { type Definition, type Definitions, statementFor } from "./definition.ts";
-import { longestTtlMs } from "./source-ttl.ts";
+import type { Chains } from "./chains.ts";
+import type { Definition, Definitions } from "./definition.ts";
+import { computeRun, type RunParts } from "./run.ts";
+import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
+import { UpstreamProgress } from "./upstream-progress.ts";
 
-export interface RunnerParts {
-  readonly guard: Guard;
-  readonly into: SelectInto;
+export interface RunnerParts extends RunParts {
   readonly definitions: Definitions;
+  readonly chains: Chains;
 }
 
 /** A full hour must not become a peak of load. */
@@ -20,6 +20,8 @@ const LOOK_EVERY_MS = 100;
 /** One look parses no more queries, so that it does not hold up the main loop. */
 const MAX_READ_AT_ONCE = 20;
 const RENEW_PAUSE_MS = 1000;
+/** A run that waits for another query looks again after a tenth of the time that it has waited, and at least so often. */
+const LONGEST_WAIT_MS = 5000;
 /** When all clocks are set back by more, the runs of that time are done again. */
 const SET_BACK_MS = 60_000n;
 
@@ -30,6 +32,7 @@ export class Runner {
   /** By place. Who has waited longest for his turn comes first. */
   readonly #own = new Map<number, Assignment>();
   readonly #defined = new WeakMap<Assignment, Definition>();
+  readonly #upstream: UpstreamProgress;
   #followed: readonly ContinuousQuery[] | undefined;
   /** An earlier process of this node may have used the numbers of attempts before this one. Undefined: of all. */
   #firstAttempt: number | undefined;
@@ -41,6 +44,7 @@ export class Runner {
   constructor(options: SessionServiceOptions, parts: RunnerParts) {
     this.#options = options;
     this.#parts = parts;
+    this.#upstream = new UpstreamProgress(options, parts.chains, this.#own);
   }
 
   tick(): void {
@@ -146,34 +150,51 @@ export class Runner {
 
   async #run(assignment: Assignment, definition: Definition, now: bigint): Promise<void> {
     const { cluster, clock, queryTimeoutMs } = this.#options;
-    const { schedule, statement, dialect } = definition;
+    const { schedule } = definition;
     const { signal } = assignment.over;
+    // A run that goes on waiting asks no leader.
+    if (assignment.waitsSinceMs !== undefined && (await this.#readyBorder(assignment, definition, now)) === undefined)
+      return;
     // The query may have gone to another node, and its creator may have lost a privilege.
     await cluster.coordinator.catchUpMeta("strong", new Deadline(clock, queryTimeoutMs), signal);
     this.#follow();
     if (signal.aborted || cluster.metaState.isReadOnly) return;
-    this.#skip(assignment, definition, now);
-    const border = assignment.next ?? schedule.first;
-    if (border > now) return;
-    const { user: name, zone, sql } = assignment.query.order;
-    const credential = cluster.metaState.access.credentialOf(name);
-    const principal = { name, credential, from: "", door: "client" } as const;
-    const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
-    const into = statementFor(statement.body, schedule.rangeOf(border));
-    const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong", signal } as const;
-    await this.#parts.guard.requireFor(session, into, sql);
-    await this.#parts.into.run(session, into, request, border, assignment.numbers);
-    assignment.done(border, schedule);
+    const border = await this.#readyBorder(assignment, definition, now);
+    if (border === undefined) return;
+    const range = this.#parts.chains.rangeOf(definition, border);
+    const outcome = await computeRun(this.#options, this.#parts, { assignment, definition, border, range });
+    assignment.done(border, schedule, outcome);
   }
 
-  /** Leaves out the runs that DISCARD does not want, and those whose rows have all expired. */
-  #skip(assignment: Assignment, { schedule, statement }: Definition, now: bigint): void {
-    const { cluster, precision } = this.#options;
-    if (statement.discards) assignment.skipTo(schedule.upTo(now), schedule);
-    const { agreedMs } = cluster.time;
-    const ttlMs = longestTtlMs(statement.body.select, cluster.metaState);
-    if (ttlMs === undefined || agreedMs === undefined || ttlMs > agreedMs) return;
-    const living = schedule.firstReading(ticksOf(agreedMs - ttlMs, precision));
+  /** The border of the next run, if it is due and other queries have written what it reads. */
+  async #readyBorder(assignment: Assignment, definition: Definition, now: bigint): Promise<bigint | undefined> {
+    const { schedule, grid, statement } = definition;
+    await this.#parts.chains.follow();
+    const slowest = this.#upstream.slowestFor(definition);
+    if (statement.discards) {
+      // The newest run that is due might never be ready, because its sources are always written a little later.
+      const ready = slowest === undefined ? now : schedule.firstReading(slowest.writtenBefore) - 1n;
+      assignment.skipTo(schedule.upTo(earlier(now, ready)), schedule);
+    }
+    this.#skipExpired(assignment, definition, now);
+    const border = assignment.next ?? schedule.first;
+    if (border > now) return undefined;
+    if (slowest === undefined || slowest.writtenBefore >= grid.rowsOf(schedule.rangeOf(border)).readEnd) {
+      assignment.waitsSinceMs = undefined;
+      return border;
+    }
+    const nowMs = this.#options.clock.monotonicMs();
+    assignment.waitsSinceMs ??= nowMs;
+    assignment.notBeforeMs = nowMs + Math.min(LOOK_EVERY_MS + (nowMs - assignment.waitsSinceMs) / 10, LONGEST_WAIT_MS);
+    if (slowest.next <= now) this.#upstream.askAbout(slowest.query);
+    return undefined;
+  }
+
+  /** Leaves out the runs of whose windows all have lost rows to a TTL. */
+  #skipExpired(assignment: Assignment, { schedule, grid, reads }: Definition, now: bigint): void {
+    const edge = expiredBefore(longestTtlMs(reads, this.#options.cluster), this.#options);
+    if (edge === undefined) return;
+    const living = schedule.firstReading(grid.lastTimeOfFirstFrom(edge));
     assignment.skipTo(living <= now ? living : schedule.after(now), schedule);
   }
 

@@ -1,3 +1,4 @@
+import type { ContinuousQuery } from "@ringtide/cluster";
 import type { Precision } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixTime, formatTimestamp, type Into, roughTicks } from "@ringtide/sql";
@@ -13,6 +14,7 @@ export function showContinuous(
   states: readonly ContinuousState[],
   { dialect, zone }: Session,
   precision: Precision,
+  nameOf: (query: ContinuousQuery) => string,
 ): ResultSet {
   const column = (name: string, type: DataType, of: (state: ContinuousState) => Value | undefined) =>
     [name, type, states.map(of)] as const;
@@ -48,6 +50,8 @@ export function showContinuous(
     column("lag", INT64, ({ lagMs }) => BigInt(lagMs)),
     column("skipped", INT64, ({ skipped }) => BigInt(skipped)),
     column("last error", TEXT, ({ error }) => error),
+    column("points", INT64, ({ output }) => output && BigInt(output.points)),
+    column("waits for", TEXT, ({ waitsFor }) => waitsFor && nameOf(waitsFor)),
   );
 }
 

@@ -1,25 +1,130 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf } from "@ringtide/common";
-import { readPaths } from "@ringtide/query";
-import type { SelectStatement } from "@ringtide/sql";
+import {
+  FOREVER_MS,
+  isWildcard,
+  nearestTtlPath,
+  splitSeries,
+  type Ttl,
+  ticksOf,
+  ttlFinder,
+  ttlTopOf,
+} from "@ringtide/common";
+import type { ResultSources, SourcedColumn } from "@ringtide/query";
+import { type Call, nodesOfTarget, type SelectStatement, seriesIn } from "@ringtide/sql";
+import type { SessionServiceOptions } from "../options.ts";
+import { callsIn } from "./dependences.ts";
+import type { Pattern } from "./paths.ts";
+import { mayMatch } from "./pattern-index.ts";
 
-/** After this time all points have expired that the query may read. Undefined: some may never do. */
-export function longestTtlMs(
-  select: SelectStatement,
-  { ttls, storageGroups }: Pick<ClusterFront["metaState"], "ttls" | "storageGroups">,
-): number | undefined {
-  if (ttls.length === 0) return undefined;
-  const ttlOf = ttlFinder(ttls);
-  let longest = 0;
-  for (const path of readPaths(select)) {
-    const { exactPrefix, isExact } = new PathPattern(path);
-    const prefix = (isExact ? exactPrefix.slice(0, -1) : exactPrefix).join(".") || "root";
-    for (const group of storageGroups) {
-      if (!isPrefixPath(group, prefix) && !isPrefixPath(prefix, group)) continue;
-      const top = group.length > prefix.length ? group : prefix;
-      for (const device of [top, `${top}.*`]) longest = Math.max(longest, ttlOf(device) ?? FOREVER_MS);
-      for (const { path, ttlMs } of ttls) if (isPrefixPath(top, ttlTopOf(path))) longest = Math.max(longest, ttlMs);
+type Cluster = Pick<ClusterFront, "metaState" | "expiry">;
+
+/**
+ * The TTLs that series of these patterns may have. Series without one count as `FOREVER_MS` of the path `root`, and those
+ * of a storage group that does not exist yet as having `default_ttl`.
+ */
+export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Cluster): readonly Ttl[] {
+  const { ttls, storageGroups } = metaState;
+  const byPath = new Map(ttls.map((ttl) => [ttl.path, ttl]));
+  const found = new Map<string, Ttl>();
+  const add = (device: Pattern) => {
+    const path = device.map((node) => (node === "**" ? "*" : node)).join(".");
+    const group = device.slice(0, 2).join(".");
+    const isNew = expiry.defaultTtlMs !== undefined && metaState.storageGroupOf(path) === undefined;
+    const nearest = byPath.get(nearestTtlPath(byPath, path) ?? "") ?? { path: "root", ttlMs: FOREVER_MS };
+    const ttl = isNew ? { path: group, ttlMs: expiry.defaultTtlMs ?? FOREVER_MS } : nearest;
+    found.set(ttl.path, ttl);
+  };
+  let tops: readonly string[] | undefined;
+  for (const device of new Map(patterns.map((nodes) => [nodes.slice(0, -1).join("."), nodes.slice(0, -1)])).values()) {
+    const wildcard = device.findIndex(isWildcard);
+    if (wildcard < 0) {
+      add(device);
+      continue;
     }
+    tops ??= [...storageGroups, ...ttls.map(({ path }) => ttlTopOf(path))];
+    const prefix = device.slice(0, wildcard).join(".");
+    const near = tops.filter((top) => top.startsWith(prefix) || prefix.startsWith(top));
+    const narrowed = near.flatMap((top) => below(nodesOfTarget(top), device));
+    for (const one of narrowed) add(one);
+    // Every device lies in a storage group, so above those the pattern itself says nothing.
+    if (narrowed.length === 0) add(device);
   }
+  return [...found.values()];
+}
+
+/** The devices of a pattern that lie at or below a path, as patterns. */
+function below(top: Pattern, device: Pattern): readonly Pattern[] {
+  for (const [at, name] of top.entries()) {
+    const node = device[at];
+    if (node === "**") return [top, [...top, "*"]];
+    if (node === undefined || (node !== name && !(isWildcard(node) && mayMatch(node, name)))) return [];
+  }
+  return [[...top, ...device.slice(top.length)]];
+}
+
+/** After this time all points of the patterns have expired. Undefined: some may never do. */
+export function longestTtlMs(patterns: readonly Pattern[], cluster: Cluster): number | undefined {
+  if (cluster.metaState.ttls.length === 0) return undefined;
+  const longest = ttlsOf(patterns, cluster).reduce((most, { ttlMs }) => Math.max(most, ttlMs), 0);
   return longest === 0 || longest === FOREVER_MS ? undefined : longest;
+}
+
+/** The TTL by which the first points of the patterns expire. Undefined: none do. */
+export function shortestTtl(patterns: readonly Pattern[], cluster: Cluster): Ttl | undefined {
+  const [shortest] = ttlsOf(patterns, cluster).toSorted((a, b) => a.ttlMs - b.ttlMs);
+  return shortest?.ttlMs === FOREVER_MS ? undefined : shortest;
+}
+
+/** The time before which reads leave out the points with this TTL, `aheadMs` from now. Undefined: they leave out none. */
+export function expiredBefore(
+  ttlMs: number | undefined,
+  { cluster, precision }: SessionServiceOptions,
+  aheadMs = 0,
+): bigint | undefined {
+  const { agreedMs } = cluster.time;
+  if (ttlMs === undefined || agreedMs === undefined || ttlMs > agreedMs) return undefined;
+  return ticksOf(agreedMs + aheadMs - ttlMs, precision);
+}
+
+/** Tells, for the columns of a result, before which time the points of their sources have expired. */
+export class SourceExpiry {
+  /** Each column is made of the series of one device. Otherwise the shortest TTL of all sources counts for all. */
+  readonly #isPerDevice: boolean;
+  readonly #ttlMsOf: (device: string) => number | undefined;
+  readonly #options: SessionServiceOptions;
+  readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
+
+  constructor({ alignByDevice, groupByLevels, where, having, items }: SelectStatement, options: SessionServiceOptions) {
+    // These two count the rows of all columns.
+    const seesOtherRows = ({ function: name, parameters }: Call) =>
+      name === "count_time" || (name === "diff" && parameters?.has("ignoreNull") === true);
+    const isOfOneSeries = items.every(
+      ({ expression }) =>
+        new Set(seriesIn(expression).map(({ text }) => text)).size <= 1 && !callsIn(expression).some(seesOtherRows),
+    );
+    const joinsNone = groupByLevels === undefined && where === undefined && having === undefined;
+    this.#isPerDevice = alignByDevice || (isOfOneSeries && joinsNone);
+    this.#ttlMsOf = ttlFinder(options.cluster.metaState.ttls);
+    this.#options = options;
+  }
+
+  /** Columns with the same scope expire together. `device` is that of the rows, with ALIGN BY DEVICE. */
+  scopeOf(device: string | undefined, { series }: SourcedColumn): string {
+    return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";
+  }
+
+  edgeOf(scope: string, sources: ResultSources, aheadMs = 0): bigint | undefined {
+    return expiredBefore(scope === "" ? this.#shortestOf(sources) : this.#ttlMsOf(scope), this.#options, aheadMs);
+  }
+
+  #shortestOf(sources: ResultSources): number | undefined {
+    if (!this.#shortestMs.has(sources)) {
+      const ttlMsOf = (path: string) => this.#ttlMsOf(splitSeries(path).device) ?? FOREVER_MS;
+      this.#shortestMs.set(
+        sources,
+        sources.series.reduce((least, path) => Math.min(least, ttlMsOf(path)), FOREVER_MS),
+      );
+    }
+    return this.#shortestMs.get(sources);
+  }
 }

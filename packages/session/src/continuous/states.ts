@@ -1,9 +1,18 @@
-import { type ContinuousProgress, type ContinuousQuery, isNews, type NodeStatus } from "@ringtide/cluster";
+import {
+  type ClusterFront,
+  type ContinuousProgress,
+  type ContinuousQuery,
+  isNews,
+  type NodeStatus,
+} from "@ringtide/cluster";
 import { type NodeId, Pacer, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import { roughTicks } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
+import type { Chains } from "./chains.ts";
 import type { Definition, Definitions } from "./definition.ts";
+import { FEEDS_ITSELF, LEAVES_GAPS } from "./inexactness.ts";
 import type { RunRange } from "./schedule.ts";
+import { lossByTtl } from "./ttl-notes.ts";
 
 /** How a continuous query is doing. */
 export interface ContinuousState {
@@ -13,7 +22,7 @@ export interface ContinuousState {
   readonly created: bigint;
   /** Undefined when this node cannot read it. */
   readonly definition: Definition | undefined;
-  readonly state: "active" | "behind" | "retrying" | "standing still" | "read-only";
+  readonly state: "active" | "waiting" | "behind" | "retrying" | "standing still" | "read-only";
   /** 0: none yet. */
   readonly node: NodeId;
   /** What the last run has read. */
@@ -24,6 +33,11 @@ export interface ContinuousState {
   readonly isLate: boolean;
   readonly skipped: number;
   readonly error: string | undefined;
+  readonly output: ContinuousProgress["output"];
+  /** The query that has yet to write what the next run reads, if that run is due. */
+  readonly waitsFor: ContinuousQuery | undefined;
+  /** Why its target differs from what its SELECT gives over the whole time, and what to do. */
+  readonly inexactness: string | undefined;
 }
 
 const LATE_MS = 60_000;
@@ -31,14 +45,17 @@ const LATE_MS = 60_000;
 /** In the order of their names. `statuses` have what the meta group does not know yet. */
 export async function statesOf(
   { cluster, clock, precision }: SessionServiceOptions,
-  definitions: Definitions,
+  { definitions, chains }: { readonly definitions: Definitions; readonly chains: Chains },
   statuses: Iterable<NodeStatus | undefined>,
 ): Promise<readonly ContinuousState[]> {
+  await chains.follow();
   const { continuousQueries, isReadOnly } = cluster.metaState;
   const notes = Map.groupBy(
     Array.from(statuses, (status) => status?.unsavedProgress ?? []).flat(),
     ({ place }) => place,
   );
+  const progressOf = (query: ContinuousQuery) =>
+    (notes.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress;
   const now = cluster.time.nowTicks();
   const msOf = (ticks: bigint) => Number(ticks / TICKS_PER_MS[precision]);
   const pacer = new Pacer(clock);
@@ -46,16 +63,22 @@ export async function statesOf(
   for (const query of continuousQueries) {
     if (pacer.isDue) await pacer.pace();
     const { name, user, sql, created } = query.order;
-    const { progress } = notes.get(query.place)?.find((note) => isNews(note, query)) ?? query;
+    const progress = progressOf(query);
     const read = definitions.of(query.order);
     const definition = read instanceof RingtideError ? undefined : read;
     const next = progress.next === undefined ? definition?.schedule.first : BigInt(progress.next);
     const lagMs = Math.max(0, msOf(now - (next ?? now)));
     const everyMs = definition === undefined ? 0 : msOf(roughTicks(definition.statement.every, precision));
     const isLate = lagMs > Math.max(everyMs, LATE_MS);
+    const slowest = definition && lagMs > 0 ? chains.slowestFor(definition, (one) => progressOf(one).next) : undefined;
+    const reads = next === undefined ? undefined : definition?.grid.rowsOf(definition.schedule.rangeOf(next));
+    const waitsFor = slowest && reads && slowest.writtenBefore < reads.readEnd ? slowest.query : undefined;
     states.push({
       ...{ name, user, sql, created: BigInt(created), definition, node: query.node, lagMs, isLate },
-      state: stateOf(query, progress, isReadOnly, isLate),
+      state: stateOf(query, progress, { isReadOnly, isLate, isWaiting: waitsFor !== undefined }),
+      output: progress.output,
+      waitsFor,
+      inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),
       skipped: progress.skipped,
       error: query.isOrphan ? `its creator ${user} was dropped: drop the query, and create it again` : progress.error,
@@ -64,14 +87,21 @@ export async function statesOf(
   return states.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
+  // Releases of IoTDB define such gaps, and their clients use them to take samples.
+  const isMeant = definition.inexactness === LEAVES_GAPS && definition.dialect.name !== "ringtide";
+  const own = isMeant ? undefined : definition.inexactness;
+  return own ?? (chains.feedsItself(definition) ? FEEDS_ITSELF : lossByTtl(definition, cluster));
+}
+
 function stateOf(
   { isOrphan }: ContinuousQuery,
   { trouble }: ContinuousProgress,
-  isReadOnly: boolean,
-  isLate: boolean,
+  { isReadOnly, isLate, isWaiting }: Record<"isReadOnly" | "isLate" | "isWaiting", boolean>,
 ): ContinuousState["state"] {
   if (isOrphan === true || trouble === "lasting") return "standing still";
   if (isReadOnly) return "read-only";
+  if (isWaiting) return "waiting";
   if (trouble === "passing") return "retrying";
   return isLate ? "behind" : "active";
 }

@@ -6,8 +6,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "progress-before-points",
     file: RUNNER,
-    pattern: "    await this.#parts.into.run(",
-    replacement: "    assignment.done(border, schedule);\n    await this.#parts.into.run(",
+    pattern: "    const outcome = await computeRun(",
+    replacement: "    assignment.done(border, schedule);\n    const outcome = await computeRun(",
     what: "a run of a continuous query counts as done before its points are written",
   },
   {
@@ -18,10 +18,17 @@ const ALL: readonly Mutation[] = [
     what: "each attempt writes in a session of its own, so groups take what a replaced node sends late",
   },
   {
+    name: "no-wait-for-sources",
+    file: RUNNER,
+    pattern: "const slowest = this.#upstream.slowestFor(definition);",
+    replacement: "const slowest = [this.#upstream.slowestFor(definition)].at(1);",
+    what: "a continuous query runs before the query that writes its source",
+  },
+  {
     name: "runs-by-one-clock",
     file: RUNNER,
     pattern: "const now = cluster.time.nowTicks();",
-    replacement: "const now = ticksOf(clock.wallMs(), this.#options.precision);",
+    replacement: "const now = BigInt(clock.wallMs()) * TICKS_PER_MS[this.#options.precision];",
     what: "a continuous query runs when the clock of its own node says so",
   },
 ];

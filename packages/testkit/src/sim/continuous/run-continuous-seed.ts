@@ -40,6 +40,12 @@ const QUERIES = [
   { name: "newest", source: "live", windows: 1, policy: "DISCARD" },
 ] as const;
 
+/** Each reads the target of the one before it, and so has to wait for it. The first reads that of `whole`. */
+const CHAIN = [
+  { name: "sliding", item: "sum(s)", source: "whole", windows: `${3 * WINDOW_MS}ms, ${WINDOW_MS}ms` },
+  { name: "steps", item: "difference(sum(s))", source: "sliding", windows: `${2 * WINDOW_MS}ms` },
+] as const;
+
 /** The rows of `root.known` are there before their time: one in each window, with a value that tells which. */
 const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDOW_MS + device.charCodeAt(1) * 1000;
 
@@ -110,6 +116,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   coverage.add("assignment", Math.max(...(state()?.continuousQueries ?? []).map(({ attempt }) => attempt)));
   const { session } = await cluster.runFor(cluster.connect(), LIMIT_MS);
   coverage.add("window compared", await cluster.runFor(compare(session, model, starts), LIMIT_MS));
+  coverage.add("window compared", await cluster.runFor(compareChain(session, endMs), LIMIT_MS));
 }
 
 async function prepare(session: Session, starts: readonly number[]): Promise<void> {
@@ -117,13 +124,42 @@ async function prepare(session: Session, starts: readonly number[]): Promise<voi
     const rows = starts.map((start) => `(${start}, ${knownValue(start, device)})`);
     await session.execute(`INSERT INTO root.known.${device}(time, s) VALUES ${rows.join(", ")}`);
     await session.execute(`CREATE TIMESERIES root.live.${device}.s DOUBLE`);
-    for (const { name } of QUERIES) await session.execute(`CREATE TIMESERIES root.${name}.${device}.s DOUBLE`);
+    for (const { name } of [...QUERIES, ...CHAIN])
+      await session.execute(`CREATE TIMESERIES root.${name}.${device}.s DOUBLE`);
   }
   for (const { name, source, windows, policy } of QUERIES)
     await session.execute(
       `CREATE CQ ${name} RESAMPLE EVERY ${WINDOW_MS}ms RANGE ${windows * WINDOW_MS}ms TIMEOUT POLICY ${policy}
        BEGIN SELECT sum(s) INTO root.${name}.\${2}.s FROM root.${source}.* GROUP BY (${WINDOW_MS}ms) END`,
     );
+  for (const { name, item, source, windows } of CHAIN)
+    await session.execute(
+      `CREATE CQ ${name} RESAMPLE BOUNDARY ${EPOCH_MS}
+       BEGIN SELECT ${item} INTO root.${name}.\${2}.s FROM root.${source}.* GROUP BY (${windows}) END`,
+    );
+}
+
+/** Returns how many windows there were. Each target equals the same SELECT over the whole time. */
+async function compareChain(session: Session, endMs: number): Promise<number> {
+  const rowsOf = async (sql: string) => {
+    const rows = await (await session.execute(`${sql} ALIGN BY DEVICE`)).toArray();
+    return new Set(
+      rows.flatMap(({ time, values }) => (values[1] === null ? [] : `${time} ${values.join(" ").split(".").at(-1)}`)),
+    );
+  };
+  let compared = 0;
+  for (const { name, item, source, windows } of CHAIN) {
+    const target = await rowsOf(`SELECT s FROM root.${name}.*`);
+    const whole = await rowsOf(`SELECT ${item} FROM root.${source}.* GROUP BY ([${EPOCH_MS}, ${endMs}), ${windows})`);
+    const [differing] = target.symmetricDifference(whole);
+    if (differing !== undefined)
+      throw new Violation(
+        "a chain equals its SELECT",
+        `only ${target.has(differing) ? "the target" : "the SELECT"} of ${name} has ${differing}`,
+      );
+    compared += whole.size;
+  }
+  return compared;
 }
 
 /** Returns how many windows there were. Each has all rows that were acknowledged when its last run was due. */

@@ -1,0 +1,154 @@
+import type { ContinuousQuery } from "@ringtide/cluster";
+import { Pacer, RingtideError } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
+import { type Duration, roughTicks } from "@ringtide/sql";
+import type { SessionServiceOptions } from "../options.ts";
+import type { Definition, Definitions } from "./definition.ts";
+import type { Pattern } from "./paths.ts";
+import { PatternIndex } from "./pattern-index.ts";
+import type { RunRange } from "./schedule.ts";
+
+/** A query that writes a source of another one, and how far it is. */
+export interface Upstream {
+  readonly query: ContinuousQuery;
+  /** The border of its next run. */
+  readonly next: bigint;
+  /** It has computed all rows before this time at least once. */
+  readonly writtenBefore: bigint;
+}
+
+/** Knows which continuous queries write what others read. Call `follow` before the other methods. */
+export class Chains {
+  readonly #options: SessionServiceOptions;
+  readonly #definitions: Definitions;
+  #followed: readonly ContinuousQuery[] | undefined;
+  /** Those that can run: nobody waits for a query whose creator was dropped. */
+  #queries = new Map<Definition, ContinuousQuery>();
+  #targets = new PatternIndex<Definition>();
+  #writers = new WeakMap<Definition, ReadonlySet<Definition>>();
+  #upstream = new WeakMap<Definition, readonly Definition[]>();
+  #rewritten = new WeakMap<Definition, bigint>();
+
+  constructor(options: SessionServiceOptions, definitions: Definitions) {
+    this.#options = options;
+    this.#definitions = definitions;
+  }
+
+  /** Catches up with the meta state of this node. */
+  async follow(): Promise<void> {
+    const { cluster, clock } = this.#options;
+    const list = cluster.metaState.continuousQueries;
+    if (list === this.#followed) return;
+    const pacer = new Pacer(clock);
+    const queries = new Map<Definition, ContinuousQuery>();
+    for (const query of list) {
+      if (pacer.isDue) await pacer.pace();
+      const definition = this.#definitions.of(query.order);
+      if (query.isOrphan !== true && !(definition instanceof RingtideError)) queries.set(definition, query);
+    }
+    // Another call may have taken a newer list meanwhile.
+    if (this.#followed === cluster.metaState.continuousQueries) return;
+    const keepsAll = this.#queries.keys().every((definition) => queries.has(definition));
+    if (!keepsAll || queries.size > this.#queries.size) {
+      if (!keepsAll) this.#targets = new PatternIndex();
+      for (const definition of queries.keys())
+        if (!keepsAll || !this.#queries.has(definition))
+          for (const pattern of definition.writes) this.#targets.add(pattern, definition);
+      [this.#writers, this.#upstream, this.#rewritten] = [new WeakMap(), new WeakMap(), new WeakMap()];
+    }
+    this.#queries = queries;
+    this.#followed = list;
+  }
+
+  /** The queries that may write series of these patterns. */
+  writersOf(patterns: readonly Pattern[]): readonly ContinuousQuery[] {
+    return Array.from(this.#targets.overlapping(patterns)).flatMap((writer) => this.#queries.get(writer) ?? []);
+  }
+
+  /** True when its results come back to its sources. With a `name`, for a query that is about to be created. */
+  feedsItself(definition: Definition, name?: string): boolean {
+    const ancestors = this.#ancestorsOf(definition);
+    if (name === undefined) return ancestors.has(definition);
+    const own = new PatternIndex<true>();
+    for (const pattern of definition.writes) own.add(pattern, true);
+    const readers = [definition, ...ancestors].filter((one) => this.#queries.get(one)?.order.name !== name);
+    return readers.some(({ reads }) => own.overlapping(reads).size > 0);
+  }
+
+  /** Of the queries that write its sources, the one that has written least. `nextOf` gives the `next` of a progress. */
+  slowestFor(
+    definition: Definition,
+    nextOf: (query: ContinuousQuery) => bigint | string | undefined,
+  ): Upstream | undefined {
+    let slowest: Upstream | undefined;
+    for (const writer of this.#upstreamOf(definition)) {
+      const { schedule, grid } = writer;
+      const query = this.#queries.get(writer);
+      if (query === undefined) continue;
+      const next = BigInt(nextOf(query) ?? schedule.first);
+      const range = schedule.rangeOf(next);
+      const start = next > schedule.first && !schedule.leavesGaps ? schedule.rangeOf(next - 1n).end : range.start;
+      const writtenBefore = grid.rowsOf({ ...range, start }).start;
+      if (slowest === undefined || writtenBefore < slowest.writtenBefore) slowest = { query, next, writtenBefore };
+    }
+    return slowest;
+  }
+
+  /**
+   * The range of a run. It also has the rows that other queries may have corrected since the run before, so that rows
+   * which come late at the start of a chain reach its end.
+   */
+  rangeOf(definition: Definition, border: bigint): RunRange {
+    const { schedule, grid } = definition;
+    const range = schedule.rangeOf(border);
+    const corrected = this.#correctedTicks(definition);
+    if (corrected === 0n) return range;
+    const from = grid.rowsOf(schedule.rangeOf(border - 1n)).readEnd - corrected;
+    return { ...range, start: earlier(range.start, later(from, schedule.rangeOf(schedule.first).start)) };
+  }
+
+  /** How far before their `writtenBefore` the queries that write its sources may write again. */
+  #correctedTicks(definition: Definition): bigint {
+    if (definition.inexactness !== undefined) return 0n;
+    return this.#upstreamOf(definition).reduce((most, writer) => later(most, this.#rewrittenTicks(writer)), 0n);
+  }
+
+  #rewrittenTicks(definition: Definition): bigint {
+    const known = this.#rewritten.get(definition);
+    if (known !== undefined) return known;
+    const { every, startBefore, endBefore, body } = definition.statement;
+    const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, this.#options.precision));
+    const step = ticks(body.select.groupBy?.step);
+    const corrected = this.#correctedTicks(definition);
+    const overlap = later(ticks(startBefore) - ticks(endBefore) - ticks(every), corrected > 0n ? corrected + step : 0n);
+    // Days and months may be longer than their rough length.
+    const spare = [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined) ? overlap / 8n : 0n;
+    const rewritten = overlap > 0n ? overlap + step + spare : 0n;
+    this.#rewritten.set(definition, rewritten);
+    return rewritten;
+  }
+
+  /** The queries that it waits for. Those of a cycle, which earlier releases accepted, would wait for ever. */
+  #upstreamOf(definition: Definition): readonly Definition[] {
+    let upstream = this.#upstream.get(definition);
+    if (upstream === undefined) {
+      const writers = [...this.#writersFor(definition)];
+      const isInCycle = this.feedsItself(definition);
+      upstream = isInCycle ? writers.filter((writer) => !this.#ancestorsOf(writer).has(definition)) : writers;
+      this.#upstream.set(definition, upstream);
+    }
+    return upstream;
+  }
+
+  #ancestorsOf(definition: Definition): ReadonlySet<Definition> {
+    const ancestors = new Set(this.#writersFor(definition));
+    for (const ancestor of ancestors) for (const writer of this.#writersFor(ancestor)) ancestors.add(writer);
+    return ancestors;
+  }
+
+  #writersFor(definition: Definition): ReadonlySet<Definition> {
+    const writers = this.#writers.get(definition) ?? this.#targets.overlapping(definition.reads);
+    this.#writers.set(definition, writers);
+    return writers;
+  }
+}

@@ -1,0 +1,53 @@
+import type { Precision } from "@ringtide/common";
+import {
+  type CreateContinuousQueryStatement,
+  type Duration,
+  entryOf,
+  roughTicks,
+  type SelectStatement,
+} from "@ringtide/sql";
+import { callsIn, hasNoTime } from "./dependences.ts";
+import type { Schedule } from "./schedule.ts";
+
+/* Each text completes a sentence that begins with the query. */
+
+export const LEAVES_GAPS =
+  "leaves out the rows between its runs, because its range is shorter than EVERY: make FOR or RANGE cover EVERY, or omit it";
+export const FEEDS_ITSELF =
+  "reads what it writes, directly or through other continuous queries, so each run changes its own source: write to series that FROM does not match";
+
+/** Why the runs of a query cannot add up to what its SELECT gives over the whole time. Undefined: they can. */
+export function inexactnessOf(
+  statement: CreateContinuousQueryStatement,
+  { leavesGaps }: Schedule,
+  precision: Precision,
+): string | undefined {
+  const { select } = statement.body;
+  const ticks = (span: Duration) => roughTicks(span, precision);
+  const { groupBy } = select;
+  // Windows with gaps between them need only the beginning of each period.
+  const hasAllWindows =
+    groupBy !== undefined &&
+    ticks(groupBy.step) === ticks(statement.every) &&
+    ticks(groupBy.interval) <= ticks(statement.startBefore) - ticks(statement.endBefore);
+  return inexactSelect(select) ?? (leavesGaps && !hasAllWindows ? LEAVES_GAPS : undefined);
+}
+
+function inexactSelect(select: SelectStatement): string | undefined {
+  const { items, having, groupByRows, fill, limit, offset } = select;
+  const useWindows = "use GROUP BY with an interval, such as GROUP BY (1h)";
+  if (hasNoTime(select))
+    return `has aggregates without windows, so each run replaces the one point at time 0: ${useWindows}`;
+  if (groupByRows !== undefined)
+    return `has GROUP BY ${groupByRows.windows.kind.toUpperCase()}, whose windows each run would cut at the ends of its range: ${useWindows}`;
+  if (limit !== undefined || offset > 0)
+    return `has ${limit === undefined ? "OFFSET" : "LIMIT"}, which each run would count from the start of its range: omit it`;
+  const whole = [...items.map(({ expression }) => expression), ...(having === undefined ? [] : [having])]
+    .flatMap(callsIn)
+    .find((call) => entryOf(call.function).kind === "choice");
+  if (whole !== undefined)
+    return `has ${whole.function}, which needs the whole series, while each run has only its range: aggregate by windows, or apply it when you read`;
+  const method = fill.find((item) => item.method === "linear" || item.method === "untilLast")?.method;
+  if (method === undefined) return undefined;
+  return `has FILL(${method === "linear" ? method : "previousUntilLast"}), which needs later rows than a run has: use FILL(previous), or fill when you read`;
+}

@@ -1,0 +1,221 @@
+import { hasCode } from "@ringtide/common";
+import { earlier, later, type QueryResult, type ResultSources, type SourcedColumn } from "@ringtide/query";
+import { callOf, roughTicks, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type ColumnBatch, columnAt, isPresent, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
+import { rowsWithin } from "../into/blocks.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { Definition } from "./definition.ts";
+import { callsIn, type Dependence, selecting } from "./dependences.ts";
+import { type RunRows, timeIs } from "./row-grid.ts";
+import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
+
+/** Runs a query as the run does, and hands over its rows. */
+export type Ask = (select: SelectStatement, read: (result: QueryResult) => Promise<void>) => Promise<void>;
+
+interface LookBackParts {
+  readonly options: SessionServiceOptions;
+  readonly definition: Definition;
+  readonly ask: Ask;
+  readonly rows: RunRows;
+  /** No earlier run has written the rows from this time on. */
+  readonly newFrom: bigint;
+  /** How many ticks before the rows it may read. Undefined: any number. */
+  readonly limit: bigint | undefined;
+}
+
+/** Where a query has to begin so that its rows from some time on are right. */
+export interface Beginning {
+  readonly from: bigint;
+  /** By scope of `SourceExpiry`: rows before that time may depend on points that have expired. */
+  readonly rightFrom: ReadonlyMap<string, bigint>;
+}
+
+/** What a query has shown of one column; with ALIGN BY DEVICE, of one device. */
+interface Seen {
+  readonly series: string;
+  readonly scope: string;
+  readonly edge: bigint | undefined;
+  /** The time of its first value that is certainly right. */
+  first: bigint | undefined;
+  /** Rows of the run need its earlier value. */
+  isNeeded: boolean;
+  /** It has a value in a window of which a part has expired. */
+  isPartial: boolean;
+}
+
+const GROWTH = 8n;
+/** Nested functions multiply the queries. */
+const MAX_QUERIES = 100;
+/** The run itself reads a moment after the search, when a little more has expired. */
+export const EXPIRY_MARGIN_MS = 250;
+/** Functions that can have a value where their first series has none. */
+const TAKING_NULL: ReadonlySet<string> = new Set(["case", "concat", "or", "and", "is null"]);
+
+/**
+ * Finds how far before its rows a run has to read, for functions such as `difference` and for FILL(previous). It asks for
+ * their inputs over a growing range, until each has a value before the rows or has no earlier points. Usually that takes
+ * one query, which reads one more window or interval than the run writes.
+ */
+export class LookBack {
+  /** The earliest time that it has asked for. */
+  earliest: bigint;
+  /** True when it has given up a value that lies beyond its limits. */
+  hasGivenUp = false;
+  readonly #parts: LookBackParts;
+  readonly #expiry: SourceExpiry;
+  #queries = 0;
+
+  constructor(parts: LookBackParts) {
+    this.#parts = parts;
+    this.#expiry = new SourceExpiry(parts.definition.statement.body.select, parts.options);
+    this.earliest = parts.rows.start;
+  }
+
+  find(): Promise<Beginning> {
+    const { definition, rows, options } = this.#parts;
+    const { dependences, reads } = definition;
+    if (dependences[0]?.fill?.isBuiltIn !== true) return this.#beginning(dependences, rows.start);
+    // The built-in search is cheaper, but it would also take the value of a window that has partly expired.
+    const edge = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
+    const isNearExpiry = edge !== undefined && edge > rows.start - GROWTH * (rows.readEnd - rows.start);
+    return this.#beginning(isNearExpiry ? dependences : [], rows.start);
+  }
+
+  async #beginning([dependence, ...inner]: readonly Dependence[], start: bigint): Promise<Beginning> {
+    if (dependence === undefined) return { from: start, rightFrom: new Map() };
+    const { definition, rows, limit, options } = this.#parts;
+    const { grid, statement } = definition;
+    const reach = dependence.fill?.reach;
+    const floor = later(
+      limit === undefined ? MIN_TIME : rows.start - limit,
+      reach === undefined ? MIN_TIME : start - reach,
+    );
+    const isWindowed = statement.body.select.groupBy !== undefined;
+    let wanted = start - (isWindowed ? 1n : roughTicks(statement.every, options.precision));
+    for (;;) {
+      const from = grid.floor(earlier(later(wanted, floor), start));
+      this.earliest = earlier(this.earliest, from);
+      const beginning = await this.#beginning(inner, from);
+      const seen = await this.#scan(dependence, beginning, from, start);
+      const lacking = seen.filter(({ isNeeded, first = start }) => isNeeded && first >= start);
+      const isInReach = reach === undefined || from > start - reach;
+      const findable = lacking.filter(({ isPartial }) => isInReach && !isPartial);
+      const before = findable.length === 0 ? undefined : await this.#lastTimeBefore(dependence.select, findable, from);
+      const isAtLimit = from <= floor || this.#queries >= MAX_QUERIES;
+      this.hasGivenUp ||= before !== undefined && isAtLimit && (reach === undefined || before >= start - reach);
+      if (before === undefined || isAtLimit)
+        return { from: beginning.from, rightFrom: this.#rightFrom(dependence, beginning, lacking) };
+      // A condition may reject the point that was found, and many before it.
+      wanted = earlier(before, start - GROWTH * (start - from));
+    }
+  }
+
+  /** Adds the scopes in which the value before the rows may have expired. Their first rows must not replace right ones. */
+  #rightFrom({ fill }: Dependence, { rightFrom }: Beginning, lacking: readonly Seen[]): ReadonlyMap<string, bigint> {
+    const { newFrom, rows } = this.#parts;
+    const result = new Map(rightFrom);
+    for (const { scope, edge, first, isPartial } of lacking) {
+      // FILL writes nothing where it finds no value.
+      if (edge === undefined || (fill !== undefined && !isPartial)) continue;
+      const after = first === undefined ? rows.end : first + 1n;
+      // The series may as well be new, so its first rows are written once.
+      const from = isPartial && fill === undefined ? after : earlier(after, newFrom);
+      result.set(scope, later(from, result.get(scope) ?? from));
+    }
+    return result;
+  }
+
+  /** Reads the columns of a dependence. Their values are right from `from` on, and are needed from `start` on. */
+  async #scan(
+    { select, fill }: Dependence,
+    beginning: Beginning,
+    from: bigint,
+    start: bigint,
+  ): Promise<readonly Seen[]> {
+    const { definition, rows } = this.#parts;
+    const isWindowed = select.groupBy !== undefined;
+    // Windows that begin behind the rows of the run are cut short, and do not count.
+    const end = isWindowed ? rows.end : rows.readEnd;
+    const seen = new Map<string | undefined, readonly Seen[]>();
+    const query = definition.grid.selectOver(select, { start: beginning.from, end: rows.readEnd }, true);
+    await this.#read(query, (batch, device, sources) => {
+      const columns = seen.get(device) ?? sources.columns.map((column) => this.#unseen(device, column, sources));
+      seen.set(device, columns);
+      const needing = rowsWithin(batch, { start, end });
+      const parts = new Map<string, readonly [ColumnBatch, ColumnBatch]>();
+      for (const [at, column] of columns.entries()) {
+        const { scope, edge = from } = column;
+        const right = later(later(from, edge), beginning.rightFrom.get(scope) ?? from);
+        const [whole, partial] = parts.get(scope) ?? [
+          rowsWithin(batch, { start: right, end }),
+          rowsWithin(batch, { start: from, end: isWindowed ? edge : from }),
+        ];
+        parts.set(scope, [whole, partial]);
+        const place = at + (device === undefined ? 0 : 1);
+        column.first ??= firstValueTime(whole, place);
+        column.isPartial ||= firstValueTime(partial, place) !== undefined;
+        column.isNeeded ||= fill === undefined ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
+      }
+    });
+    return [...seen.values()].flat();
+  }
+
+  #unseen(device: string | undefined, column: SourcedColumn, sources: ResultSources): Seen {
+    const scope = this.#expiry.scopeOf(device, column);
+    const edge = this.#expiry.edgeOf(scope, sources, EXPIRY_MARGIN_MS);
+    return { series: pathOf(device, column), scope, edge, first: undefined, isNeeded: false, isPartial: false };
+  }
+
+  /** How far back a range must reach to have a point before `time` for each column that has one. Costs statistics only. */
+  async #lastTimeBefore(select: SelectStatement, columns: readonly Seen[], time: bigint): Promise<bigint | undefined> {
+    const expressions = select.items.map(({ expression }) => expression);
+    const paths = new Map(expressions.flatMap(seriesIn).map((path) => [path.text, path]));
+    const { having: _, ...rest } = select;
+    const lastTimes = selecting(
+      { ...rest, where: timeIs("<", time), groupBy: undefined, groupByLevels: undefined },
+      Array.from(paths.values(), (path) => callOf("max_time", [{ kind: "series", path }])),
+    );
+    const lasts = new Map<string, bigint>();
+    await this.#read(lastTimes, (batch, device, sources) => {
+      for (const [at, column] of sources.columns.entries()) {
+        const last = valueAt(columnAt(batch, at + (device === undefined ? 0 : 1)), 0);
+        if (typeof last === "bigint") lasts.set(pathOf(device, column), last);
+      }
+    });
+    if (lasts.size === 0) return undefined;
+    const needsFirstSeries =
+      select.groupByLevels === undefined &&
+      !expressions.flatMap(callsIn).some((call) => TAKING_NULL.has(call.function));
+    if (!needsFirstSeries) return lasts.values().reduce(later);
+    const times = columns.flatMap(({ series }) => lasts.get(series) ?? []);
+    return times.length === 0 ? undefined : times.reduce(earlier);
+  }
+
+  async #read(
+    select: SelectStatement,
+    see: (batch: ColumnBatch, device: string | undefined, sources: ResultSources) => void,
+  ): Promise<void> {
+    this.#queries++;
+    try {
+      await this.#parts.ask(select, async (result) => {
+        const sources = result.sources?.();
+        for await (const batch of result.batches)
+          if (batch.rows > 0 && sources !== undefined)
+            see(batch, select.alignByDevice ? String(valueAt(columnAt(batch, 0), 0)) : undefined, sources);
+      });
+    } catch (error) {
+      // These are only some of the series of the run, which reports a missing one if it needs it.
+      if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
+    }
+  }
+}
+
+function pathOf(device: string | undefined, { series }: SourcedColumn): string {
+  return device === undefined ? series : `${device}.${series}`;
+}
+
+function firstValueTime(batch: ColumnBatch, place: number): bigint | undefined {
+  const column = columnAt(batch, place);
+  for (let row = 0; row < batch.rows; row++) if (isPresent(column, row)) return batch.times && timeAt(batch.times, row);
+  return undefined;
+}

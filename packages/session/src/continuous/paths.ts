@@ -1,0 +1,76 @@
+import { isWildcard } from "@ringtide/common";
+import { readPaths } from "@ringtide/query";
+import {
+  filledNode,
+  hasPlaceholder,
+  nodesOfTarget,
+  SAME,
+  type SelectIntoStatement,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import type { Dialect } from "../dialects/dialect.ts";
+
+/** The nodes of a pattern of series. `*` is one node, also at the end. `**` is one or more, and never the last. */
+export type Pattern = readonly string[];
+
+/** What a query may read and write, whatever series there are. */
+export interface QueryPaths {
+  readonly reads: readonly Pattern[];
+  readonly writes: readonly Pattern[];
+}
+
+/** With more combinations of targets and sources, a placeholder stands for any name. */
+const MAX_COMBINATIONS = 10_000;
+const ANY_SERIES: Pattern = ["root", "**", "*"];
+
+export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dialect): QueryPaths {
+  const isDeep = select.alignByDevice && answers.findsDeepDevices;
+  const from = select.from.map((path) => (isDeep ? { ...path, text: path.text.replace(/\.\*$/, ".**") } : path));
+  const patternsOf = (statement: SelectStatement) =>
+    readPaths({ ...statement, from }).flatMap((path) => {
+      const nodes = nodesOfTarget(path);
+      const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
+      return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
+    });
+  // Placeholders take their names from the first series of a column.
+  const { having: _, groupByRows: __, withoutNull: ___, orderBy: ____, ...bare } = select;
+  const sources = select.items.map(({ expression }) => {
+    const items = seriesIn(expression).map((path) => ({
+      expression: { kind: "series", path } as const,
+      alias: undefined,
+    }));
+    return patternsOf({ ...bare, where: undefined, items: items.slice(0, 1) });
+  });
+  const targets =
+    into.form === "series"
+      ? into.series
+      : into.devices.flatMap(({ device, measurements }) => measurements.map((name) => [...device, name]));
+  const isPaired = targets.length === sources.length && !select.alignByDevice;
+  const all = sources.flat();
+  const anyOf = all.length * targets.length > MAX_COMBINATIONS ? [ANY_SERIES] : all;
+  const writes = targets.flatMap((target, at) => {
+    if (!target.some(hasPlaceholder)) return [target];
+    return ((isPaired ? sources[at] : undefined) ?? anyOf).flatMap((source) => filled(target, source));
+  });
+  return { reads: patternsOf(select), writes: [...new Map(writes.map((nodes) => [nodes.join("."), nodes])).values()] };
+}
+
+/** The patterns of a target for the series of a source pattern. */
+function filled(target: readonly string[], source: Pattern): readonly Pattern[] {
+  const deep = source.indexOf("**");
+  /** From `**` on, a level may have any name. */
+  const levels = deep < 0 ? source : source.slice(0, deep);
+  const nameOf = (node: string) => {
+    const names = Array.from(node.matchAll(/\$\{(\d+)\}/g), ([, level]) => levels[Number(level)] ?? "*");
+    if (names.every((name) => !isWildcard(name) && name !== "root")) return filledNode(node, levels);
+    const name = node.replaceAll(/\$\{(\d+)\}/g, (_, level: string) => levels[Number(level)] ?? "*");
+    return name.includes('"') ? "*" : name.replaceAll(/\*+/g, "*");
+  };
+  const [device, last = SAME] = [target.slice(0, -1), target.at(-1)];
+  const measurement = last === SAME ? (source.at(-1) ?? "*") : nameOf(last);
+  if (device.at(-1) !== SAME) return [[...device.map(nameOf), measurement]];
+  const above = device.slice(0, -1).map(nameOf);
+  const rests = deep < 0 || deep >= above.length ? [source.slice(above.length, -1)] : [[], ["**"]];
+  return rests.map((rest) => [...above, ...rest, measurement]);
+}

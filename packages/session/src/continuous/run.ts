@@ -1,0 +1,114 @@
+import { hasCode, knows } from "@ringtide/common";
+import { later } from "@ringtide/query";
+import { formatTimestamp } from "@ringtide/sql";
+import type { Guard } from "../access/guard.ts";
+import { expiredNote } from "../expired-rows.ts";
+import type { OnTargets, SelectInto } from "../into/select-into.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { Queries } from "../queries.ts";
+import { Session } from "../session.ts";
+import type { Assignment, RunOutcome } from "./assignment.ts";
+import type { Definition } from "./definition.ts";
+import { hasNoTime } from "./dependences.ts";
+import { type Ask, type Beginning, EXPIRY_MARGIN_MS, LookBack } from "./look-back.ts";
+import type { RunRows } from "./row-grid.ts";
+import type { RunRange } from "./schedule.ts";
+import { SourceExpiry } from "./source-ttl.ts";
+
+export interface RunParts {
+  readonly guard: Guard;
+  readonly queries: Queries;
+  readonly into: SelectInto;
+}
+
+interface Run {
+  readonly assignment: Assignment;
+  readonly definition: Definition;
+  readonly border: bigint;
+  readonly range: RunRange;
+}
+
+/** A run that exceeds the limits of a query, and reads back this many times its own range, reads back less next time. */
+const FAR_BACK = 16n;
+
+/** Computes and writes the rows of one run, as the creator of the query. */
+export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<RunOutcome> {
+  const { assignment, definition, border, range } = run;
+  const { statement, grid, schedule, dialect } = definition;
+  const { guard, queries, into } = parts;
+  const rows = grid.rowsOf(range);
+  if (rows.start >= rows.end) return {};
+  const { user: name, zone, sql } = assignment.query.order;
+  const credential = options.cluster.metaState.access.credentialOf(name);
+  const principal = { name, credential, from: "", door: "client" } as const;
+  const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
+  const { signal } = assignment.over;
+  const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong", signal } as const;
+  await guard.requireFor(session, statement.body, sql);
+  const ask: Ask = (select, read) => {
+    const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
+    return queries.use(asked, (query) => read(query.rows));
+  };
+  const { last, lookBackLimit: limit } = assignment;
+  const newFrom = last === undefined ? rows.start : later(rows.start, grid.rowsOf(schedule.rangeOf(last)).end);
+  const lookBack = new LookBack({ options, definition, ask, rows, newFrom, limit });
+  const beganMs = options.clock.monotonicMs();
+  try {
+    const beginning = await lookBack.find();
+    const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs });
+    const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
+    const { targets, expired } = await into.run(session, body, request, border, assignment.numbers, limited);
+    if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
+    const points = targets.reduce((sum, { written }) => sum + written, 0);
+    const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
+    const since = formatTimestamp(rows.start, options.precision, zone);
+    return {
+      ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
+      isIncomplete:
+        last !== undefined && newFrom < rows.end && targets.some((one) => (one.range?.start ?? newFrom) > newFrom),
+      ...(expired !== undefined && { warning: expiredNote(expired, options.precision, zone) }),
+      ...(lookBack.hasGivenUp && {
+        warning: `the first rows from ${since} on were computed without an earlier value that lies too far back for one query`,
+      }),
+    };
+  } catch (error) {
+    const back = rows.start - lookBack.earliest;
+    const isTooMuch = hasCode(error, "QUERY_TOO_LARGE") || hasCode(error, "QUERY_TIMEOUT");
+    // Otherwise one device that returns after a year would stop the query for all.
+    if (isTooMuch && back > FAR_BACK * (rows.readEnd - rows.start)) assignment.lookBackLimit = back / FAR_BACK;
+    throw error;
+  }
+}
+
+/** The SELECT INTO that reads a range. */
+export function statementOver({ statement: { body }, grid, dependences }: Definition, range: RunRange) {
+  const isCutOff = dependences.some(({ fill }) => fill?.isBuiltIn !== true);
+  return { ...body, select: grid.selectOver(body.select, range, isCutOff) };
+}
+
+/** Gives each target the rows of the run, less those that would be computed from what has partly expired. */
+function limitTargets(
+  options: SessionServiceOptions,
+  { statement: { body }, dependences }: Definition,
+  plan: { readonly rows: RunRows; readonly newFrom: bigint; readonly beginning: Beginning; readonly beganMs: number },
+): OnTargets | undefined {
+  if (hasNoTime(body.select)) return undefined;
+  const { rows, newFrom, beginning, beganMs } = plan;
+  return (targets, sources) => {
+    // The read has begun, so it has seen all that has not expired by now.
+    const expiry = new SourceExpiry(body.select, options);
+    const wasSlow = dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
+    const ranges = new Map<string, RunRange>();
+    const rangeOf = (scope: string): RunRange => {
+      const edge = expiry.edgeOf(scope, sources) ?? beginning.from;
+      // What the search has found may have expired since.
+      const safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
+      return { start: later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe), end: rows.end };
+    };
+    for (const target of targets) {
+      const scope = expiry.scopeOf(target.sourceDevice, target.column);
+      target.range = ranges.get(scope) ?? rangeOf(scope);
+      ranges.set(scope, target.range);
+    }
+  };
+}

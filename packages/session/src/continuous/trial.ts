@@ -1,0 +1,50 @@
+import { asRingtideError } from "@ringtide/common";
+import { formatTimestamp } from "@ringtide/sql";
+import { WriteNumbers } from "../into/write-numbers.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { StatementRequest } from "../requests.ts";
+import type { Session } from "../session.ts";
+import { listed } from "../ttl/scope.ts";
+import { isLasting } from "./assignment.ts";
+import type { Definition } from "./definition.ts";
+import { type RunParts, statementOver } from "./run.ts";
+
+interface Trial {
+  readonly session: Session;
+  readonly request: StatementRequest;
+  readonly definition: Definition;
+}
+
+/** The query exists already, so its creator must not wait long for the answer. */
+const TIMEOUT_MS = 3000;
+
+/**
+ * Runs a new query over one tick, without writing, and says what it matches. Never rejects: sources, targets and rights
+ * may be put right later, and the query then goes on by itself.
+ */
+export async function tryQuery(
+  { precision }: SessionServiceOptions,
+  { into }: RunParts,
+  { session, request, definition }: Trial,
+): Promise<readonly string[]> {
+  const { schedule, grid } = definition;
+  const time = (ticks: bigint) => formatTimestamp(ticks, precision, session.zone);
+  const notes: string[] = [];
+  const { start } = grid.rowsOf(schedule.rangeOf(schedule.first));
+  const statement = statementOver(definition, { start, end: start + 1n });
+  const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
+  try {
+    await into.run(session, statement, asked, schedule.first, new WriteNumbers(0), (targets, sources, missing) => {
+      for (const target of targets) target.range = { start, end: start };
+      const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
+      const matched = `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths)}`;
+      notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
+      notes.push(...missing);
+    });
+  } catch (cause) {
+    const error = asRingtideError(cause);
+    const effect = isLasting(error) ? "its runs fail until this is corrected" : "it could not be tried";
+    notes.push(`the query is created, but ${effect}: ${error.message}`);
+  }
+  return [...notes, `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
+}

@@ -1,0 +1,238 @@
+import { readFileSync } from "node:fs";
+import { splitStatements } from "@ringtide/sql";
+import { describe, expect, it } from "vitest";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { EPOCH_MS, type SimClusterOptions } from "../src/index.ts";
+
+const [HOUR, DAY] = [3_600_000, 86_400_000];
+const create = (name: string, select: string, resample = "") => `CREATE CQ ${name} ${resample} BEGIN ${select} END`;
+const summing = (name: string, from: string, windows: string, resample = "") =>
+  create(name, `SELECT sum(v) INTO root.${name}.d(v) FROM root.${from}.* GROUP BY (${windows})`, resample);
+
+async function running(options: Partial<SimClusterOptions> = { nodes: 1 }, zone = "UTC") {
+  const at = await backingUp(options);
+  const { cluster, during } = at;
+  await cluster.run(2000);
+  const { session } = await during(cluster.connect({ zone }));
+  const execute = (sql: string) => during(session.execute(sql));
+  return {
+    ...at,
+    notes: async (sql: string) => (await execute(sql)).notes.join("\n"),
+    nowMs: () => Math.floor(EPOCH_MS + cluster.world.nowMs),
+    /** Writes `count` rows with the value 1 to a device. */
+    fill: async (device: string, fromMs: number, count: number, stepMs = 1000) => {
+      const rows = Array.from({ length: count }, (_, i) => `(${fromMs + i * stepMs}, 1)`);
+      while (rows.length > 0) await at.sql(`INSERT INTO ${device}(time, v) VALUES ${rows.splice(0, 1000).join()}`);
+    },
+    values: async (name: string) =>
+      (await at.rows(`SELECT v FROM root.${name}.d*`)).map((row) => Number(row.split(" ")[1])),
+    show: async () => {
+      const result = await execute("SHOW CONTINUOUS QUERIES");
+      const rows = await during(result.toArray());
+      return rows.map(({ values }) => Object.fromEntries(result.columns.map(({ name }, i) => [name, values[i]])));
+    },
+    doctor: async () =>
+      (await at.problems()).flatMap(({ problem, text }) => (/^continuous/.test(problem) ? `${problem}: ${text}` : [])),
+    switchOff: async (forMs: number) => {
+      for (const node of cluster.nodes) node.kill();
+      await cluster.run(forMs);
+      await cluster.form();
+      await cluster.run(4000);
+    },
+    /** Stores a query without the checks of CREATE, as release 0.3.0 did. */
+    store: async (name: string, select: string, resample = "") => {
+      const order = { name, sql: create(name, select, resample), dialect: "ringtide", zone, user: "root" };
+      const created = String(Math.floor(EPOCH_MS + cluster.world.nowMs));
+      const command = { kind: "createContinuousQuery", order: { ...order, created }, salt: "" } as const;
+      await during(Promise.resolve(cluster.node(0).node?.cluster.coordinator.writeMeta(undefined, command)));
+    },
+  };
+}
+
+describe("a chain of continuous queries", () => {
+  it("waits for the queries that write its sources on other nodes, and passes on their corrections", async () => {
+    const at = await running({ nodes: 3 });
+    await at.fill("root.raw.d", EPOCH_MS, 60);
+    await at.sql(
+      summing("ones", "raw", "1s", "RESAMPLE RANGE 9s, 1s"),
+      summing("fours", "ones", "4s"),
+      summing("newest", "ones", "1s", "TIMEOUT POLICY DISCARD"),
+      summing("eights", "fours", "8s"),
+    );
+    await at.cluster.run(EPOCH_MS + 19_000 - at.nowMs());
+    expect((await at.values("fours")).slice(-3)).toEqual([4, 4, 4]);
+    expect((await at.values("newest")).length).toBeGreaterThan(5);
+    await at.fill("root.raw.d", EPOCH_MS + 14_500, 1);
+    await at.cluster.run(8000);
+    expect((await at.values("eights")).slice(-2)).toEqual([9, 8]);
+  });
+
+  it("says for which query it waits, and goes on when that one does", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 60);
+    await at.sql("CREATE TIMESERIES root.a.d.v TEXT", "CREATE TIMESERIES root.b.d.v DOUBLE");
+    await at.sql(summing("a", "raw", "2s"), summing("c", "b", "2s"));
+    await at.sql(create("d", "SELECT count(v) INTO root.d.d(v) FROM root.a.d GROUP BY (2s)"));
+    await at.cluster.run(5000);
+    expect(await at.show()).toMatchObject([
+      { state: "standing still" },
+      { state: "active", "waits for": null },
+      { state: "waiting", "waits for": "a" },
+    ]);
+    expect((await at.doctor())[0]).toMatch(/query a stands still: .*; d waits for it/);
+    await at.sql("DELETE TIMESERIES root.a.d.v");
+    await at.cluster.run(10_000);
+    expect(new Set(await at.values("d"))).toEqual(new Set([1]));
+  });
+});
+
+describe("the runs of a continuous query", () => {
+  it("read the point before their range, however far back it is, or say that they cannot", async () => {
+    const at = await running();
+    await at.sql(
+      `INSERT INTO root.near.d(time, v) VALUES (${EPOCH_MS - HOUR}, 1), (${EPOCH_MS + 6000}, 4), (${EPOCH_MS + 8000}, 9)`,
+      `INSERT INTO root.far.d(time, v) VALUES (1, 1), (${EPOCH_MS + 6000}, 4), (${EPOCH_MS + 8000}, 9)`,
+      create("a", "SELECT difference(last_value(v)) INTO root.a.d(v) FROM root.near.d GROUP BY (2s)"),
+      create("b", "SELECT difference(v) INTO root.b.d(v) FROM root.far.d", "RESAMPLE EVERY 2s"),
+      create("c", "SELECT difference(last_value(v)) INTO root.c.d(v) FROM root.far.d GROUP BY (2s)"),
+    );
+    await at.cluster.run(15_000);
+    expect([await at.values("a"), await at.values("b"), await at.values("c")]).toEqual([[3, 5], [3, 5], [5]]);
+    expect((await at.show())[2]).toMatchObject({
+      state: "active",
+      "last error": expect.stringContaining("too far back"),
+    });
+  });
+
+  it("write whole windows only", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS - 10_000, 60);
+    await at.sql(summing("sliding", "raw", "4s, 1s"), summing("odd", "raw", "4s", "RESAMPLE EVERY 3s"));
+    await at.cluster.run(15_000);
+    for (const name of ["sliding", "odd"]) expect(new Set(await at.values(name))).toEqual(new Set([4]));
+    expect(await at.rows("SELECT v FROM root.odd.d")).toContain(`${EPOCH_MS + 8000} 4`);
+  });
+
+  it("leave windows alone of which a part has expired, and count those that they never wrote", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 400, 250);
+    await at.sql("SET TTL TO root.raw 7000", summing("sums", "raw", "2s", "RESAMPLE FOR 10s"));
+    await at.sql(create("steps", "SELECT difference(sum(v)) INTO root.steps.d(v) FROM root.raw.d GROUP BY (2s)"));
+    await at.cluster.run(15_000);
+    await at.switchOff(20_000);
+    expect(new Set(await at.values("sums"))).toEqual(new Set([8]));
+    expect(new Set(await at.values("steps"))).toEqual(new Set([0]));
+    expect(Number((await at.show())[1]?.["skipped"])).toBeGreaterThan(5);
+  });
+
+  it("count months from the 31st, and days from 02:30, from their boundary", async () => {
+    const at = await running({ nodes: 1 }, "Europe/Berlin");
+    await at.fill("root.raw.d", EPOCH_MS - 2 * DAY, 125 * 24, HOUR);
+    await at.notes(summing("months", "raw", "1mo", "RESAMPLE BOUNDARY 2026-01-31T00:00:00"));
+    await at.notes(summing("days", "raw", "1d", "RESAMPLE BOUNDARY 2026-03-27T02:30:00"));
+    await at.switchOff(91 * DAY);
+    expect(await at.values("months")).toEqual([31 * 24, 28 * 24, 31 * 24 - 1]);
+    expect(await at.values("days")).toEqual([24, 24, 24, 23, 24, 24]);
+  });
+});
+
+describe("CREATE CONTINUOUS QUERY", () => {
+  const INEXACT = [
+    ["SELECT v INTO root.t.a(v) FROM root.raw.d LIMIT 1", "", "LIMIT"],
+    ["SELECT top_k(v, 'k'='1') INTO root.t.b(v) FROM root.raw.d", "", "top_k"],
+    ["SELECT sum(v) INTO root.t.c(v) FROM root.raw.d", "", "without windows"],
+    ["SELECT sum(v) INTO root.t.d(v) FROM root.raw.d GROUP BY SESSION(1s)", "", "GROUP BY SESSION"],
+    ["SELECT sum(v) INTO root.t.e(v) FROM root.raw.d GROUP BY (1s) FILL(linear)", "", "later rows"],
+    ["SELECT v INTO root.t.f(v) FROM root.raw.d", "FOR 1s", "shorter than EVERY"],
+    ["SELECT v INTO root.t.g(v) FROM root.raw.d", "RANGE 2s, 1s", "shorter than EVERY"],
+    ["SELECT count(v) * 1 INTO root.t.h(v) FROM root.t.h* GROUP BY (1s)", "", "reads what it writes"],
+  ] as const;
+
+  it("refuses what no schedule can compute; stored queries of that kind run on, and doctor names them", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 60);
+    await at.fill("root.t.h", 1, 1);
+    for (const [number, [select, range, words]] of INEXACT.entries()) {
+      const resample = `RESAMPLE EVERY 2s ${range}`;
+      expect(await refusal(at.sql(create("q", select, resample)))).toMatch(new RegExp(`^SQL_SEMANTIC: .*${words}`));
+      await at.store(`q${number}`, select, resample);
+    }
+    await at.cluster.run(5000);
+    for (const row of await at.show()) expect(row["points"]).toBeGreaterThan(0);
+    expect(await at.doctor()).toEqual(
+      INEXACT.map(([, , words], number) =>
+        expect.stringMatching(`^continuous-query-inexact: .* q${number} .*${words}`),
+      ),
+    );
+  });
+
+  it("refuses a cycle; a stored cycle does not wait for itself", async () => {
+    const at = await running();
+    await at.sql("CREATE TIMESERIES root.c.d.v DOUBLE");
+    const counting = (to: string, from: string) =>
+      `SELECT count(v) * 1 INTO root.${to}.::(::) FROM root.${from}.** GROUP BY (1s)`;
+    await at.sql(create("a", counting("a", "c")), create("b", counting("b", "a")));
+    expect(await refusal(at.sql(create("c", counting("c", "b"))))).toMatch(/^SQL_SEMANTIC: .*reads what it writes/);
+    await at.store("c", counting("c", "b"));
+    await at.cluster.run(5000);
+    expect((await at.values("c")).length).toBeGreaterThan(2);
+    expect(await at.doctor()).toHaveLength(3);
+  });
+
+  it("says what the query matches; SHOW has the points, and doctor names a query that never writes", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 60);
+    await at.fill("root.raw.e", EPOCH_MS, 60);
+    const mean = (name: string, rest: string) =>
+      at.notes(create(name, `SELECT avg(v) INTO root.${name}.::(::) FROM ${rest} GROUP BY (1s)`));
+    expect(await mean("good", "root.raw.*")).toMatch(/reads 2 series and writes 2: root.good.d.v, root.good.e.v/);
+    expect(await mean("misspelt", "root.rav.*")).toMatch(/matches no series.*did you mean root.raw\?/s);
+    await mean("never", "root.raw.* WHERE v > 1");
+    expect(await mean("unknown", "root.raw.f")).toMatch(/runs fail until .*root.raw.f.v/);
+    expect(await at.notes(summing("twin", "good", "1s").replace("root.twin", "root.never"))).toMatch(
+      /continuous query never may write to the same series/,
+    );
+    await at.sql("DROP CQ unknown", "DROP CQ twin");
+    expect(await at.rows("SHOW TIMESERIES root.unknown")).toEqual([]);
+    await at.cluster.run(5000);
+    expect((await at.show()).map((row) => row["points"])).toEqual([2n, 0n, 0n]);
+    expect(await at.doctor()).toEqual([
+      expect.stringMatching(/^continuous-query-never-writes: .* misspelt matches no series/),
+      expect.stringMatching(/^continuous-query-never-writes: .* never has written no point/),
+    ]);
+  });
+});
+
+describe("continuous queries and TTL", () => {
+  it("CREATE and SET TTL say when a target expires with its source, or the source before it is read", async () => {
+    const at = await running({ nodes: 1, flags: { default_ttl: `${DAY}` } });
+    const beside = (name: string) => create(name, `SELECT avg(s) INTO ${name} FROM root.a.* GROUP BY (1h)`);
+    const expires = (name: string) => new RegExp(`results of continuous query ${name} expire with its source`);
+    expect(await at.notes(summing("new", "a", "1h"))).toMatch(expires("new"));
+    await at.sql("DROP CQ new", "UNSET TTL TO root.a");
+    expect(await at.notes(beside("early"))).not.toContain("expire");
+    expect(await at.notes(`SET TTL TO root.a.d1 ${DAY}`)).toMatch(expires("early"));
+    expect(await at.notes(beside("late"))).toMatch(expires("late"));
+    expect(await at.notes(`ALTER DATABASE root.a WITH TTL=${DAY}`)).toMatch(expires("late"));
+    expect(await at.notes(`CREATE DATABASE root.b WITH TTL=${DAY}`)).not.toContain("continuous");
+    expect(await at.notes("SET TTL TO root.a 60000")).toMatch(/early loses rows: those of root.a expire/);
+    expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .*early loses rows/));
+  });
+
+  it("the first example of the manual keeps raw rows for a week, and their means for ever", async () => {
+    const manual = readFileSync(new URL("../../../docs/continuous-queries.md", import.meta.url), "utf8");
+    const at = await running({ nodes: 1, flags: { default_ttl: `${DAY}` } });
+    const insert = (time: number, value: number) =>
+      at.sql(`INSERT INTO root.raw.hall.d1(time, temperature) VALUES (${time}, ${value})`);
+    for (const statement of splitStatements(/```sql\n(.*?)```/s.exec(manual)?.[1] ?? "").statements)
+      expect(await at.notes(statement)).not.toContain("with its source");
+    await insert(EPOCH_MS + 5000, 20);
+    await at.switchOff(HOUR);
+    await insert(EPOCH_MS + 6000, 22);
+    await at.switchOff(HOUR);
+    expect(await at.rows("SELECT temperature FROM root.raw.**")).toHaveLength(2);
+    await at.switchOff(8 * DAY);
+    expect(await at.rows("SELECT temperature FROM root.raw.**")).toEqual([]);
+    expect(await at.rows("SELECT temperature FROM root.hourly.hall.d1")).toEqual([`${EPOCH_MS} 21`]);
+  });
+});
