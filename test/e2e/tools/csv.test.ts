@@ -133,9 +133,12 @@ it("takes types from the title, then from the series, then from the rows", async
 it("writes rejected rows to a file that can be imported once it is mended", async () => {
   await session.execute("CREATE TIMESERIES root.a.d.on WITH DATATYPE=BOOLEAN");
   put("in.csv", "Time;kWh(DOUBLE);on(INT32)\n1;1,5;\n2;two;\n;3,5;\n4;;1\n1;9,5;\n");
-  const words = ["--into", "root.a.d", "-fd", "failed"];
+  const words = ["--into", "root.a.d", "-fd", "failed", "--duplicates", "last"];
   const { code, out } = await run("import-csv.sh", ...words, "in.csv");
-  expect([code, out]).toEqual([1, "imported 2 rows of in.csv; rejected: 3 rows, in failed/in.csv.failed.csv\n"]);
+  expect([code, out]).toEqual([
+    1,
+    "imported 1 row of in.csv; repeated times: 1 row; rejected: 3 rows, in failed/in.csv.failed.csv\n",
+  ]);
   const failed = textOf("failed/in.csv.failed.csv");
   expect(failed.split("\n")).toEqual([
     "\ufeffreason (decimal comma);Time;kWh(DOUBLE);on(INT32)",

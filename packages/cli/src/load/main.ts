@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, bytesText, counted, type Disk, printable, RingtideError } from "@ringtide/common";
+import { asRingtideError, bytesText, counted, type Disk, printable } from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
-import { EXIT_INTERRUPTED } from "../conventions.ts";
+import { abortOnInterrupt, EXIT_INTERRUPTED } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { progressLines } from "../progress-lines.ts";
 import { storageGroupsOf } from "../storage-groups.ts";
@@ -134,7 +134,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
 
 const abort = new AbortController();
 const flags = await parseFlags(process.argv.slice(2));
-process.once("SIGINT", () => abort.abort(new RingtideError("QUERY_CANCELLED", "interrupted")));
+abortOnInterrupt(abort, { signals: ["SIGINT"] });
 try {
   await run(flags, abort.signal);
 } catch (error) {

@@ -45,7 +45,7 @@ export function parserOf(flags: readonly string[]) {
     .option("continue", { type: "boolean", default: false, describe: "go on after a statement that failed" })
     .option("consistency", {
       choices: ["strong", "mid", "weak"] as const,
-      describe: "where reads are served; the node's default when left out",
+      describe: "where reads are served; default: strong for --output and \\export, else the node's",
     })
     .option("timeout", { type: "number", default: 0, describe: "ms a query may take; 0: the node's default" })
     .option("encoding", {

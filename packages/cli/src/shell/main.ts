@@ -1,4 +1,5 @@
 import type { Session } from "@ringtide/client";
+
 import {
   addressText,
   asRingtideError,
@@ -8,12 +9,13 @@ import {
   RingtideError,
 } from "@ringtide/common";
 import { explainRefusal, nodesToAsk, readCredentials, readTls } from "@ringtide/common/node";
-import { EXIT_INTERRUPTED } from "../conventions.ts";
+import { EXIT_INTERRUPTED, onStopSignal } from "../conventions.ts";
 import { openSession } from "../open-session.ts";
 import { writeWhole } from "../whole-file.ts";
 import { interruption, plainAnswer } from "./answer.ts";
 import { one, takeStatements, typedStatements } from "./arguments.ts";
 import { runBatch } from "./batch.ts";
+import { FORMULA_NOTE } from "./csv.ts";
 import { decodeLines } from "./decode.ts";
 import { type Flags, parserOf } from "./flags.ts";
 import { printRows } from "./format.ts";
@@ -21,9 +23,6 @@ import { runInteractive } from "./interactive.ts";
 import { leaveWithReader, out, say } from "./output.ts";
 import type { Print, ShellOptions } from "./statement.ts";
 import { explainWait } from "./waiting.ts";
-
-const FORMULA_NOTE =
-  "note: a spreadsheet would run some of these texts as formulas. --for-spreadsheets prevents that; --exact says that no spreadsheet reads them\n";
 
 /** Ends when the signal aborts, even while waiting for the next line. */
 async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -54,7 +53,7 @@ async function batch(session: Session, options: ShellOptions, { statements, enco
     process.exitCode = EXIT_INTERRUPTED;
     abort.abort(interruption());
   };
-  process.once("SIGINT", onInterrupt);
+  onStopSignal(onInterrupt, { signals: ["SIGINT"] });
   const sources = statements?.map(one) ?? [decodeLines(standardInput(abort.signal), encoding)];
   let run = 0;
   let failed = 0;
@@ -126,7 +125,9 @@ async function run(argv: readonly string[]): Promise<void> {
         return process.stdout.columns ?? 0; // read each time, because the terminal may change its size
       },
     },
-    consistency: args.consistency,
+    // A file keeps the answer, so it must not lack rows that a replica has yet to receive.
+    consistency: args.consistency ?? (args.output === undefined ? undefined : "strong"),
+    isExact: args.exact,
     timeoutMs: args.timeout,
     chatty: args.format === "table" || args.format === "parquet",
     whileWaiting: () => explainWait(nodes, { tls, ...credentials }, say),
@@ -144,7 +145,7 @@ async function run(argv: readonly string[]): Promise<void> {
       const input = { statements, encoding, goOn: args.continue };
       if (args.output === undefined || args.format === "parquet") await batch(session, options, input);
       else await batchInto(args.output, session, options, input);
-      if (hasFormulas && !args.exact && !args.forSpreadsheets) say(FORMULA_NOTE);
+      if (hasFormulas && !args.exact && !args.forSpreadsheets) say(`${FORMULA_NOTE}\n`);
     }
   } finally {
     await session.close();
