@@ -1,9 +1,10 @@
+import { readFileSync } from "node:fs";
 import type { StatusReport } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canTest } from "../../robustness/support/capabilities.ts";
 import { Pods, STORE } from "./pods.ts";
-import { hasTools } from "./tools.ts";
+import { hasTools, MANIFESTS } from "./tools.ts";
 
 const WHAT = "the pods of the manifests";
 const MOST_MS = 300_000;
@@ -98,13 +99,26 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     password = "changed later";
     const changed = await pods.exec(0, "env", `RINGTIDE_NEW_PASSWORD=${password}`, "ringtide", "set-root-password");
     expect(changed).toMatchObject({ code: 0, err: "" });
+    const [, askNode = ""] = /^ASK_NODE='(.*)'$/m.exec(readFileSync(`${MANIFESTS}/update.sh`, "utf8")) ?? [];
     for (const pod of [3, 2, 1, 0]) {
+      await eventually(
+        `pod ${pod} tells update.sh that it may stop`,
+        async () => (await pods.exec(pod, "sh", "-c", askNode)).out === "safe to stop\n",
+      );
       expect((await pods.stop(pod)).code).toBe(0);
       await pods.start(pod);
       await pods.ready(pod);
     }
     await write(3);
     await expectRows(0);
+  });
+
+  it("the cluster comes back after all pods were down", async () => {
+    const all = [...SEEDS, 3];
+    await Promise.all(all.map((pod) => pods.stop(pod)));
+    for (const pod of all) await pods.start(pod);
+    await pods.ready(...all);
+    await expectRows(1);
   });
 
   it("the fourth is removed, and does not come back from its volume", async () => {
