@@ -86,17 +86,27 @@ export class SyncedWrites {
 
   /** The command of a write that has to go through `propose`. Undefined for all others. */
   commandOf(payload: Uint8Array, { rows, spans }: CheckedWrite): Command | undefined {
-    if (rows !== undefined || spans.length > 0 || !knows(this.#parts.agreed, "syncedChanges")) return undefined;
+    if (rows !== undefined || spans.length > 0) return undefined;
+    // After a restart, the meta state of this node may be too old to tell the cluster version.
+    if (!this.#isKnown && !this.#hasUnknownFeed) return undefined;
     const { command } = decodeCommand(payload);
     if (command.kind === "import" && command.items.some(isChecked)) return command;
     return (command.kind === "alterSeries" || prefixesOf(command).length > 0) && this.#hasTarget ? command : undefined;
   }
 
-  /** A feed that the meta state does not have yet may be one of sync. */
+  get #isKnown(): boolean {
+    return knows(this.#parts.agreed, "syncedChanges");
+  }
+
   get #hasTarget(): boolean {
+    return this.#parts.agreed.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
+  }
+
+  /** A feed that the meta state does not have yet may be one of sync. */
+  get #hasUnknownFeed(): boolean {
     const { agreed, storage } = this.#parts;
-    const isUnknown = ({ id }: { readonly id: number }) => agreed.feeds.every((feed) => feed.id !== id);
-    return agreed.feeds.some(({ settings }) => settings.kind === "sync") || storage().feeds().some(isUnknown);
+    const own = storage().feeds();
+    return own.some(({ id }) => agreed.feeds.every((feed) => feed.id !== id));
   }
 
   async propose(payload: Uint8Array, command: Command, log: Log, timeoutMs: number): Promise<Applied> {
@@ -104,7 +114,7 @@ export class SyncedWrites {
     const deadline = new Deadline(clock, timeoutMs);
     const prefixes = prefixesOf(command);
     // A TTL may have been set a moment ago.
-    if (prefixes.length > 0) await catchUpMeta();
+    if (prefixes.length > 0 || !this.#isKnown) await catchUpMeta();
     const visibleFrom = this.#visibleFrom();
     const written = new Map<string, TimeRange>();
     const watch = (span: DeviceSpan) => noteWritten(written, span, prefixes, visibleFrom);
@@ -114,7 +124,7 @@ export class SyncedWrites {
       const items = command.kind === "import" ? command.items : [];
       const conflicts = await this.#reading(() => findConflicts(items, { storage: storage(), clock, visibleFrom }));
       if (conflicts.length > 0) throw conflictError(conflicts);
-      if (!this.#hasTarget) return await log.append(payload, deadline);
+      if (!this.#isKnown || !this.#hasTarget) return await log.append(payload, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
       const reading = new Deadline(clock, timeoutMs / 2);
       const bySeries = await this.#reading(() => this.#spansOf(command, visibleFrom, room, reading));
