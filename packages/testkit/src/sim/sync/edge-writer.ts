@@ -11,7 +11,7 @@ const TIMES = 400;
 const MAX_ROWS = 8;
 
 /**
- * Writes, changes and deletes rows, and deletes series and creates them anew with any type, until `stop` is aborted. Each
+ * Writes, changes and deletes rows, alters and deletes series and creates them anew with any type, until `stop` is aborted. Each
  * statement may be refused or lost.
  */
 export async function writeAtEdge(options: BesidesOptions, thinkMs: number): Promise<void> {
@@ -20,6 +20,16 @@ export async function writeAtEdge(options: BesidesOptions, thinkMs: number): Pro
     await besides(options, statement(random));
     await sleep(clock, random.between(0, 2 * thinkMs), stop).catch(() => undefined);
   }
+}
+
+function alteration(random: SeededRandom): string {
+  const [key, value] = [random.pick(["k", "l"]), random.below(5)];
+  return random.pick([
+    `UPSERT TAGS(${key}=${value})`,
+    `UPSERT ALIAS=x${value} ATTRIBUTES(m=${value})`,
+    `DROP ${key}, m`,
+    `RENAME ${key} TO n`,
+  ]);
 }
 
 function statement(random: SeededRandom): string {
@@ -35,6 +45,7 @@ function statement(random: SeededRandom): string {
     return `DELETE FROM ${path} WHERE time >= ${from} AND time <= ${from + random.below(60)}`;
   }
   if (kind < 0.18) return "FLUSH";
+  if (kind < 0.3) return `ALTER TIMESERIES ${device}.${measurement} ${alteration(random)}`;
   const rows = Array.from({ length: 1 + random.below(MAX_ROWS) }, (_, i) => `(${from + i}, ${random.below(1000)})`);
   return `INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join(", ")}`;
 }

@@ -8,6 +8,7 @@ import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
+import { archiveDifference, changeArchive, prepareArchive } from "./archive.ts";
 import { Corrections } from "./corrections.ts";
 import { writeAtEdge } from "./edge-writer.ts";
 import { KeptRows } from "./kept-rows.ts";
@@ -23,8 +24,8 @@ const WRITERS = 3;
 const ELASTIC_EVERY = 3;
 
 /**
- * Runs an edge, its senders and a centre under faults of all of them. In the end the centre has to have exactly what the
- * edge has, and the replicas of both agree. Never rejects: any error is returned as the failure.
+ * Runs an edge, its senders and a centre under faults of all of them. In the end the centre has to have what the
+ * edge has, plus its own older rows, and the replicas of both agree. Never rejects: any error is returned as the failure.
  */
 export async function runSyncSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
@@ -65,6 +66,7 @@ async function story(
 ): Promise<void> {
   const { edge, centre, targetPath } = clusters;
   await clusters.form();
+  await centre.runFor(prepareArchive(await open(centre), targetPath), RECOVERY_LIMIT_MS);
   const stop = new AbortController();
   const [kept, corrections] = [new KeptRows(), new Corrections()];
   const client = async (cluster: SimCluster, run: (options: BesidesOptions) => Promise<void>) => {
@@ -74,6 +76,7 @@ async function story(
   };
   const work = Promise.all([
     ...Array.from({ length: WRITERS }, () => client(edge, (options) => writeAtEdge(options, 300))),
+    client(edge, changeArchive),
     client(edge, (options) => kept.write(options)),
     client(edge, (options) => corrections.write(options)),
     client(centre, (options) => corrections.correct(options, targetPath)),
@@ -90,7 +93,9 @@ async function story(
   const sessions = { edge: await open(edge), centre: await open(centre) };
   // Without room, the oldest rows go before they are sent.
   const isRoomy = coverage.get("fault: disk full") === 0;
-  const missing = async () => (isRoomy ? kept.missing({ session: sessions.centre }, targetPath) : undefined);
+  const missing = async () =>
+    (await archiveDifference(sessions, targetPath)) ??
+    (isRoomy ? kept.missing({ session: sessions.centre }, targetPath) : undefined);
   await edge.runFor(becomeEqual(clusters, sessions, missing, EQUAL_LIMIT_MS), EQUAL_LIMIT_MS * 2);
   coverage.add("point corrected at the centre", corrections.count);
   await edge.runFor(corrections.check({ session: sessions.centre }, targetPath), REQUEST_TIMEOUT_MS);

@@ -99,10 +99,14 @@ export class TwoClusters {
   }
 }
 
-/** Names, types and rows of a device. */
+/** Names, types, properties and rows of a device. */
 async function contentOf(session: Session, device: string): Promise<string> {
   const series = await (await session.execute(`SHOW TIMESERIES ${device}.*`)).toArray();
-  const kinds = series.map(({ values }) => `${String(values[0]).split(".").at(-1)} ${values[3]}`).sort();
+  const kinds = series
+    .map(({ values: [path, alias, , type, , , tags, attributes] }) =>
+      [String(path).split(".").at(-1), type, alias, tags, attributes].map(String).join(" "),
+    )
+    .sort();
   try {
     const names = kinds.map((kind) => kind.split(" ")[0]);
     if (names.length === 0) return "nothing";

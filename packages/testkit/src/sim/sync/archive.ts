@@ -1,0 +1,69 @@
+import { sleep } from "@ringtide/common";
+import type { SeededRandom } from "../../random/seeded-random.ts";
+import type { WorkloadSession } from "../../workload/points.ts";
+import { type BesidesOptions, besides } from "../besides.ts";
+import { Violation } from "../checks/violation.ts";
+
+const THINK_MS = 400;
+const DEVICES = Array.from({ length: 4 }, (_, i) => `archive.d${i}`);
+/** The centre has these rows from an earlier installation of the edge, which writes only later ones. */
+const OLD_TIMES = [1, 2, 3];
+const FIRST_TIME = 100;
+const TIMES = 200;
+const CENTRE_TAG = '"owner":"centre"';
+
+/* Series of which the centre has older rows and a tag of its own. Whatever the edge deletes or alters, both have to stay. */
+
+export async function prepareArchive(centre: WorkloadSession, targetPath: string): Promise<void> {
+  await centre.execute(`SET STORAGE GROUP TO ${targetPath}.archive`);
+  for (const device of DEVICES) {
+    await centre.execute(`CREATE TIMESERIES ${targetPath}.${device}.v WITH DATATYPE=DOUBLE TAGS(owner=centre)`);
+    const rows = OLD_TIMES.map((time) => `(${time}, 0)`).join(", ");
+    await centre.execute(`INSERT INTO ${targetPath}.${device}(time, v) VALUES ${rows}`);
+  }
+}
+
+/** Runs at the edge until `stop` is aborted. */
+export async function changeArchive(options: BesidesOptions): Promise<void> {
+  while (!options.stop.aborted) {
+    await besides(options, statement(options.random));
+    await sleep(options.clock, THINK_MS, options.stop).catch(() => undefined);
+  }
+}
+
+function statement(random: SeededRandom): string {
+  const device = `root.${random.pick(DEVICES)}`;
+  const time = FIRST_TIME + random.below(TIMES);
+  const kind = random.unit();
+  if (kind < 0.02) return "DELETE STORAGE GROUP root.archive";
+  if (kind < 0.07) return `DELETE TIMESERIES ${device}.v`;
+  if (kind < 0.2) return `DELETE FROM ${device}.v WHERE time <= ${time}`;
+  if (kind < 0.3) return `ALTER TIMESERIES ${device}.v UPSERT TAGS(${random.pick(["owner", "line"])}=edge)`;
+  return `INSERT INTO ${device}(time, v) VALUES (${time}, ${time}), (${time + 1}, ${time})`;
+}
+
+/** Undefined when the centre has its own rows and those of the edge. Throws when it has lost something of its own. */
+export async function archiveDifference(
+  { edge, centre }: Readonly<Record<"edge" | "centre", WorkloadSession>>,
+  targetPath: string,
+): Promise<string | undefined> {
+  const rowsOf = async (session: WorkloadSession, sql: string) => (await session.execute(sql)).toArray();
+  const timesOf = async (session: WorkloadSession, device: string) =>
+    (await rowsOf(session, `SELECT * FROM ${device}`)).map((row) =>
+      Number((row as unknown as { readonly time: bigint }).time),
+    );
+  for (const device of DEVICES) {
+    const [here, there] = [await timesOf(edge, `root.${device}`), await timesOf(centre, `${targetPath}.${device}`)];
+    const series = (await rowsOf(centre, `SHOW TIMESERIES ${targetPath}.${device}`))
+      .flatMap(({ values }) => values)
+      .join();
+    if (!OLD_TIMES.every((time) => there.includes(time)) || !series.includes(CENTRE_TAG))
+      throw new Violation(
+        "the centre keeps its older rows and its tags",
+        `${device} has the times ${there}, and is ${series}`,
+      );
+    if (there.join() !== [...OLD_TIMES, ...here].join())
+      return `${device} has the times ${here} at the edge, and ${there} at the centre`;
+  }
+  return undefined;
+}
