@@ -1,0 +1,108 @@
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type Session } from "@ringtide/client";
+import type { ImportItem } from "@ringtide/engine";
+import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { runScript } from "../../support/scripts.ts";
+import { greet, Sender, syncConnection } from "../../support/sync-client.ts";
+
+/* What the operators of an edge see when the centre has rows and properties of its own. */
+
+let edge: LocalClusterState;
+let centre: LocalClusterState;
+let from: Session;
+let to: Session;
+
+beforeAll(async () => {
+  [edge, centre] = await Promise.all([
+    startTestCluster({ nodes: 1 }),
+    startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } }),
+  ]);
+  [from, to] = [await connect({ addresses: rpcAddresses(edge) }), await connect({ addresses: rpcAddresses(centre) })];
+  await to.execute("SET STORAGE GROUP TO root.f7.line");
+});
+afterAll(async () => {
+  for (const session of [from, to]) await session.close();
+  await Promise.all([edge, centre].map(endTestCluster));
+});
+
+const SENT = ["--target_path", "root.f7", "--sync_storage_groups", "root.line"];
+
+function client(...flags: string[]) {
+  const own = ["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--home", edge.directory];
+  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
+  return runScript("start-sync-client.sh", [...own, "--server_port", `${port}`, ...flags]);
+}
+
+const rowsOf = async (sql: string) => (await to.execute(sql)).toArray();
+const timesOf = async (path: string) => (await rowsOf(`SELECT * FROM ${path}`)).map(({ time }) => Number(time));
+
+it("verifies with the path and the settings that sent the rows", async () => {
+  await from.execute("INSERT INTO root.line.m1(time, s) VALUES (1, 1), (2, 2)");
+  await from.execute("INSERT INTO root.private.m1(time, s) VALUES (1, 1)");
+  expect(await client(...SENT, "--sync_deletes", "false", "--once")).toMatchObject({ code: 0 });
+  await from.execute("INSERT INTO root.line.m1(time, s) VALUES (3, 3)");
+  expect(await client("--verify")).toMatchObject({
+    code: 0,
+    out: "",
+    err: expect.stringContaining("equal: 1 devices"),
+  });
+  expect(await timesOf("root.f7.private")).toEqual([]);
+  // Its round must not send a deletion that the usual client keeps back.
+  await from.execute("DELETE FROM root.line.m1.s WHERE time = 2");
+  expect(await client("--verify")).toMatchObject({ code: 1 });
+  expect(await timesOf("root.f7.line.m1")).toEqual([1, 2, 3]);
+  expect(await client("--verify", "--target_path", "root.f8")).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("CONFIG_CONFLICT: the rows go to root.f7"),
+  });
+});
+
+it("reports held-back deletions and conflicts in the client and in nodetool", async () => {
+  await to.execute("CREATE TIMESERIES root.f7.line.m2.s WITH DATATYPE=DOUBLE TAGS(unit=rpm)");
+  await to.execute("INSERT INTO root.f7.line.m2(time, s) VALUES (1, 1), (2, 2)");
+  await from.execute("CREATE TIMESERIES root.line.m2.s WITH DATATYPE=DOUBLE TAGS(unit=hz)");
+  await from.execute("INSERT INTO root.line.m2(time, s) VALUES (10, 1), (11, 1)");
+  const conflict = "tag unit stays 'rpm' at the centre, but the edge has set 'hz'";
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0, err: expect.stringContaining(conflict) });
+  await from.execute("DELETE FROM root.line.m2.s WHERE time <= 10");
+  const { code, err } = await client("--verify", "root.line.m2");
+  expect([code, await timesOf("root.f7.line.m2")], err).toEqual([0, [1, 2, 11]]);
+  expect(err).toContain("the centre keeps 2 rows in the deleted time range");
+  expect(err).toContain("the centre also has 2 points");
+  const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(edge.nodes[0]?.rpc ?? "").port}`, "sync"]);
+  expect(out).toContain(`root.line.m2.s: ${conflict}`);
+  expect(out).toContain("series in which a deletion was held back: 1 so far");
+});
+
+it("keeps its rows and properties when the sync client is of release 0.3.0", async () => {
+  const device = "root.old.d";
+  await to.execute(`CREATE TIMESERIES ${device}.s(speed) WITH DATATYPE=DOUBLE TAGS(hall=7, unit=rpm)`);
+  await to.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1), (2, 2), (3, 3)`);
+  const connection = syncConnection(addressOf(centre.nodes[0]?.sync ?? ""));
+  onTestFinished(() => connection.close());
+  expect(await greet(connection)).toMatchObject({ protocol: 1 });
+  const sender = new Sender(connection);
+  await sender.range({ end: { index: 5, name: 5 } });
+  const deletion = (minor: number, first: bigint, last: bigint): ImportItem => ({
+    ...{ kind: "deletion", place: { major: 0, minor }, device, measurements: ["s"] },
+    ...{ from: first, to: last, dropsSeries: last === MAX_TIME },
+  });
+  const answer = await sender.items([deletion(1, MIN_TIME, 2n), deletion(2, 3n, 3n), deletion(3, MIN_TIME, MAX_TIME)]);
+  expect(await timesOf(device)).toEqual([1, 2]);
+  expect(answer.refused.map(({ reason }) => reason)).toEqual([
+    expect.stringContaining("not deleted: the centre keeps 2 rows"),
+    expect.stringContaining("not deleted: the series stays with 2 rows"),
+  ]);
+  const series = {
+    path: `${device}.s`,
+    type: DataType.DOUBLE,
+    encoding: "",
+    compression: "",
+    tags: new Map([["unit", "hz"]]),
+  };
+  await sender.items([{ kind: "series", place: { major: 2, minor: 1 }, device, measurements: ["s"], ...series }]);
+  const [shown] = await rowsOf(`SHOW TIMESERIES ${device}`);
+  expect(shown?.values).toEqual(expect.arrayContaining(["speed", '{"hall":"7","unit":"hz"}']));
+});
