@@ -39,6 +39,30 @@ struct TimeZoneResponse {
   2: required string zone
 }
 
+struct ConnectionInfo {
+  1: required string user
+  2: required i64 logInMs
+  // The client's `host:port`.
+  3: required string from
+  // 0 stands for Thrift.
+  4: required i32 type
+}
+
+struct ConnectionsResponse {
+  1: required list<ConnectionInfo> connections
+}
+
+struct SystemStatusResponse {
+  1: required Status status
+  2: required string mode
+}
+
+struct BackupConfigurationResponse {
+  1: required Status status
+  // Whether the server repeats all writes at a second one.
+  2: optional bool hasSecondary
+}
+
 struct SetTimeZoneRequest {
   2: required string zone
 }
@@ -315,6 +339,7 @@ struct CreateTemplateRequest {
 
 struct AppendTemplateRequest {
   2: required string name
+  3: optional bool isAligned
   4: required list<string> measurements
   5: required list<i32> types
   6: required list<i32> encodings
@@ -365,6 +390,9 @@ service Clients {
   Status setTimeZone(1: SetTimeZoneRequest request)
   Properties getProperties()
   Status testConnectionEmptyRPC()
+  ConnectionsResponse fetchAllConnectionsInfo()
+  SystemStatusResponse getSystemStatus()
+  BackupConfigurationResponse getBackupConfiguration()
 
   ExecuteResponse executeStatement(1: ExecuteRequest request)
   ExecuteResponse executeQueryStatement(1: ExecuteRequest request)

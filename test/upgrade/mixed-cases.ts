@@ -300,4 +300,14 @@ export const MIXED_CASES: readonly MixedCase[] = [
     ],
     needs: "0.3.0",
   },
+  {
+    name: "templates with nested series, which all nodes refuse until all know them",
+    write: [
+      "CREATE TEMPLATE `$g` (speed INT32, GPS (lat FLOAT, lon FLOAT))",
+      "SET TEMPLATE `$g` TO $d",
+      "INSERT INTO $d.GPS(time, lat) VALUES (1, 1)",
+    ],
+    read: [...SERIES, "SHOW DEVICES DETAILS $d"],
+    needs: "0.3.0",
+  },
 ];

@@ -22,7 +22,7 @@ export {
   type ReplicaStatus,
   replicaIn,
 } from "./base/status.ts";
-export { definitionsOf, type Template, type TemplateSeries } from "./base/template.ts";
+export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";

@@ -90,6 +90,8 @@ export const FEATURES = {
   continuousOutput: 4,
   /** Log entries record for sync which rows a deletion hit and which properties changed. Imports merge properties. */
   syncedChanges: 4,
+  /** Templates with nested series, such as `GPS.lat`. */
+  nestedTemplates: 4,
 } as const;
 
 /** True once all members know the feature. Without a version, they know what this node knows. */

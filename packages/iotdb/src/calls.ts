@@ -9,6 +9,7 @@ import {
   OpenSessionResponse,
   QueryTemplateResponse,
   Status,
+  SystemStatusResponse,
   TimeZoneResponse,
 } from "./generated/messages.ts";
 import { insertCalls } from "./insert-calls.ts";
@@ -38,6 +39,7 @@ const FAILURES = new Map<unknown, (status: Status) => unknown>([
   [FetchResponse, (status) => ({ status, hasRows: false, isAligned: true })],
   [MetadataResponse, (status) => ({ status })],
   [QueryTemplateResponse, (status) => ({ status, question: 0 })],
+  [SystemStatusResponse, (status) => ({ status, mode: "" })],
   [TimeZoneResponse, (status) => ({ status, zone: "" })],
   [OpenSessionResponse, (status) => ({ status, protocol: 2, session: -1n })],
 ]);

@@ -9,6 +9,16 @@ export interface DoorOptions extends Pick<DoorHost, "clock" | "random" | "logger
   readonly door?: DoorName;
   readonly maxConnections: number;
   readonly maxMessageBytes: number;
+  /** Who is logged in on the connections of IoTDB clients to this node, the earliest first. */
+  readonly logIns: () => readonly LogIn[];
+}
+
+export interface LogIn {
+  readonly user: string;
+  /** The client's address, as `host:port`. */
+  readonly from: string;
+  /** By the node's wall clock. */
+  readonly sinceMs: number;
 }
 
 /** What a client says of its release, and whose answers it gets. Without a word it is 0.12 or as old. */
@@ -23,6 +33,7 @@ export class ClientConnection {
   /** What the last log-in said of the client, also when it was refused. */
   #asked: DialectName = "iotdb-0.12";
   #knowsLaterTypes = false;
+  #sinceMs = 0;
 
   /** `from` is the client's address, as `host:port`. */
   constructor(options: DoorOptions, from: string) {
@@ -40,6 +51,7 @@ export class ClientConnection {
     const { sessions } = this.options.serving();
     const { door = "iotdb" } = this.options;
     const principal = await sessions.logIn({ user, password, from: this.#from, door, servedBy: "iotdb" });
+    this.#sinceMs = Math.floor(this.options.clock.wallMs());
     return BigInt(this.#start(principal, ownZone(zone), this.#asked).session.id);
   }
 
@@ -70,6 +82,14 @@ export class ClientConnection {
   get session(): ClientSession {
     if (this.#session === undefined) throw notLoggedIn();
     return this.#session;
+  }
+
+  requireLogIn(): void {
+    if (this.#session === undefined) throw notLoggedIn();
+  }
+
+  get logIn(): LogIn | undefined {
+    return this.#session && { user: this.#session.principal.name, from: this.#from, sinceMs: this.#sinceMs };
   }
 
   get isLoggedIn(): boolean {

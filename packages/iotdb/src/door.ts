@@ -4,7 +4,7 @@ import { type Guest, type Port, TLS_ONLY } from "@ringtide/rpc";
 import type { Door, DoorHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
-import { ClientConnection, type DoorOptions } from "./connection.ts";
+import { ClientConnection, type DoorOptions, type LogIn } from "./connection.ts";
 
 /** A client that has not logged in needs no longer messages. */
 const MAX_LOGIN_BYTES = 64 * 1024;
@@ -75,8 +75,10 @@ class Clients {
   /** Called when the last connection has ended, while the node stops. */
   #onEmpty: () => void = () => undefined;
 
-  constructor(options: DoorOptions) {
-    this.#options = options;
+  constructor(options: Omit<DoorOptions, "logIns">) {
+    const logIns = () =>
+      [...this.#connections].flatMap(({ logIn }) => logIn ?? []).sort((a, b) => a.sinceMs - b.sinceMs);
+    this.#options = { ...options, logIns };
   }
 
   accept(socket: Socket, { door, refusal, reports }: Arrival): void {
@@ -154,6 +156,10 @@ class Connection {
       this.#client.end();
       events.closed();
     });
+  }
+
+  get logIn(): LogIn | undefined {
+    return this.#client.logIn;
   }
 
   #receive(piece: Uint8Array): void {

@@ -6,6 +6,9 @@ import { SUCCESS, success } from "./status.ts";
 /** The newest version of the protocol that clients up to release 2.x ask for. */
 const PROTOCOL = 2;
 
+/** The type of all connections. */
+const THRIFT = 0;
+
 /** Logging in and out, and what belongs to a session. */
 export const sessionCalls = {
   openSession: async ({ request }, client) => {
@@ -36,4 +39,23 @@ export const sessionCalls = {
     };
   },
   testConnectionEmptyRPC: () => SUCCESS,
+  // IoTDB tells this to anybody. Here, the connections of other users need MONITOR, as their queries do.
+  fetchAllConnectionsInfo: (_, { session, options }) => {
+    const { name } = session.session.principal;
+    const seesAll = options.serving().cluster.metaState.access.may(name, "MONITOR");
+    const shown = options.logIns().filter(({ user }) => seesAll || user === name);
+    const connections = shown.map(({ user, sinceMs, from }) => ({
+      user,
+      logInMs: BigInt(sinceMs),
+      from,
+      type: THRIFT,
+    }));
+    return { connections };
+  },
+  getSystemStatus: (_, client) => {
+    client.requireLogIn();
+    return { status: SUCCESS, mode: client.options.serving().cluster.metaState.isReadOnly ? "READ_ONLY" : "NORMAL" };
+  },
+  // Replicas take the place of IoTDB's secondary server.
+  getBackupConfiguration: () => ({ status: SUCCESS, hasSecondary: false }),
 } satisfies Partial<Calls>;

@@ -2,7 +2,10 @@ import { RingtideError, utf8Text } from "@ringtide/common";
 
 /** A series of a template, with the clients' numbers for its type, encoding and compression. */
 export interface SentColumn {
+  /** A name, or the path of a nested series. */
   readonly measurement: string;
+  /** Whether the device that it lies in is aligned. */
+  readonly isAligned: boolean;
   readonly type: number;
   readonly encoding: number;
   readonly compression: number;
@@ -29,19 +32,13 @@ export function readTemplate(bytes: Uint8Array): SentTemplate {
     if (series.length >= MAX_SERIES)
       throw new RingtideError("TEMPLATE_LIMIT", `a template with more than ${MAX_SERIES} series is too large`);
     const parent = reader.text();
-    if (parent !== "") throw treeRefused(parent);
-    if (reader.byte() !== 0) isAligned = true;
-    const measurement = reader.text();
-    series.push({ measurement, type: reader.byte(), encoding: reader.byte(), compression: reader.byte() });
+    const isParentAligned = reader.byte() !== 0;
+    if (parent === "" && isParentAligned) isAligned = true;
+    const measurement = parent === "" ? reader.text() : `${parent}.${reader.text()}`;
+    const numbers = { type: reader.byte(), encoding: reader.byte(), compression: reader.byte() };
+    series.push({ measurement, isAligned: isParentAligned, ...numbers });
   }
   return { isAligned, series };
-}
-
-export function treeRefused(name: string): RingtideError {
-  return new RingtideError(
-    "UNSUPPORTED",
-    `${name.slice(0, 80)}: trees in templates are not supported: make a template for each level, and set it on its devices`,
-  );
 }
 
 class TemplateReader {

@@ -1,4 +1,4 @@
-import { isNode, nameOfNode, RingtideError, splitPath } from "@ringtide/common";
+import { isNode, isPrefixPath, nameOfNode, RingtideError, splitPath } from "@ringtide/common";
 import {
   COMPRESSIONS,
   ENCODINGS,
@@ -18,7 +18,7 @@ import type {
 } from "./generated/messages.ts";
 import { SUCCESS } from "./status.ts";
 import { typeOfCode } from "./tablets.ts";
-import { readTemplate, type SentColumn, type SentTemplate, treeRefused } from "./template-bytes.ts";
+import { readTemplate, type SentColumn, type SentTemplate } from "./template-bytes.ts";
 
 /** What querySchemaTemplate can ask, by its number. */
 const QUESTIONS = ["count", "is series", "exists", "series", "templates", "paths", "devices"] as const;
@@ -39,15 +39,17 @@ function pathOf(session: ClientSession, path: string): string {
   return own;
 }
 
+/** The name of a series in a template, or its nested path. PATH_INVALID for anything else. */
 function measurementOf(session: ClientSession, name: string): string {
   const own = session.ownPath(name);
-  if (splitPath(`root.${own}`).length > 2) throw treeRefused(name);
+  splitPath(`root.${own}`);
   return own;
 }
 
 function columnsOf(session: ClientSession, series: readonly SentColumn[]): readonly TemplateColumn[] {
-  return series.map(({ measurement, type, encoding, compression }) => ({
+  return series.map(({ measurement, isAligned, type, encoding, compression }) => ({
     measurement: measurementOf(session, measurement),
+    ...(isAligned && { isAligned }),
     type: typeName(typeOfCode(type)),
     encoding: ENCODINGS[encoding],
     compression: COMPRESSIONS[compression],
@@ -57,12 +59,15 @@ function columnsOf(session: ClientSession, series: readonly SentColumn[]): reado
 /** Release 0.12 sends lists: one for each series, or for each group of aligned series. */
 function templateIn({ bytes, measurements = [], ...lists }: CreateTemplateRequest): SentTemplate {
   if (bytes !== undefined) return readTemplate(bytes);
-  const series = measurements.map(([measurement = "", ...others], i) => {
-    if (others.length > 0) throw treeRefused([measurement, ...others].join(", "));
-    const [type = -1] = lists.types?.[i] ?? [];
-    const [encoding = 0] = lists.encodings?.[i] ?? [];
-    return { measurement, type, encoding, compression: lists.compressions?.[i] ?? 0 };
-  });
+  const series = measurements.flatMap((group, i) =>
+    group.map((measurement, at) => ({
+      measurement,
+      isAligned: group.length > 1,
+      type: lists.types?.[i]?.[at] ?? -1,
+      encoding: lists.encodings?.[i]?.[at] ?? 0,
+      compression: lists.compressions?.[i] ?? 0,
+    })),
+  );
   return { isAligned: false, series };
 }
 
@@ -108,8 +113,8 @@ async function answerTo(
   const all = await list(session, { kind: "showTemplateSeries", template });
   const asked = session.ownPath(request.measurement ?? "");
   if (question === "count") return { count: all.length };
-  if (question === "series") return { names: spelled(all.filter((name) => asked === "" || name === asked)) };
-  return { result: all.includes(asked) };
+  if (question === "series") return { names: spelled(all.filter((name) => asked === "" || isPrefixPath(asked, name))) };
+  return { result: question === "exists" ? all.some((name) => isPrefixPath(asked, name)) : all.includes(asked) };
 }
 
 /** Templates of series. */
@@ -119,9 +124,16 @@ export const templateCalls = {
     const template = nameOf(session, request.name);
     return change(session, { kind: "createTemplate", template, isAligned, series: columnsOf(session, series) });
   },
-  appendSchemaTemplate: ({ request: { name, measurements, types, encodings, compressions } }, { session }) => {
+  appendSchemaTemplate: ({ request }, { session }) => {
+    const { name, isAligned = false, measurements, types, encodings, compressions } = request;
     const series = measurements.map((measurement, i) => {
-      return { measurement, type: types[i] ?? -1, encoding: encodings[i] ?? 0, compression: compressions[i] ?? 0 };
+      return {
+        measurement,
+        isAligned,
+        type: types[i] ?? -1,
+        encoding: encodings[i] ?? 0,
+        compression: compressions[i] ?? 0,
+      };
     });
     return change(session, {
       kind: "alterTemplate",

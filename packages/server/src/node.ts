@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { ClusterNode, type ClusterOptions, type RunningCluster } from "@ringtide/cluster";
 import { bindHostOf, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
@@ -78,7 +79,7 @@ export class Node {
 }
 
 function openSessions(
-  { config, ports, parsing = ports.compute, passwords, audit, ownerKey, reload }: NodeOptions,
+  { config, home, ports, parsing = ports.compute, passwords, audit, ownerKey, reload }: NodeOptions,
   cluster: RunningCluster,
 ): SessionService {
   const options: SessionServiceOptions = {
@@ -87,6 +88,8 @@ function openSessions(
     random: ports.random,
     compute: parsing,
     logger: ports.logger,
+    disk: ports.disk,
+    schemaExportDirectory: resolve(home, config.schemaExportDir || `${config.dataDirs[0] ?? "data"}/schema-exports`),
     precision: cluster.record.precision,
     defaultZone: config.timeZone,
     defaultConsistency: config.consistencyLevel,

@@ -1,5 +1,5 @@
 import type { ClusterFront, Consistency } from "@ringtide/cluster";
-import type { Clock, Compute, Logger, Passwords, Precision, Random } from "@ringtide/common";
+import type { Clock, Compute, Disk, Logger, Passwords, Precision, Random } from "@ringtide/common";
 import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
 
@@ -17,6 +17,9 @@ export interface SessionServiceOptions {
   /** Long statements are parsed there. */
   readonly compute: Compute;
   readonly logger: Logger;
+  readonly disk: Disk;
+  /** The absolute path of the directory below which EXPORT SCHEMA may write. */
+  readonly schemaExportDirectory: string;
   readonly precision: Precision;
   /** The time zone of sessions that name none. */
   readonly defaultZone: string;

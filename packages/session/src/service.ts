@@ -19,6 +19,7 @@ import type { SessionServiceOptions } from "./options.ts";
 import { Queries } from "./queries.ts";
 import { QueryGate } from "./query-gate.ts";
 import type { Numbering, StatementRequest, StatementResult } from "./requests.ts";
+import { SchemaExport } from "./schema-export/schema-export.ts";
 import { type OpenRequest, Session } from "./session.ts";
 import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
@@ -74,6 +75,7 @@ export class SessionService {
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options),
       templates: new TemplateChanges(options),
+      schemaExport: new SchemaExport(options),
       access: new AccessStatements(options),
       defaultConsistency: () => options.defaultConsistency,
       loadConfiguration: () => options.loadConfiguration(),

@@ -13,6 +13,7 @@ import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
 import type { Queries } from "./queries.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
+import type { SchemaExport } from "./schema-export/schema-export.ts";
 import { alterSeries, createSeries } from "./series.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
@@ -35,6 +36,7 @@ export interface Executors {
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
   readonly templates: TemplateChanges;
+  readonly schemaExport: SchemaExport;
   readonly access: AccessStatements;
   readonly defaultConsistency: () => Consistency;
   readonly loadConfiguration: () => readonly ReloadedKey[];
@@ -159,7 +161,7 @@ async function listTemplates(listing: TemplateListing, execution: Execution): Pr
     });
   await queries.withMeta(request, () => requireListed(listing, cluster));
   const result = await query(devicesUsing(listing.template, listing.devices), execution);
-  return result.kind === "rows" ? { ...result, rows: onlyPaths(result.rows, session.dialect) } : result;
+  return result.kind === "rows" ? { ...result, rows: onlyPaths(result.rows, cluster, session.dialect) } : result;
 }
 
 const create = numbered<StatementOf<"createTimeseries" | "createAlignedTimeseries">>(
@@ -272,6 +274,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   showSession: async (statement, execution) => shown(await showSession(statement, execution)),
   useTreeModel: () => done(),
   snapshotSchema: () => done(),
+  exportSchema: change(({ directory }, { schemaExport }) => schemaExport.write(directory), IN_ANY_MODE),
   showQueries: async (_, { session, cluster, queries, now }) =>
     shown(session.dialect.lists.isLater ? await showAllQueries(cluster, {}, now) : queries.running.show()),
   showAllQueries: async (statement, { cluster, now }) => shown(await showAllQueries(cluster, statement, now)),

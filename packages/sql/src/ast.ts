@@ -373,6 +373,7 @@ export type Statement =
   | { readonly kind: "loadConfiguration"; readonly isForAll?: true }
   /** They ask for what is always so: a schema that is on the disk, and the tree model. */
   | { readonly kind: "snapshotSchema" | "useTreeModel" }
+  | { readonly kind: "exportSchema"; readonly directory: string }
   | {
       readonly kind: "showCluster";
       readonly what: "nodes" | "details" | "id" | "meta group" | "variables" | "closes" | "compactions" | "locks";

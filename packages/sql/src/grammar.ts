@@ -44,6 +44,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.explain) },
       { ALT: () => this.SUBRULE(this.tracing) },
       { ALT: () => this.SUBRULE(this.settle) },
+      { ALT: () => this.SUBRULE(this.exportSchema) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;

@@ -5,7 +5,7 @@ export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
 export type { TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";
-export { COMPRESSIONS, ENCODINGS, encodingsFor } from "./encodings.ts";
+export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./encodings.ts";
 export { callOf, isDevice, literalIn, selectedSeries, seriesIn, singleTime, timeIn } from "./expressions.ts";
 export {
   AGGREGATES,

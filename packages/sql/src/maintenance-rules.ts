@@ -86,6 +86,13 @@ export class MaintenanceRules extends SeriesRules {
     return { kind: "merge", all: false };
   });
 
+  protected readonly exportSchema: ParserMethod<[], Statement> = this.RULE("exportSchema", (): Statement => {
+    this.CONSUME(K.EXPORT);
+    this.CONSUME(K.SCHEMA);
+    const text = this.OR([{ ALT: () => this.CONSUME(SingleQuoted) }, { ALT: () => this.CONSUME(DoubleQuoted) }]);
+    return this.ACTION((): Statement => ({ kind: "exportSchema", directory: unquote(text) }));
+  });
+
   /** What follows CREATE. */
   protected readonly schemaSnapshot: ParserMethod<[], Statement> = this.RULE("schemaSnapshot", (): Statement => {
     this.CONSUME(K.SNAPSHOT);

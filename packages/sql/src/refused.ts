@@ -38,7 +38,6 @@ const REFUSALS: readonly Refusal[] = [
     "(?:REMOVE|MOVE|UNLOAD|SETTLE)(?= ')",
     "data files belong to the cluster. DELETE FROM removes rows, FULL MERGE frees their room, and backup.sh copies them",
   ],
-  ["EXPORT SCHEMA", "SHOW TIMESERIES lists the series, and backup.sh copies them with their rows"],
   [
     "(?:CREATE|ALTER|DROP|START|STOP|SHOW) PIPE(?:S|SINKS?|SINKTYPE|PLUGINS?|SERVER)?",
     "there are no pipes. start-sync-client.sh sends rows to another cluster, and synctool-helper.sh exports them to tables",

@@ -1,10 +1,10 @@
-import { isNode, nameOfNode } from "@ringtide/common";
+import { isNode, nameOfNode, splitPath } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
 import { buildCreateTimeseries, type SeriesDefinition } from "./definitions.ts";
-import { exactPathOf, measurementOf, placeOf } from "./operand.ts";
+import { exactPathOf, placeOf } from "./operand.ts";
 import { ShowRules } from "./show-rules.ts";
 import type { TemplateChange, TemplateColumn, TemplateListing } from "./template-statements.ts";
-import { CloseRound, Comma, Fault, K, OpenRound, quote, RootPath, SuffixPath } from "./tokens.ts";
+import { CloseRound, Comma, Fault, K, locate, OpenRound, quote, RootPath } from "./tokens.ts";
 
 /** Rules of the statements about templates. */
 export class TemplateRules extends ShowRules {
@@ -151,14 +151,48 @@ export class TemplateRules extends ShowRules {
       SEP: Comma,
       DEF: () => {
         const name = this.SUBRULE(this.column);
-        this.ACTION(() => refuseTree(name, this.LA(1), this.LA(3)));
-        const definition = this.SUBRULE(this.seriesDefinition);
-        this.ACTION(() => series.push(columnOf(name, definition)));
+        this.OR([
+          {
+            GATE: () => this.#isAtGroup(),
+            IGNORE_AMBIGUITIES: true,
+            ALT: () => {
+              const group = this.SUBRULE(this.alignedGroup);
+              this.ACTION(() => {
+                for (const [member, definition] of group) series.push(columnOf(member, definition, name));
+              });
+            },
+          },
+          {
+            ALT: () => {
+              const definition = this.SUBRULE(this.seriesDefinition);
+              this.ACTION(() => series.push(columnOf(name, definition)));
+            },
+          },
+        ]);
       },
     });
     this.CONSUME(CloseRound);
     return series;
   });
+
+  /** What follows `GPS` in `GPS [ALIGNED] (lat FLOAT, lon FLOAT)`. */
+  private readonly alignedGroup: ParserMethod<[], [IToken, SeriesDefinition][]> = this.RULE("alignedGroup", () => {
+    const members: [IToken, SeriesDefinition][] = [];
+    this.OPTION(() => this.CONSUME(K.ALIGNED));
+    this.CONSUME(OpenRound);
+    this.AT_LEAST_ONE_SEP({
+      SEP: Comma,
+      DEF: () => members.push([this.SUBRULE(this.column), this.SUBRULE(this.seriesDefinition)]),
+    });
+    this.CONSUME(CloseRound);
+    return members;
+  });
+
+  /** False for `s (alias)`. */
+  #isAtGroup(): boolean {
+    const next = this.LA(1).tokenType;
+    return next === K.ALIGNED || (next === OpenRound && this.LA(3).tokenType !== CloseRound);
+  }
 }
 
 function templateNameOf(token: IToken): string {
@@ -170,16 +204,15 @@ function templateNameOf(token: IToken): string {
   );
 }
 
-/** `GPS.lat FLOAT`, `GPS ALIGNED (lat FLOAT)` and `GPS (lat FLOAT)` of release 0.13. `s (alias)` is none. */
-function refuseTree(name: IToken, next: IToken, third: IToken): void {
-  const hasChildren = next.tokenType === K.ALIGNED || (next.tokenType === OpenRound && third.tokenType !== CloseRound);
-  if (!hasChildren && !(name.tokenType === SuffixPath && !name.image.includes("*"))) return;
-  const message = "trees in templates are not supported: make a template for each level, and set it on its devices";
-  throw new Fault("UNSUPPORTED", placeOf(name), message);
+/** The name of a series in a template, or its path below the device. */
+function relativePathOf(token: IToken, group?: IToken): string {
+  const path = group === undefined ? token.image : `${group.image}.${token.image}`;
+  locate(placeOf(token), () => splitPath(`root.${path}`));
+  return path;
 }
 
-function columnOf(name: IToken, definition: SeriesDefinition): TemplateColumn {
-  const measurement = measurementOf(name);
+function columnOf(name: IToken, definition: SeriesDefinition, group?: IToken): TemplateColumn {
+  const measurement = relativePathOf(name, group);
   const series = buildCreateTimeseries(name, measurement, definition);
   const extra = (["alias", "tags", "attributes", "settings"] as const).find((key) => series[key] !== undefined);
   if (extra !== undefined)
@@ -189,5 +222,5 @@ function columnOf(name: IToken, definition: SeriesDefinition): TemplateColumn {
       `series of a template have no ${extra}: only a type, an encoding and a compression`,
     );
   const { type, encoding, compression } = series;
-  return { measurement, type, encoding, compression };
+  return { measurement, type, encoding, compression, ...(group && { isAligned: true }) };
 }

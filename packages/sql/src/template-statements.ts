@@ -2,7 +2,10 @@ import type { TypeName } from "./data-types.ts";
 
 /** A series that each device of a template gets. */
 export interface TemplateColumn {
+  /** A name, or for a nested series its path below the device: `GPS.lat`. */
   readonly measurement: string;
+  /** Only for a nested series: the device that it lies in is aligned. */
+  readonly isAligned?: true;
   readonly type: TypeName;
   readonly encoding: string | undefined;
   readonly compression: string | undefined;
@@ -17,7 +20,7 @@ export type TemplateChange =
       readonly series: readonly TemplateColumn[];
     }
   | { readonly kind: "alterTemplate"; readonly template: string; readonly added: readonly TemplateColumn[] }
-  /** Only a call of IoTDB's clients takes a series out. */
+  /** Only a call of IoTDB's clients takes out a series, or all that are nested below a path. */
   | { readonly kind: "alterTemplate"; readonly template: string; readonly removed: string }
   | { readonly kind: "dropTemplate"; readonly template: string }
   | { readonly kind: "setTemplate" | "unsetTemplate"; readonly template: string; readonly path: string }

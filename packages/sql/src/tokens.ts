@@ -211,6 +211,7 @@ const MAINTENANCE = [
   "CONFIGURATION",
   "INF",
   "SETTLE",
+  "EXPORT",
   "SNAPSHOT",
   "SQL_DIALECT",
   "TREE",

@@ -28,8 +28,7 @@ const REFUSED = {
   "backup.sh": `REMOVE| '1.tsfile'
     MOVE| "1.tsfile" "/tmp"
     UNLOAD| '1.tsfile' '/tmp'
-    SETTLE| '/data/1.tsfile'
-    EXPORT SCHEMA| '/tmp'`,
+    SETTLE| '/data/1.tsfile'`,
   "each node": `LOAD CONFIGURATION -GLOBAL|
     SET CONFIGURATION| "a"="b" ON 1
     SHOW ALL CONFIGURATION|`,
@@ -130,6 +129,7 @@ describe.each(DIALECTS)("in the dialect %s", (dialect) => {
     ["CLEAR SCHEMA CACHE ON LOCAL", { kind: "clearCache" }],
     ["LOAD CONFIGURATION ON LOCAL", { kind: "loadConfiguration" }],
     ["SETTLE root.a", { kind: "merge" }],
+    ["export schema '/tmp/a b'", { kind: "exportSchema", directory: "/tmp/a b" }],
     ["CREATE SNAPSHOT FOR SCHEMA", { kind: "snapshotSchema" }],
     ["set sql_dialect=tree", { kind: "useTreeModel" }],
     ["DEBUG SELECT s FROM root.a.d", { kind: "select" }],

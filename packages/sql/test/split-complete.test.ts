@@ -58,6 +58,7 @@ describe("complete", () => {
           "DELETE",
           "DROP",
           "EXPLAIN",
+          "EXPORT",
           "FLUSH",
           "FULL",
           "GRANT",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parse } from "../src/index.ts";
+import { parse, type TemplateColumn } from "../src/index.ts";
 
 const tree = (sql: string) => parse(sql, { precision: "ms", zone: "UTC" });
 const A = { measurement: "a", type: "INT32", encoding: undefined, compression: undefined };
@@ -49,10 +49,23 @@ describe("statements about templates", () => {
     expect(tree(sql)).toEqual(expected);
   });
 
+  it("may have nested series, of which those in parentheses are aligned", () => {
+    const columns = "a INT32, x.y.z TEXT, GPS (lat FLOAT, lon FLOAT), imu.gyro ALIGNED (x DOUBLE)";
+    expect(() => tree(`CREATE TEMPLATE t (${columns})`)).not.toThrow();
+    const { series } = tree(`CREATE TEMPLATE t (${columns})`) as { series: readonly TemplateColumn[] };
+    expect(series.map(({ measurement, type, isAligned }) => [measurement, type, isAligned])).toEqual([
+      ["a", "INT32", undefined],
+      ["x.y.z", "TEXT", undefined],
+      ["GPS.lat", "FLOAT", true],
+      ["GPS.lon", "FLOAT", true],
+      ["imu.gyro.x", "DOUBLE", true],
+    ]);
+  });
+
   it.each([
-    ["CREATE TEMPLATE t (GPS.lat FLOAT)", "trees in templates are not supported"],
-    ["CREATE TEMPLATE t (GPS ALIGNED (lat FLOAT, lon FLOAT))", "trees in templates are not supported"],
-    ["CREATE TEMPLATE t (GPS (lat FLOAT, lon FLOAT))", "trees in templates are not supported"],
+    ["CREATE TEMPLATE t (GPS.* FLOAT)", "'root.GPS.*' is no path"],
+    ["CREATE TEMPLATE t (GPS..lat FLOAT)", "is no path"],
+    ["CREATE TEMPLATE t (GPS (lat FLOAT TAGS(k=v)))", "series of a template have no tags"],
     ["CREATE TEMPLATE t (a (other) FLOAT)", "series of a template have no alias"],
     ["CREATE TEMPLATE t (a FLOAT TAGS(k=v))", "series of a template have no tags"],
     ["CREATE TEMPLATE t (a)", "the data type is missing"],

@@ -58,6 +58,7 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   loadConfiguration: "LOAD CONFIGURATION",
   killQuery: "KILL QUERY 999999",
   killQueries: "KILL QUERY 'none'",
+  exportSchema: "EXPORT SCHEMA 'today'",
   snapshotSchema: "CREATE SNAPSHOT FOR SCHEMA",
   setTracing: "TRACING OFF",
   createContinuousQuery: "CREATE CQ made BEGIN SELECT count(s) INTO root.a.d(counted) FROM root.a.d GROUP BY (1d) END",

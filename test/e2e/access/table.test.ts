@@ -35,6 +35,7 @@ const users = ["none", ...PRIVILEGES];
 const WITH_SEVERAL = new Map([
   ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
   ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
+  ["exporter", ["MAINTAIN", "READ_TIMESERIES"]],
 ]);
 
 beforeAll(async () => {
@@ -78,6 +79,7 @@ async function isAllowed(act: Try): Promise<boolean> {
       "STATEMENT_UNKNOWN",
       "NODE_UNKNOWN",
       "DISK_NOT_FOUND",
+      "DISK_EXISTS",
       "PATH_NOT_FOUND",
     ]).toContain(
       code.replace(

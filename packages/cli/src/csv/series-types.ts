@@ -30,11 +30,12 @@ export class SeriesTypes {
       if (typeof alias === "string") own.set(alias, type as SeriesTypeName);
     }
     this.#templatePaths ??= this.#findTemplatePaths();
-    const [, template] = (await this.#templatePaths).find(([path]) => isPrefixPath(path, device)) ?? [];
+    const [setOn = device, template] = (await this.#templatePaths).find(([path]) => isPrefixPath(path, device)) ?? [];
     if (template !== undefined && !this.#templates.has(template))
       this.#templates.set(template, this.#typesIn(template));
     const owed = await this.#templates.get(template ?? "");
-    return (measurement) => own.get(measurement) ?? owed?.get(measurement);
+    const prefix = nestedPrefix(device, setOn, owed);
+    return (measurement) => own.get(measurement) ?? owed?.get(prefix + measurement);
   }
 
   async #findTemplatePaths(): Promise<readonly (readonly [string, string])[]> {
@@ -79,4 +80,13 @@ export class SeriesTypes {
 
 function backQuoted(name: string): string {
   return `\`${name.replaceAll("`", "``")}\``;
+}
+
+/** `GPS.` for `root.cars.c1.GPS` when the template has `GPS.lat`. Empty for a device that gets the whole template. */
+function nestedPrefix(device: string, setOn: string, types: Types | undefined): string {
+  for (let dot = device.indexOf(".", setOn.length); dot >= 0; dot = device.indexOf(".", dot + 1)) {
+    const prefix = `${device.slice(dot + 1)}.`;
+    if (types?.keys().some((name) => name.startsWith(prefix)) === true) return prefix;
+  }
+  return "";
 }

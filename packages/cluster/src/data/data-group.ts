@@ -48,7 +48,7 @@ import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
 import type { KnownTemplates } from "./first-use.ts";
-import { LeaderWrites } from "./leader-writes.ts";
+import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
 import { siftPlain } from "./plain-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
@@ -101,6 +101,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly createsSeries: boolean;
   readonly catchUpMeta: () => Promise<unknown>;
   readonly metaFreshness: { pending(): Promise<void> | undefined };
+  readonly ensureSeries: LeaderWritesParts["ensureSeries"];
   readonly knownFeeds: () => Promise<readonly number[]>;
   /** Gives times to rows that come without one. */
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;

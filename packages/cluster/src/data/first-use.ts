@@ -1,5 +1,6 @@
+import { splitSeries } from "@ringtide/common";
 import type { CheckedWrite, SchemaView, SeriesDefinition } from "@ringtide/engine";
-import { definitionsOf, type Template } from "../base/template.ts";
+import { definitionsOf, partsOfTemplate, type Template, type TemplateUse } from "../base/template.ts";
 
 /*
  * What an insert needs of templates. The leader of the group finds that out from its own schema, so no node has to
@@ -9,7 +10,7 @@ import { definitionsOf, type Template } from "../base/template.ts";
 /** The templates in this node's copy of the meta state. */
 export interface KnownTemplates {
   readonly isEmpty: boolean;
-  setOn(device: string): { readonly template: Template } | undefined;
+  setOn(device: string): TemplateUse | undefined;
 }
 
 /** Larger commands would keep the main loop for too long, and might not fit in an entry. */
@@ -57,4 +58,27 @@ export function missingSeries(
     for (const definition of definitionsOf({ ...template, series }, device)) missing.push(definition);
   }
   return missing;
+}
+
+/**
+ * Nested series lie in other devices, which other groups may have. Returns those of the devices for which `missing`
+ * begins a use, or the first of them. Their owners are added to `done`, and are skipped the next time.
+ */
+export function seriesElsewhere(
+  missing: readonly SeriesDefinition[],
+  templates: KnownTemplates,
+  schema: SchemaView,
+  done: Set<string>,
+): readonly SeriesDefinition[] {
+  const others: SeriesDefinition[] = [];
+  for (const device of new Set(missing.map(({ path }) => splitSeries(path).device))) {
+    const use = templates.setOn(device);
+    if (use === undefined || partsOfTemplate(use.whole).size === 1 || done.has(use.owner)) continue;
+    if (schema.factsOf(device)?.template !== undefined) continue;
+    if (others.length > 0 && others.length + use.whole.series.length > MAX_SERIES) break;
+    done.add(use.owner);
+    for (const one of definitionsOf(use.whole, use.owner))
+      if (splitSeries(one.path).device !== device) others.push(one);
+  }
+  return others;
 }

@@ -31,18 +31,20 @@ import { type ColumnBatch, DataType, MAX_TIME, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import { growingDevices, type KnownTemplates, missingSeries, templatesOf } from "./first-use.ts";
+import { growingDevices, type KnownTemplates, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
 import type { Sifted } from "./plain-inserts.ts";
 import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 
-interface LeaderWritesParts extends SyncedWritesParts {
+export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
   readonly agreed: SyncedWritesParts["agreed"] & {
     readonly writeRules: WriteRules;
     readonly templates: KnownTemplates;
   };
+  /** Creates the series that are missing, in whichever groups they belong. */
+  readonly ensureSeries: (series: readonly SeriesDefinition[]) => Promise<unknown>;
   /** False when only CREATE makes series. */
   readonly createsSeries: boolean;
   /** Throws when this replica does not lead. */
@@ -108,8 +110,9 @@ export class LeaderWrites {
     const now = this.#parts.time.nowTicks();
     // A template may have been set a moment ago, or while this node was away.
     if (heedsTemplates && growingDevices(write, storage().schema).size > 0) await this.#parts.catchUpMeta();
+    const owners = heedsTemplates ? new Set<string>() : undefined;
     for (;;) {
-      const forTemplate = heedsTemplates ? this.#templateWait(write) : undefined;
+      const forTemplate = owners && this.#templateWait(write, owners);
       const wait = forTemplate ?? (write.rows && this.#nextWait(write, earlier, now));
       if (wait === undefined && write.rows === undefined) return this.#append(request, write, deadline.leftMs);
       if (wait === undefined) return this.#appendRows(request, write, now, deadline.leftMs);
@@ -128,7 +131,7 @@ export class LeaderWrites {
   }
 
   /** The next wait that is necessary before the devices of an insert have the series of their templates. */
-  #templateWait(write: CheckedWrite): Wait | undefined {
+  #templateWait(write: CheckedWrite, ownersDone: Set<string>): Wait | undefined {
     const { leaderReady, lastIndex } = this.#requireLeader();
     const { agreed, createsSeries } = this.#parts;
     const devices = templatesOf(write, agreed.templates);
@@ -140,6 +143,9 @@ export class LeaderWrites {
     const deletion = this.#changes.deletionNear([...devices.keys()], appliedIndex);
     if (deletion !== undefined) return (deadline) => this.waitUntilApplied(deletion, deadline);
     const series = missingSeries(devices, write, schema, createsSeries);
+    // These come first: once the device has its own series, no later insert looks for the others.
+    const others = seriesElsewhere(series, agreed.templates, schema, ownersDone);
+    if (others.length > 0) return () => this.#parts.ensureSeries(others);
     for (const { path } of series) {
       const { device, measurement } = splitSeries(path);
       const creation = this.#changes.creation(device, measurement, appliedIndex);

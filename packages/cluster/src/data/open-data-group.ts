@@ -24,7 +24,10 @@ import type { OpenedStorage, SplitHost } from "./splitting.ts";
 /** What a node provides to its replicas of data groups. */
 export interface DataGroupHost
   extends GroupHost,
-    Pick<DataGroupParts, "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta" | "metaFreshness"> {
+    Pick<
+      DataGroupParts,
+      "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta" | "metaFreshness" | "ensureSeries"
+    > {
   readonly indexCache: IndexCache;
   readonly cleaningTurns: CleaningTurns;
   /** True when this node has a replica of the group. */

@@ -31,7 +31,7 @@ export function siftPlain(sent: Uint8Array, schema: OwnSchema, templates: KnownT
     throw new RingtideError("FRAME_MALFORMED", `plain inserts have own requests, and ${MAX_PLAIN_BYTES} bytes at most`);
   const beginsUse = ({ device }: PlainRow) =>
     templates?.isEmpty === false &&
-    templates.setOn(device) !== undefined &&
+    (templates.setOn(device)?.template.series.length ?? 0) > 0 &&
     schema.factsOf(device)?.template === undefined;
   const isTaken = ({ rows }: PlainInsert) => rows.every((row) => hasSeriesOf(schema, row) && !beginsUse(row));
   const { inserts } = write;

@@ -1,7 +1,7 @@
-import { type ErrorCode, findPrefix, isNode, isPrefixPath, splitPath } from "@ringtide/common";
+import { type ErrorCode, findPrefix, isPrefixPath, splitPath } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import { isSeriesType } from "@ringtide/tsfile";
-import type { Template, TemplateSeries } from "../base/template.ts";
+import { type Template, type TemplateSeries, type TemplateUse, useOfTemplate } from "../base/template.ts";
 import type { CommandFields, MetaPart } from "./part.ts";
 import type { StorageGroups } from "./storage-groups.ts";
 
@@ -43,11 +43,12 @@ function readSeries(list: unknown): readonly TemplateSeries[] | undefined {
   if (!Array.isArray(list)) return undefined;
   const series: TemplateSeries[] = [];
   for (const each of list) {
-    const { measurement, type, encoding, compression }: CommandFields = { ...Object(each) };
-    if (typeof measurement !== "string" || !isNode(measurement)) return undefined;
+    const { measurement, type, encoding, compression, isAligned }: CommandFields = { ...Object(each) };
+    if (typeof measurement !== "string") return undefined;
+    splitPath(`root.${measurement}`);
     if (typeof type !== "number" || !isSeriesType(type)) return undefined;
     if (typeof encoding !== "string" || typeof compression !== "string") return undefined;
-    series.push({ measurement, type, encoding, compression });
+    series.push({ measurement, type, encoding, compression, ...(isAligned === true && { isAligned }) });
   }
   return series;
 }
@@ -109,10 +110,12 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
   }
 
   /** The template that is set on the device or above it, and where. */
-  setOn(device: string): { readonly template: Template; readonly path: string } | undefined {
+  setOn(device: string): (TemplateUse & { readonly path: string }) | undefined {
     const path = findPrefix(device, (prefix) => this.#set.has(prefix));
     const template = path === undefined ? undefined : this.#byName.get(this.#set.get(path) ?? "");
-    return path === undefined || template === undefined ? undefined : { template, path };
+    return path === undefined || template === undefined
+      ? undefined
+      : { ...useOfTemplate(template, path, device), path };
   }
 
   execute(command: TemplateCommand): ApplyOutcome {
@@ -170,8 +173,9 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     return DONE;
   }
 
+  /** Takes out a series, or all that are nested below a path. */
   #prune(template: Template, measurement: string): ApplyOutcome {
-    const series = template.series.filter((one) => one.measurement !== measurement);
+    const series = template.series.filter((one) => !isPrefixPath(measurement, one.measurement));
     if (series.length === template.series.length)
       return refusal("PATH_NOT_FOUND", `template ${template.name} has no series ${measurement}`);
     this.#byName.set(template.name, { ...template, series });

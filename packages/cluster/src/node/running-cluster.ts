@@ -120,27 +120,7 @@ export class RunningCluster implements ClusterFront {
     this.queries = new NodeQueries(parts);
     this.data = this.#dataRouter(parts);
     this.whereabouts = new Whereabouts({ ...parts, nodeUuid: start.identity.now.nodeUuid });
-    const host: DataGroupHost = {
-      ...start,
-      ...links,
-      agreed: metaState,
-      metaFreshness: this.metaFreshness,
-      expired: (hasRoom) => this.expiry.deletable(hasRoom),
-      knownFeeds: async () => {
-        await coordinator.confirmMeta();
-        return metaState.feeds.map(({ id }) => id);
-      },
-      catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
-      indexCache: new IndexCache(options.indexCacheBytes),
-      cleaningTurns: new CleaningTurns(),
-      shares: currentShares(options, () => replicas.dataGroups),
-      holds: (group) => this.#follower.held.includes(group),
-      onSplit: (parts, origin, index) => {
-        void doubts.inherit(parts, origin, index);
-        this.#follower.adopt(parts);
-      },
-    };
-    this.#own = new OwnReplicas({ ...parts, host });
+    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, links, doubts) });
     this.#follower = new PlanFollower({ ...parts, own: this.#own });
     this.#members = new MembersTask(parts);
     const isMember = (uuid: string) => memberOf(links.membership.list, uuid) !== undefined;
@@ -164,6 +144,33 @@ export class RunningCluster implements ClusterFront {
       onSilence: (peer, port) => replicas.wake(peer, port),
       tickGroups: () => this.#tick(),
     });
+  }
+
+  #dataGroupHost(start: ClusterStart, links: Links, doubts: Doubts): DataGroupHost {
+    const { options } = start;
+    const { replicas } = links;
+    const { metaState, coordinator } = this;
+    return {
+      ...start,
+      ...links,
+      agreed: metaState,
+      metaFreshness: this.metaFreshness,
+      expired: (hasRoom) => this.expiry.deletable(hasRoom),
+      knownFeeds: async () => {
+        await coordinator.confirmMeta();
+        return metaState.feeds.map(({ id }) => id);
+      },
+      catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
+      ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
+      indexCache: new IndexCache(options.indexCacheBytes),
+      cleaningTurns: new CleaningTurns(),
+      shares: currentShares(options, () => replicas.dataGroups),
+      holds: (group) => this.#follower.held.includes(group),
+      onSplit: (parts, origin, index) => {
+        void doubts.inherit(parts, origin, index);
+        this.#follower.adopt(parts);
+      },
+    };
   }
 
   /** A state is compared before it leaves the node, unless a person has called it good. */

@@ -36,6 +36,9 @@ const FILES = {
   log_dir: text("", "a directory, or nothing", () => true, {
     help: "Directory of the node's Raft log. Empty: `log` in the first data directory. With a disk of its own, write times vary less.",
   }),
+  schema_export_dir: text("", "a directory, or nothing", () => true, {
+    help: "`EXPORT SCHEMA` writes only at or below this directory. Empty: `schema-exports` in the first data directory.",
+  }),
   timestamp_precision: choice("ms", ["ms", "us", "ns"], {
     agree: "always",
     help: "Unit of all timestamps. It is fixed when the cluster forms.",

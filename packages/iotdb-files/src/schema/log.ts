@@ -2,10 +2,8 @@ import { crc32 } from "node:zlib";
 import { isPrefixPath } from "@ringtide/common";
 import { Input, malformed } from "../encodings/input.ts";
 import type { Window } from "../file/window.ts";
-import { NotedSeries, nameIn, offsetIn, ownPathOf, textOrNone } from "./parts.ts";
+import { Kind, NotedSeries, nameIn, offsetIn, ownPathOf, textOrNone } from "./parts.ts";
 
-/** The kinds of records that matter here, by IoTDB's numbers. */
-const Kind = { CREATE: 4, DELETE_GROUPS: 19, DELETE_SERIES: 21, TAGS_AT: 28, ALIAS: 29, CREATE_ALIGNED: 41 } as const;
 /** Type, encoding and compression. */
 const TYPE_BYTES = 3;
 
@@ -67,8 +65,8 @@ function playAligned(input: Input, series: NotedSeries): void {
   const device = nameIn(input);
   const names = input.list(input.int32(), () => nameIn(input));
   input.bytes(TYPE_BYTES * names.length);
-  const offsets = names.map(() => offsetIn(input));
   const aliases = input.byte() === 1 ? names.map(() => textOrNone(input)) : [];
+  // In 0.13, this record has no place for tags.
   for (const [at, name] of names.entries())
-    series.note(ownPathOf(`${device}.${name}`), { alias: aliases[at], tagsAt: offsets[at] });
+    series.note(ownPathOf(`${device}.${name}`), { alias: aliases[at], tagsAt: undefined });
 }

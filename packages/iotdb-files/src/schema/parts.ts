@@ -1,6 +1,20 @@
 import { type Input, malformed } from "../encodings/input.ts";
 import { nodesOf, ownNode } from "../folder/names.ts";
 
+/** The kinds of records in `mlog.bin` that matter here, by IoTDB's numbers. */
+export const Kind = {
+  CREATE_GROUP: 3,
+  CREATE: 4,
+  DELETE_GROUPS: 19,
+  DELETE_SERIES: 21,
+  TAGS_AT: 28,
+  ALIAS: 29,
+  CREATE_TEMPLATE: 37,
+  SET_TEMPLATE: 38,
+  USE_TEMPLATE: 39,
+  CREATE_ALIGNED: 41,
+} as const;
+
 /** What IoTDB's schema says of a series beside its type. */
 export interface Noted {
   readonly alias: string | undefined;

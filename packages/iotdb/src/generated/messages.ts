@@ -62,6 +62,44 @@ export const TimeZoneResponse: Type<TimeZoneResponse> = struct("TimeZoneResponse
   field(2, "zone", string, "required"),
 ]);
 
+export interface ConnectionInfo {
+  readonly user: string;
+  readonly logInMs: bigint;
+  readonly from: string;
+  readonly type: number;
+}
+export const ConnectionInfo: Type<ConnectionInfo> = struct("ConnectionInfo", () => [
+  field(1, "user", string, "required"),
+  field(2, "logInMs", i64, "required"),
+  field(3, "from", string, "required"),
+  field(4, "type", i32, "required"),
+]);
+
+export interface ConnectionsResponse {
+  readonly connections: readonly ConnectionInfo[];
+}
+export const ConnectionsResponse: Type<ConnectionsResponse> = struct("ConnectionsResponse", () => [
+  field(1, "connections", list(ConnectionInfo), "required"),
+]);
+
+export interface SystemStatusResponse {
+  readonly status: Status;
+  readonly mode: string;
+}
+export const SystemStatusResponse: Type<SystemStatusResponse> = struct("SystemStatusResponse", () => [
+  field(1, "status", Status, "required"),
+  field(2, "mode", string, "required"),
+]);
+
+export interface BackupConfigurationResponse {
+  readonly status: Status;
+  readonly hasSecondary?: boolean | undefined;
+}
+export const BackupConfigurationResponse: Type<BackupConfigurationResponse> = struct("BackupConfigurationResponse", () => [
+  field(1, "status", Status, "required"),
+  field(2, "hasSecondary", bool, "optional"),
+]);
+
 export interface SetTimeZoneRequest {
   readonly zone: string;
 }
@@ -564,6 +602,7 @@ export const CreateTemplateRequest: Type<CreateTemplateRequest> = struct("Create
 
 export interface AppendTemplateRequest {
   readonly name: string;
+  readonly isAligned?: boolean | undefined;
   readonly measurements: readonly string[];
   readonly types: readonly number[];
   readonly encodings: readonly number[];
@@ -571,6 +610,7 @@ export interface AppendTemplateRequest {
 }
 export const AppendTemplateRequest: Type<AppendTemplateRequest> = struct("AppendTemplateRequest", () => [
   field(2, "name", string, "required"),
+  field(3, "isAligned", bool, "optional"),
   field(4, "measurements", list(string), "required"),
   field(5, "types", list(i32), "required"),
   field(6, "encodings", list(i32), "required"),
@@ -659,6 +699,12 @@ export const METHODS = {
 ]), Properties),
   testConnectionEmptyRPC: method(struct<{  }>("testConnectionEmptyRPC", () => [
 ]), Status),
+  fetchAllConnectionsInfo: method(struct<{  }>("fetchAllConnectionsInfo", () => [
+]), ConnectionsResponse),
+  getSystemStatus: method(struct<{  }>("getSystemStatus", () => [
+]), SystemStatusResponse),
+  getBackupConfiguration: method(struct<{  }>("getBackupConfiguration", () => [
+]), BackupConfigurationResponse),
   executeStatement: method(struct<{ readonly request: ExecuteRequest }>("executeStatement", () => [
   field(1, "request", ExecuteRequest, "required"),
 ]), ExecuteResponse),

@@ -18,6 +18,7 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   setTtl: "deletes",
   alterStorageGroup: "deletes",
   setMode: "order",
+  exportSchema: "order",
   createUser: "users changed",
   setPassword: "users changed",
   dropUser: "users changed",

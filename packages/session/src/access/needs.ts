@@ -128,6 +128,7 @@ export const NEEDS: Needs = {
   showSession: () => [],
   useTreeModel: () => [],
   snapshotSchema: needs("MAINTAIN"),
+  exportSchema: () => [{ privilege: "MAINTAIN" }, ...on("READ_TIMESERIES", [EVERYTHING])],
   killQuery: needs("MAINTAIN"),
   killQueries: needs("MAINTAIN"),
   setTracing: needs("MAINTAIN"),

@@ -1,8 +1,17 @@
-import { definitionsOf, ROOT_USER, requireFeature, type Template, type TemplateSeries } from "@ringtide/cluster";
+import {
+  definitionsOf,
+  partsOfTemplate,
+  ROOT_USER,
+  requireFeature,
+  type Template,
+  type TemplateSeries,
+  useOfTemplate,
+} from "@ringtide/cluster";
 import {
   hasCode,
+  isNode,
   isPrefixPath,
-  type PathPattern,
+  PathPattern,
   type Privilege,
   type RequestId,
   RingtideError,
@@ -18,7 +27,7 @@ import { checkEncoding } from "../series.ts";
 import type { Session } from "../session.ts";
 import { knownEverywhere } from "../upkeep/known-everywhere.ts";
 import { patternsOf } from "../writes.ts";
-import { devicesUsing, firstFound, pathsFound, type SearchOptions, seriesBelow } from "./search.ts";
+import { devicesUsing, firstFound, ownersIn, pathsFound, type SearchOptions, seriesBelow } from "./search.ts";
 
 /** So many series go into one write at most, unless one device has more. */
 const SERIES_A_WRITE = 2000;
@@ -42,6 +51,9 @@ export class TemplateChanges {
     const { coordinator } = cluster;
     await coordinator.catchUpMetaForWrite();
     await requireFeature(cluster, "templates", "templates can be used");
+    const columns = "series" in statement ? statement.series : "added" in statement ? statement.added : [];
+    if (!columns.every(({ measurement }) => isNode(measurement)))
+      await requireFeature(cluster, "nestedTemplates", "templates can have nested series");
     switch (statement.kind) {
       case "createTemplate": {
         const { kind, template: name, isAligned } = statement;
@@ -91,9 +103,10 @@ export class TemplateChanges {
     await knownEverywhere(cluster, index, `template ${name} has the series`);
     // A late repeat may meet another template of that name.
     const names = new Set(series.map(({ measurement }) => measurement));
-    const added = { ...template, series: template.series.filter(({ measurement }) => names.has(measurement)) };
+    const added = withOnly(template, names);
+    const ownersOf = ownersIn(cluster.metaState.templates);
     for await (const devices of pathsFound(this.#options, devicesUsing(name, undefined))) {
-      const allowed = devices.filter((device) => this.#may(session, "CREATE_TIMESERIES", device));
+      const allowed = ownersOf(devices).filter((device) => this.#may(session, "CREATE_TIMESERIES", device));
       await this.#create(allowed.map((device) => [device, added]));
     }
     return affected;
@@ -122,10 +135,13 @@ export class TemplateChanges {
     return affected;
   }
 
-  async #requireRoom({ name, series }: Template, path: string, session: Session): Promise<void> {
+  async #requireRoom(template: Template, path: string, session: Session): Promise<void> {
+    const { name, series } = template;
     const names = new Set(series.map(({ measurement }) => measurement));
     const { templatesAreStrict } = session.dialect.writes;
-    const isInTheWay = (found: string) => templatesAreStrict || names.has(splitSeries(found).measurement);
+    const isInTheWay = (found: string) =>
+      templatesAreStrict ||
+      names.has(found.slice(useOfTemplate(template, path, splitSeries(found).device).owner.length + 1));
     const found = await firstFound(this.#options, seriesBelow(path), isInTheWay);
     if (found === undefined) return;
     const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "a series";
@@ -167,8 +183,8 @@ export class TemplateChanges {
   async #activate(devices: readonly string[], { dialect }: Session): Promise<number> {
     const { templates } = this.#options.cluster.metaState;
     const uses = devices.map((device) => {
-      const template = templates.setOn(device)?.template;
-      if (template !== undefined) return [device, template] as const;
+      const use = templates.setOn(device);
+      if (use !== undefined) return [use.owner, use.whole] as const;
       throw new RingtideError("TEMPLATE_NOT_SET", `no template is set on ${device} or above it`);
     });
     const created = await this.#create(uses);
@@ -199,7 +215,10 @@ export class TemplateChanges {
       devices.map((text) => ({ text })),
       asked.session.dialect,
     );
-    const { affected } = await data.delete({ kind: "template", template, patterns }, asked.request);
+    const { affected } = await data.delete(
+      { kind: "template", template, patterns: this.#withNested(patterns, template) },
+      asked.request,
+    );
     if (affected > 0) return affected;
     const named = devices.join(", ");
     if (template !== undefined) {
@@ -208,6 +227,22 @@ export class TemplateChanges {
         throw new RingtideError("TEMPLATE_NOT_SET", `template ${template} is set neither on, above nor below ${named}`);
     }
     throw new RingtideError("TEMPLATE_NOT_SET", `no device of ${named} uses the template`);
+  }
+
+  /** Adds the devices that have the nested series, to patterns that do not stand for what is below them. */
+  #withNested(patterns: readonly PathPattern[], name: string | undefined): readonly PathPattern[] {
+    const { templates } = this.#options.cluster.metaState;
+    const fixed = patterns.filter(({ hasFixedDepth }) => hasFixedDepth);
+    const paths = templates.pathsOf(name).filter((path) => fixed.some((pattern) => mayMeet(pattern, path)));
+    const met = new Set(paths.flatMap((path) => templates.setOn(path)?.whole ?? []));
+    const nested = [...met].flatMap((template) => [...partsOfTemplate(template).keys()].filter((path) => path !== ""));
+    // A device of one template may have the name of a nested device of another.
+    if (nested.length > 0 && met.size > 1)
+      throw new RingtideError(
+        "SQL_SEMANTIC",
+        "these paths have several templates, one with nested series: name the template",
+      );
+    return [...patterns, ...fixed.flatMap(({ path }) => nested.map((below) => new PathPattern(`${path}.${below}!`)))];
   }
 
   #may({ principal: { name } }: Session, privilege: Privilege, path: string): boolean {
@@ -220,10 +255,23 @@ export function requireTemplate(template: Template | undefined, name: string): T
   return template;
 }
 
-function seriesOf({ measurement, type: name, ...given }: TemplateColumn): TemplateSeries {
+/** The template with only these series. The others still decide which nested devices are aligned. */
+function withOnly(template: Template, names: ReadonlySet<string>): Template {
+  const aligned = new Set(definitionsOf(template, "root").flatMap(({ path, isAligned }) => (isAligned ? path : [])));
+  const series = template.series.filter(({ measurement }) => names.has(measurement));
+  return {
+    ...template,
+    series: series.map(({ isAligned: _, ...one }) =>
+      aligned.has(`root.${one.measurement}`) ? { ...one, isAligned: true } : one,
+    ),
+  };
+}
+
+function seriesOf({ measurement, type: name, isAligned, ...given }: TemplateColumn): TemplateSeries {
   checkEncoding(measurement, name, given.encoding ?? "");
   const type = SeriesType[name];
-  return { measurement, type, ...shownFormat({ ...given, type: storedType(type) }) };
+  const format = shownFormat({ ...given, type: storedType(type) });
+  return { measurement, type, ...format, ...(isAligned && !isNode(measurement) && { isAligned }) };
 }
 
 function overlap(a: string, b: string): boolean {

@@ -1,12 +1,13 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import type { ResultSet } from "@ringtide/query";
 import type { TemplateListing } from "@ringtide/sql";
-import { DataType, typeName } from "@ringtide/tsfile";
+import { columnAt, columnFromValues, DataType, typeName, valuesIn } from "@ringtide/tsfile";
 import type { View } from "../access/view.ts";
 import type { Dialect } from "../dialects/dialect.ts";
 import { mapped } from "../dialects/shows.ts";
 import { showRows } from "../show-rows.ts";
 import { requireTemplate } from "./changes.ts";
+import { ownersIn } from "./search.ts";
 
 const { TEXT } = DataType;
 
@@ -44,8 +45,12 @@ export function showTemplates(
 }
 
 /** Makes the result of SHOW PATHS USING of that of SHOW DEVICES. */
-export function onlyPaths(devices: ResultSet, dialect: Dialect): ResultSet {
-  const batches = mapped(devices.batches, (batch) => ({ ...batch, columns: batch.columns.slice(0, 1) }));
+export function onlyPaths(devices: ResultSet, { metaState }: ClusterFront, dialect: Dialect): ResultSet {
+  const ownersOf = ownersIn(metaState.templates);
+  const batches = mapped(devices.batches, (batch) => {
+    const owners = ownersOf(valuesIn(columnAt(batch, 0)).map(String));
+    return { rows: owners.length, times: undefined, columns: [columnFromValues(TEXT, owners)] };
+  });
   return { ...devices, columns: [{ name: pathsColumn(dialect), type: TEXT }], batches };
 }
 

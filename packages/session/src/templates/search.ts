@@ -1,6 +1,7 @@
-import { Deadline, RingtideError } from "@ringtide/common";
+import type { ClusterFront } from "@ringtide/cluster";
+import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
 import { executeQuery, type QueryStatement } from "@ringtide/query";
-import { valuesIn } from "@ringtide/tsfile";
+import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
 import type { SessionServiceOptions } from "../options.ts";
 
 export type SearchOptions = Pick<
@@ -26,13 +27,38 @@ export function seriesBelow(path: string): QueryStatement {
 }
 
 /**
- * The paths that a SHOW finds at the leaders, whoever asks, some at a time. The time that the caller takes for them
- * does not count against the query.
+ * Returns a function that replaces the devices of nested series by their owners, and names each owner once. It has to get
+ * the devices in the order of SHOW DEVICES, some at a time.
  */
+export function ownersIn(templates: ClusterFront["metaState"]["templates"]): (devices: readonly string[]) => string[] {
+  // The devices below a path follow each other, so only owners above the present device can come again.
+  let above: readonly string[] = [];
+  return (devices) =>
+    devices.flatMap((device) => {
+      const owner = templates.setOn(device)?.owner ?? device;
+      if (above.includes(owner)) return [];
+      above = [...above.filter((path) => isPrefixPath(path, device)), owner];
+      return [owner];
+    });
+}
+
+/** The first column of `rowsFound`. */
 export async function* pathsFound(
-  { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
+  options: SearchOptions,
   statement: QueryStatement,
 ): AsyncGenerator<readonly string[]> {
+  for await (const { columns } of rowsFound(options, statement))
+    yield columns[0] === undefined ? [] : valuesIn(columns[0]).map(String);
+}
+
+/**
+ * The rows that a SHOW finds at the leaders, whoever asks, some at a time. The time that the caller takes for them
+ * does not count against the query.
+ */
+export async function* rowsFound(
+  { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
+  statement: QueryStatement,
+): AsyncGenerator<ColumnBatch> {
   const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
@@ -40,9 +66,9 @@ export async function* pathsFound(
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
     const { batches } = await cluster.data.read(how, (view) => executeQuery(statement, view, options));
-    for await (const { columns } of batches) {
+    for await (const batch of batches) {
       deadline.rest();
-      yield columns[0] === undefined ? [] : valuesIn(columns[0]).map(String);
+      yield batch;
       deadline.goOn();
     }
   } finally {

@@ -32,6 +32,10 @@ final class Later {
     alignedTablets();
     lastPoints();
     LaterTemplates.run(session, group, steps);
+    steps.same(
+        "the connections of the node",
+        "THRIFT_BASED",
+        () -> "" + session.fetchAllConnections().getConnectionInfoList().get(0).getType());
   }
 
   private void holds(String name, String device, String expected) {

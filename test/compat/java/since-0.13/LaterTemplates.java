@@ -34,5 +34,31 @@ final class LaterTemplates {
     steps.passes("delete the series of a template", () -> session.deleteTimeseries(path + ".d.*"));
     steps.passes("unset a template by a call", () -> session.unsetSchemaTemplate(path, name));
     steps.passes("drop a template by a call", () -> session.dropSchemaTemplate(name));
+    nested(session, group, steps);
+  }
+
+  private static void nested(Session session, String group, Steps steps) {
+    String name = group.replace('.', '_') + "_nested";
+    String car = group + ".cars.c1";
+    steps.passes(
+        "create a template for nested series",
+        () ->
+            session.createSchemaTemplate(
+                name, List.of("m"), Api.types("INT64"), List.of(Api.RLE), List.of(Api.SNAPPY), false));
+    steps.passes(
+        "add a nested series",
+        () ->
+            session.addAlignedMeasurementInTemplate(
+                name, "GPS.n", Api.type("INT64"), Api.RLE, Api.SNAPPY));
+    steps.same("a nested path exists", "true", () -> "" + session.isPathExistInTemplate(name, "GPS"));
+    steps.passes("set a nested template", () -> session.setSchemaTemplate(name, group + ".cars"));
+    steps.passes(
+        "insert into a nested device",
+        () -> session.insertAlignedTablet(Api.numbers(car + ".GPS", 1, 2)));
+    steps.same(
+        "who uses a nested template", "[" + car + "]",
+        () -> "" + session.showPathsTemplateUsingOn(name));
+    steps.same(
+        "the other series are there", "0", () -> Tables.rows(session, "SELECT count(m) FROM " + car));
   }
 }

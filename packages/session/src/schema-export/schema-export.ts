@@ -1,0 +1,114 @@
+import { type DiskFile, RingtideError } from "@ringtide/common";
+import { SchemaLogWriter } from "@ringtide/iotdb-files";
+import type { SessionServiceOptions } from "../options.ts";
+import type { SearchOptions } from "../templates/search.ts";
+import { logSchema } from "./schema-log.ts";
+
+type Options = SearchOptions & Pick<SessionServiceOptions, "disk" | "schemaExportDirectory">;
+
+/** In the order in which they get their names: `mlog.bin` exists only when the export is complete. */
+const FILES = [
+  ["tags", "tlog.txt"],
+  ["log", "mlog.bin"],
+] as const;
+const PARTIAL = ".partial";
+
+const CHANGES: Readonly<Record<keyof SchemaLogWriter["changed"], string>> = {
+  types: "have a type that IoTDB 0.13 lacks, and were written as INT32 (DATE), INT64 (TIMESTAMP) or TEXT",
+  formats: "have an encoding or compression that IoTDB 0.13 lacks, and were written with PLAIN or SNAPPY",
+  longTags: "have more than 700 bytes of tags and attributes: raise tag_attribute_total_size where the files are read",
+  alignedSettings: "are aligned, and were written without their deadband or other settings",
+};
+
+/** EXPORT SCHEMA: writes the schema of the cluster to files on this node, in the format of IoTDB 0.13. */
+export class SchemaExport {
+  readonly #options: Options;
+  #isRunning = false;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** Counts series. Replaces no file, and leaves none behind when it fails. */
+  async write(given: string): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+    const directory = this.#confined(given);
+    if (this.#isRunning)
+      throw new RingtideError("OVERLOADED", "this node is exporting the schema already: retry when that has ended");
+    this.#isRunning = true;
+    try {
+      await this.#prepare(directory);
+      const writer = new SchemaLogWriter();
+      const affected = await this.#writeFiles(directory, writer);
+      const changes = Object.entries(writer.changed).flatMap(([what, count]) =>
+        count === 0 ? [] : `${count} series ${CHANGES[what as keyof typeof CHANGES]}`,
+      );
+      const node = this.#options.cluster.self;
+      return { affected, notes: [`wrote mlog.bin and tlog.txt to ${directory} on node ${node}`, ...changes] };
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  /** The client names the directory, so it must not reach the node's own files or any others. */
+  #confined(given: string): string {
+    const allowed = normalized(this.#options.schemaExportDirectory);
+    const directory = normalized(given.startsWith("/") ? given : `${allowed}/${given}`);
+    if (/\p{Cc}/u.test(given)) throw new RingtideError("SQL_SEMANTIC", "the directory has a control character");
+    if (`${directory}/`.startsWith(`${allowed}/`)) return directory;
+    throw new RingtideError(
+      "NO_PERMISSION",
+      `EXPORT SCHEMA writes only at or below ${allowed}, not to ${directory}: give a relative path such as 'today', or set schema_export_dir`,
+    );
+  }
+
+  async #prepare(directory: string): Promise<void> {
+    const { disk } = this.#options;
+    await disk.mkdir(directory);
+    for (const [, name] of FILES) {
+      const path = `${directory}/${name}`;
+      if ((await disk.stat(path)) !== undefined)
+        throw new RingtideError(
+          "DISK_EXISTS",
+          `File ${path} already exists. Name another directory, or remove the file`,
+        );
+      // What a node left that died during an export.
+      await disk.unlink(path + PARTIAL);
+    }
+  }
+
+  async #writeFiles(directory: string, writer: SchemaLogWriter): Promise<number> {
+    const { disk } = this.#options;
+    const files: { readonly part: "tags" | "log"; readonly path: string; readonly file: DiskFile; size: number }[] = [];
+    let count = 0;
+    try {
+      for (const [part, name] of FILES) {
+        const path = `${directory}/${name}`;
+        files.push({ part, path, file: await disk.open(path + PARTIAL, "create"), size: 0 });
+      }
+      for await (const series of logSchema(this.#options, writer)) {
+        count += series;
+        const taken = writer.take();
+        for (const one of files.filter(({ part }) => taken[part].length > 0)) {
+          await one.file.write([taken[one.part]], one.size);
+          one.size += taken[one.part].length;
+        }
+      }
+      for (const { file } of files) await file.datasync();
+      for (const { path } of files) await disk.rename(path + PARTIAL, path);
+      await disk.syncDir(directory);
+      return count;
+    } finally {
+      for (const { file, path } of files) await file.close().finally(() => disk.unlink(path + PARTIAL));
+    }
+  }
+}
+
+/** An absolute path without `.`, `..` and empty names. */
+function normalized(path: string): string {
+  const names: string[] = [];
+  for (const name of path.split("/")) {
+    if (name === "..") names.pop();
+    else if (name !== "" && name !== ".") names.push(name);
+  }
+  return names.map((name) => `/${name}`).join("");
+}
