@@ -29,6 +29,11 @@ export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
     says: ["joined from the columns 'Year', 'Month', 'Day', 'Hour'"],
   }),
   "parts down to seconds": timed("YEAR,MO,DY,HR,MIN,SEC", "2026,03,13,08,0,0", "2026,03,13,09,00,0.0"),
+  "a date beside its parts": {
+    file: "year,month,day,date\n2026,3,13,2026-03-13\n",
+    points: { year: ["2026-03-13T00:00=2026"], month: ["2026-03-13T00:00=3"], day: ["2026-03-13T00:00=13"] },
+  },
+  "parts as fractions": timed("Year,Month,Day,Hour", "2026.0,3.0,13.0,8.0", "2026.0,3.0,13.0,9.0"),
   "parts in German": timed("Tag,Monat,Jahr,Stunde", "13,3,26,8", "13,3,26,9"),
   "parts with the name of a month and a clock": timed("Year,Month,Day,Time", "2026,Mar,13,8:00", "2026,Mar,13,9:00"),
   "a day of the year and HHMM": timed("Year,DOY,HHMM", "2026,72,800", "2026,72,900"),
@@ -286,10 +291,6 @@ export const UNCHANGED: Readonly<Record<string, Case>> = {
     points: at(["1970-01-01T00:00", 1], ["1970-01-01T00:00:01", 2]),
   }),
   "milliseconds since 1970": timed("ts", "1773388800000", "1773392400000"),
-  "a date beside its parts": {
-    file: "year,month,day,date\n2026,3,13,2026-03-13\n",
-    points: { year: ["2026-03-13T00:00=2026"], month: ["2026-03-13T00:00=3"], day: ["2026-03-13T00:00=13"] },
-  },
   "the hour of each day's peak": {
     file: "Date,v,Hour\n2026-03-13,1,8\n2026-03-14,2,9\n",
     points: {

@@ -1,8 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { runCsvCommand } from "../src/shell/csv-commands.ts";
 import { FORMS, REPEATED_TIMES, TIME_COLUMNS, UNCHANGED, VALUES } from "./csv-cases.ts";
 import { CsvFile } from "./csv-files.ts";
-import { temporaryDirectory } from "./support.ts";
+import { Printed, temporaryDirectory } from "./support.ts";
 import { startTestNode, type TestNode } from "./test-node.ts";
 
 let node: TestNode;
@@ -65,6 +66,8 @@ it.each([
   ["Time,v\n03/04/2026,1\n04/14/2026,2\n", "--dates dmy", /all dates fit --dates mdy/],
   [`Time,Tag,Value\n${T0},a,1\n${T0},b,2\n`, "", /^(?!.*--duplicates)/s],
   [`Time,v\n${T0},1.5\n${T1},<0.5\n`, "", /^(?!.*--null)/s],
+  [`Time,v\n${T0},1.5\n${T1},２．５\n`, "", /^(?!.*--null)/s],
+  [`Time,Tag,Value\n${T0},,1\n`, "--measurement-column Tag", /no row can be stored/],
   ["Time,v\n23:59:00,1\n00:01:00,2\n", "--start 2026-01-31", /line 3: .* another day/],
   ["Month,Day,v\n12,31,1\n1,1,2\n", "--year 2026", /line 3: .* another year/],
   [`Time,v\n${T0},1\n`, "--device-column Station", /there is no column 'Station'/],
@@ -93,6 +96,30 @@ it.each([
   writeFileSync(failed, readFileSync(failed, "utf8").replaceAll("two", "2"));
   const { end, said } = await csv.import(flags, failed);
   expect([end, await csv.points()], said).toEqual(["whole", { n: [`${T0}=1`, `${T1}=2`] }]);
+});
+
+it.each([
+  [`Time,v\n${T0},1.5\n${T1},<0.5\n`, "--type v=DOUBLE"],
+  [`Time,v\n${"13/03/2026 08:00,1.5\n".repeat(99)}03/14/2026 08:00,2\n`, "--dates dmy"],
+])("rejects only the odd row after advice that says so (%#)", async (content, flags) => {
+  const csv = fileOf(content);
+  expect((await csv.import()).said).toContain(`${flags}, which rejects`);
+  expect([(await csv.import(flags)).end, await csv.points()]).toEqual(["partial", { v: [`${T0}=1.5`] }]);
+});
+
+it.each([
+  ["", '"=1+1"', true],
+  ["--for-spreadsheets ", `"'=1+1"`, false],
+])("has the shell import with repeated flags, and export a formula with '%s'", async (flag, field, hasNote) => {
+  const csv = fileOf(`Time,t,v\n${T0}Z,=1+1,Bad\n${T1}Z,a,-999\n2026-03-14T00:00Z,b,1.5\n`);
+  const printed = new Printed();
+  const run = (kind: "import" | "export", rest: string) =>
+    runCsvCommand(node.session, { kind, file: csv.path, rest }, printed.options("table"), new AbortController().signal);
+  await run("import", `INTO ${csv.device} --null Bad --null -999`);
+  expect((await csv.points())["v"]).toEqual(["2026-03-14T00:00=1.5"]);
+  await run("export", `${flag}SELECT t FROM ${csv.device}`);
+  expect(readFileSync(csv.path, "utf8")).toContain(`,${field}\n`);
+  expect(printed.rest.includes("--for-spreadsheets prevents that")).toBe(hasNote);
 });
 
 it("rejects the time 0 of a logger whose clock was not set", async () => {

@@ -183,7 +183,7 @@ export class ColumnSurvey {
     const forms = this.#whyMixedForms;
     if (forms !== undefined) return this.#hasFractions ? { kind: "forms", what: forms, words: [] } : undefined;
     // Texts with digits, such as <0.5, are values: --null would lose them.
-    const areMarkers = hasFewWords && words.every((word) => word !== "" && !/\d/.test(word.replace(/^#.*/, "")));
+    const areMarkers = hasFewWords && words.every((word) => word !== "" && !/\p{Nd}/u.test(word.replace(/^#.*/, "")));
     return { kind: "words", what: this.#firstText ?? "", words: areMarkers ? [...words, ...notFinite] : [] };
   }
 

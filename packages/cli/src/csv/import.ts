@@ -80,8 +80,9 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
   const { sample } = plan.layout;
   await targets.learn(sample);
   const [refusal, ...others] = sample.map((record) => targets.of(record));
-  if (refusal instanceof Refusal && others.every((one) => one instanceof Refusal) && refusal.reason.endsWith("--into"))
-    throw unreadable(plan.file.path, refusal.reason);
+  const isHopeless = refusal instanceof Refusal && others.every((one) => one instanceof Refusal);
+  if (isHopeless && (sample.length >= plan.rows || refusal.reason.endsWith("--into")))
+    throw unreadable(plan.file.path, `no row can be stored; line ${sample[0]?.line}: ${refusal.reason}`);
   await rows.findRepeatedHours(passed);
   const repeats = await repeatsOf(rows, passed);
   // First, because a column of values looks mixed until its rows are told apart.

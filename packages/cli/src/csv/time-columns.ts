@@ -74,6 +74,8 @@ export function positionsOf({ roles: { zone: _, ...roles }, joined }: TimeColumn
   return joined ?? Object.values(roles).filter((at) => at !== undefined);
 }
 
+/** pandas writes the day 13 as 13.0 in a column that has gaps. */
+const withoutZeros = (text: string) => text.replace(/^(\d+)[.,]0+$/, "$1");
 const numberOf = (text: string) => (NUMBER.test(text) ? Number(text.replace(",", ".")) : Number.NaN);
 const within = (least: number, most: number) => (text: string) => numberOf(text) >= least && numberOf(text) <= most;
 
@@ -106,7 +108,8 @@ class Finder {
   }
 
   #part(role: keyof typeof PART_NAMES, test: (text: string) => boolean, among = this.#open): number | undefined {
-    return among.find((at) => PART_NAMES[role].test(this.#words.get(at) ?? "") && this.#holds(at, test));
+    const passes = (text: string) => test(withoutZeros(text));
+    return among.find((at) => PART_NAMES[role].test(this.#words.get(at) ?? "") && this.#holds(at, passes));
   }
 
   find(): Roles | undefined {
@@ -183,7 +186,12 @@ class Finder {
     );
     if (clock !== undefined) return this.#clockAt(clock);
     const hhmm = this.#part("hhmm", (text) => /^\d{1,4}$/.test(text), among);
-    const packed = hhmm === undefined ? [] : this.#values(hhmm).filter((text) => /^\d+$/.test(text));
+    const packed =
+      hhmm === undefined
+        ? []
+        : this.#values(hhmm)
+            .map(withoutZeros)
+            .filter((text) => /^\d+$/.test(text));
     const isValid = packed.every((text) => Number(text) <= 2400 && Number(text) % 100 < 60);
     if (isValid && packed.some((text) => text.length > 2)) return { hhmm };
     const hour = this.#part("hour", within(0, 24), among);
@@ -268,7 +276,11 @@ export function timeJoiner({ roles, joined }: TimeColumns, year = ""): (fields: 
   const { date } = roles;
   if (date !== undefined && used.length === 1) return (fields) => fields[date]?.trim() ?? "";
   return (fields) => {
-    const part = (role: Role) => (roles[role] === undefined ? undefined : fields[roles[role]]?.trim() || "?");
+    const part = (role: Role) => {
+      const at = roles[role];
+      const field = at === undefined ? undefined : fields[at]?.trim() || "?";
+      return field === undefined || role === "clock" ? field : withoutZeros(field);
+    };
     const text = [part("date") ?? dateOf(part, year), clockOf(part), part("zone")];
     return text.filter((piece) => piece !== undefined).join(" ");
   };

@@ -71,7 +71,7 @@ function isAbbreviation(word: string): boolean {
   return ABBREVIATIONS.has(word) || ["CST", "IST", "BST", "AST"].includes(word);
 }
 
-export function isZone(name: string): boolean {
+function isZone(name: string): boolean {
   try {
     offsetsOf(name);
     return true;
