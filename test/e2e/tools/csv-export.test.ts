@@ -1,0 +1,49 @@
+import { readFileSync, rmSync } from "node:fs";
+import { addressOf, killNode, type LocalClusterState } from "@ringtide/cli";
+import { connect } from "@ringtide/client";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { type Finished, runScript, temporaryDirectory } from "../../support/scripts.ts";
+
+let cluster: LocalClusterState;
+let cwd: string;
+const QUERY = "SELECT t, n FROM root.a.d";
+
+beforeAll(async () => {
+  cwd = temporaryDirectory();
+  cluster = await startTestCluster({ nodes: 2 });
+  const session = await connect({ addresses: rpcAddresses(cluster) });
+  await session.execute("INSERT INTO root.a.d(time, t, n) VALUES (1, '=1+1', -2)").finally(() => session.close());
+});
+afterAll(async () => {
+  await endTestCluster(cluster);
+  rmSync(cwd, { recursive: true });
+});
+
+function run(script: string, ...words: readonly string[]): Promise<Finished> {
+  const { host, port } = addressOf(rpcAddresses(cluster)[0] ?? "");
+  return runScript(script, ["-h", host, "-p", String(port), ...words], { cwd });
+}
+
+it.each([
+  [[], '1,"=1+1",-2', true],
+  [["--exact"], '1,"=1+1",-2', false],
+  [["--for-spreadsheets"], `1,"'=1+1",-2`, false],
+])("exports a formula with %j as %s", async (flags, row, hasNote) => {
+  const { code, err } = await run("export-csv.sh", "-td", ".", "-tf", "long", "-q", QUERY, ...flags);
+  expect([code, err.includes("--for-spreadsheets prevents that")]).toEqual([0, hasNote]);
+  expect(readFileSync(`${cwd}/dump0.csv`, "utf8").split("\n")[1]).toBe(row);
+});
+
+it("writes no file from a replica that may be behind, unless the user asks for that level", async () => {
+  await caughtUp(rpcAddresses(cluster));
+  await killNode(cluster.directory, 2);
+  const commands = [
+    ["export-csv.sh", "-td", "out", "-timeout", "6000", "-q", QUERY],
+    ["start-cli.sh", "--format", "csv", "--output", "rows.csv", "--timeout", "6000", "-e", QUERY],
+  ];
+  const codesWith = (...flags: readonly string[]) =>
+    Promise.all(commands.map(async ([script = "", ...words]) => (await run(script, ...words, ...flags)).code));
+  expect(await codesWith()).toEqual([1, 1]);
+  expect(await codesWith("--consistency", "weak")).toEqual([0, 0]);
+});
