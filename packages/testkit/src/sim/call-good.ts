@@ -49,9 +49,13 @@ function orderFor(statuses: Statuses, group: GroupNumber, nodes: readonly NodeId
   if (right === undefined) return undefined;
   const difference = stateDifference(statuses, group, nodes);
   if (difference?.hasMajority === false) return { kind: "partial", nodes, from: right } as const;
+  if (difference !== undefined || nodes.length <= 2) return undefined;
+  const needsSnapshot = (id: NodeId) =>
+    (replicaOf(id)?.lastIndex ?? Number.POSITIVE_INFINITY) + 1 < (replicaOf(from)?.firstIndex ?? 0);
   // The difference has spread, and the last right replica has no checkpoint in common with the others any more.
-  const needsSnapshot =
-    (replicaOf(right)?.lastIndex ?? Number.POSITIVE_INFINITY) + 1 < (replicaOf(from)?.firstIndex ?? 0);
-  const isLeftBehind = difference === undefined && otherRight.length === 0 && nodes.length > 2 && needsSnapshot;
-  return isLeftBehind ? ({ kind: "full", nodes: [right], from } as const) : undefined;
+  if (otherRight.length === 0 && needsSnapshot(right)) return { kind: "full", nodes: [right], from } as const;
+  // The wrong replica has fallen that far behind, and the others may only be copies of each other: see docs/failures.md.
+  const wrong = nodes.find((id) => !isRight(id) && needsSnapshot(id));
+  const areCopies = nodes.some((id) => replicaOf(id)?.gaveUncompared === true);
+  return wrong !== undefined && areCopies ? ({ kind: "full", nodes: [wrong], from: right } as const) : undefined;
 }
