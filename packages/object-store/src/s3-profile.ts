@@ -5,7 +5,7 @@ import { asRingtideError, RingtideError } from "@ringtide/common";
 import { type Environment, variableIn } from "./environment.ts";
 
 /** A nested setting has the name of its parent in front, as in `s3.endpoint_url`. Empty settings are left out. */
-export type Section = Readonly<Record<string, string | undefined>>;
+type Section = Readonly<Record<string, string | undefined>>;
 
 interface SharedFile {
   readonly path: string;

@@ -31,7 +31,7 @@ export type Consistency = "strong" | "mid" | "weak";
 export type Served = "leader" | "local" | "replica";
 
 /** A group whose read at `mid` found no leader, and the log index that the replica had applied which answered instead. */
-export interface GroupFallback {
+interface GroupFallback {
   readonly group: GroupNumber;
   readonly applied: number;
 }

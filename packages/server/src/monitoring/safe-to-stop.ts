@@ -1,6 +1,7 @@
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
-import type { Statuses } from "../operator/facts.ts";
+
+type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
 /** Under load a follower is always some entries behind. */
 const MAX_LAG_ENTRIES = 1000;

@@ -54,7 +54,7 @@ export class BackupSite {
     node.start();
   }
 
-  optionsOf(process: Process, store = this.store.open(SAFE, process)): RepositoryOptions {
+  optionsOf(process: Process, store: ObjectStore = this.store.open(SAFE, process)): RepositoryOptions {
     const { clock, random, logger } = process;
     const say = (line: string) => {
       this.said.push(line);

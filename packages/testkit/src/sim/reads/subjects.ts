@@ -10,7 +10,7 @@ export interface Subject {
   readonly reads: readonly Read[];
 }
 
-export interface Read {
+interface Read {
   /** Its name in the coverage. */
   readonly kind: string;
   readonly sql: (n: number) => string;
