@@ -3,6 +3,7 @@ import { type ColumnBatch, columnFromValues, DataType, valuesIn } from "@ringtid
 import { expect, it } from "vitest";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";
+import { atOnce } from "../src/work.ts";
 
 const number: BoundExpression = { kind: "column", at: 0, type: DataType.DOUBLE, name: "root.a.d.s" };
 const text = { kind: "column", at: 1, type: DataType.TEXT, name: "root.a.d.t" } as const;
@@ -74,7 +75,7 @@ it("computes chains of any length, and refuses those that would take long for ea
     for (let i = 0; i < length; i++) sum = call("+", [sum, number]);
     return sum;
   };
-  expect(valuesIn(programOf(chain(9_999)).begin()(batch))).toEqual([10_000]);
+  expect(valuesIn(atOnce(programOf(chain(9_999)).begin()(batch)))).toEqual([10_000]);
   expect(() => programOf(chain(20_000))).toThrow("an expression has more than 10000 operators and functions");
 });
 
@@ -82,12 +83,12 @@ it("refuses texts that grow beyond all bounds", () => {
   let long: BoundExpression = text;
   for (let i = 0; i < 10; i++) long = call("replace", [long, quoted("x"), quoted("x".repeat(1000))]);
   const run = programOf(long).begin();
-  expect(() => run(batch)).toThrow("a function makes texts of more than 67108864 bytes");
+  expect(() => atOnce(run(batch))).toThrow("a function makes texts of more than 67108864 bytes");
 });
 
 it("answers (a+)+$ over long texts", () => {
   const texts = [`${"a".repeat(200_000)}b`, `b${"a".repeat(200_000)}`];
   const column = { rows: 2, times: undefined, columns: [columnFromValues(DataType.TEXT, texts)] };
   const program = programOf(call("regexp", [{ ...text, at: 0 }], { pattern: "(a+)+$" }));
-  expect(valuesIn(program.begin()(column))).toEqual([false, true]);
+  expect(valuesIn(atOnce(program.begin()(column)))).toEqual([false, true]);
 });

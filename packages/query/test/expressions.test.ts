@@ -20,6 +20,7 @@ import {
 import { expect, it } from "vitest";
 import type { BoundExpression } from "../src/expressions/bound.ts";
 import { programOf } from "../src/expressions/program.ts";
+import { atOnce } from "../src/work.ts";
 
 const SEEDS = seeds(amount(300, 10_000));
 
@@ -125,7 +126,7 @@ it("computes what a plain evaluation of each row computes", () => {
         return valueIn(expression, { time, series }).value;
       });
       const text = JSON.stringify(expression, (_, value) => (typeof value === "bigint" ? `${value}n` : value));
-      expect(valuesIn(run(batch)), `SEED=${seed}: ${text}`).toStrictEqual(expected);
+      expect(valuesIn(atOnce(run(batch))), `SEED=${seed}: ${text}`).toStrictEqual(expected);
     }
   }
   console.log(`expressions: seeds ${SEEDS[0]} to ${SEEDS.at(-1)}`);

@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { QueryPacer } from "../src/budget.ts";
 import { programOf } from "../src/expressions/program.ts";
 import { Parts } from "../src/operators/parts.ts";
+import { atOnce } from "../src/work.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const ROWS = 1000;
@@ -32,13 +33,26 @@ it.each([
   const { clock, counted } = clockOf(0);
   const parts = new Parts(new QueryPacer(clock, new AbortController().signal));
   const lengths: number[] = [];
-  const [column] = await parts.columns(batch, (part) => {
+  const [column] = await parts.columns(batch, function* (part) {
     lengths.push(part.rows);
     counted.ms += part.rows * msOfRow;
+    yield;
     return part.columns;
   });
   expect(column && valuesIn(column)).toEqual(numbers);
   expect([Math.max(...lengths), lengths.at(-1)]).toEqual([longest, last]);
+});
+
+it("long texts after short ones come in small parts", async () => {
+  const texts = Array.from({ length: ROWS }, (_, row) => (row < ROWS - 8 ? "a" : "a".repeat(600_000)));
+  const batch: ColumnBatch = { rows: ROWS, times: undefined, columns: [columnFromValues(DataType.TEXT, texts)] };
+  const lengths: number[] = [];
+  await new Parts(new QueryPacer(clockOf(0).clock, new AbortController().signal)).mask(batch, function* ({ rows }) {
+    lengths.push(rows);
+    yield;
+    return new Uint8Array(rows);
+  });
+  expect(lengths.slice(-7)).toEqual([1, 1, 1, 1, 1, 1, 1]);
 });
 
 it.each([
@@ -67,7 +81,8 @@ it("functions of texts copy only the texts of their part", () => {
   const column = { kind: "column", at: 0, type: DataType.TEXT, name: "t" } as const;
   const part = sliceBatch({ rows, times: undefined, columns: [texts] }, 50, 51);
   for (const name of ["upper", "lower", "trim"] as const) {
-    const changed = programOf({ kind: "call", function: name, inputs: [column], parameters: new Map() }).begin()(part);
+    const program = programOf({ kind: "call", function: name, inputs: [column], parameters: new Map() });
+    const changed = atOnce(program.begin()(part));
     assert(changed.type === DataType.TEXT, "a text");
     expect(String(valueAt(changed, 0)).toLowerCase()).toBe("text 50");
     expect(changed.values.bytes.length).toBeLessThan(10);

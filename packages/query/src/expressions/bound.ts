@@ -1,5 +1,6 @@
 import type { FunctionName, Literal } from "@ringtide/sql";
 import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
+import type { Work } from "../work.ts";
 
 /** An expression over the columns of batches. Names have become positions, and all types are known. */
 export type BoundExpression =
@@ -25,4 +26,4 @@ export interface Program {
 }
 
 /** Computes the value of each row of a batch. Batches come in the order of their rows. */
-export type ProgramRun = (batch: ColumnBatch) => Column;
+export type ProgramRun = (batch: ColumnBatch) => Work<Column>;

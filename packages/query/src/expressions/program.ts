@@ -18,6 +18,7 @@ import { toDoubles } from "../functions/numbers.ts";
 import { ROW_FUNCTIONS } from "../functions/row-functions.ts";
 import { timeColumn } from "../functions/times.ts";
 import { literalOf } from "../functions/value-text.ts";
+import { isWork } from "../work.ts";
 import type { BoundExpression, Program } from "./bound.ts";
 import { runOf } from "./run.ts";
 import type { Slot, Step } from "./steps.ts";
@@ -175,13 +176,12 @@ class ProgramBuilder {
     return output;
   }
 
-  /** The value of a call that has only constants. Undefined when it has none. */
+  /** The value of a call that has only constants. Undefined when it has none, or when it takes long. */
   #fold(type: SeriesType, computation: Computation, inputs: readonly number[]): Literal | undefined {
     const columns = inputs.map((at) => this.slotAt(at).read?.(ONE_ROW)).filter((column) => column !== undefined);
-    const value = valueAt(
-      computation.begin()(columns, ONE_ROW, (rows) => new Float64Array(rows)),
-      0,
-    );
+    const made = computation.begin()(columns, ONE_ROW, (rows) => new Float64Array(rows));
+    const first = isWork(made) ? made.next() : ({ done: true, value: made } as const);
+    const value = first.done === true ? valueAt(first.value, 0) : null;
     return value === null ? undefined : literalOf(value, type);
   }
 

@@ -1,17 +1,18 @@
 import { assert } from "@ringtide/common";
-import type { Column } from "@ringtide/tsfile";
+import type { Column, ColumnBatch } from "@ringtide/tsfile";
+import { isWork, type Work } from "../work.ts";
 import type { ProgramRun } from "./bound.ts";
 import { Scratch } from "./scratch.ts";
 import type { Slot, Step } from "./steps.ts";
 
-/** Computes the slot `output` of each batch, step by step. */
+/** Computes the slot `output` of each batch, step by step, with a pause between two steps. */
 export function runOf(slots: readonly Slot[], steps: readonly Step[], output: number): ProgramRun {
   const kernels = steps.map(({ computation }) => computation.begin());
   const unread = unreadAfter(steps, output);
   const scratch = new Scratch();
   const forSteps = (rows: number) => scratch.take(rows);
   const forResult = (rows: number) => new Float64Array(rows);
-  return (batch) => {
+  return function* (batch) {
     const columns: (Column | undefined)[] = [];
     const read = (at: number): Column => {
       const column = columns[at] ?? slots[at]?.read?.(batch);
@@ -20,14 +21,25 @@ export function runOf(slots: readonly Slot[], steps: readonly Step[], output: nu
       return column;
     };
     for (const [at, step] of steps.entries()) {
-      const column = kernels[at]?.(step.inputs.map(read), batch, step.output === output ? forResult : forSteps);
-      assert(column !== undefined, "each step has a kernel");
-      columns[step.output] = column;
+      if (at > 0) yield;
+      const made = kernels[at]?.(step.inputs.map(read), batch, step.output === output ? forResult : forSteps);
+      assert(made !== undefined, "each step has a kernel");
+      columns[step.output] = isWork(made) ? yield* made : made;
       for (const slot of unread[at] ?? []) scratch.giveBack(read(slot));
     }
     const result = read(output);
     return slots[output]?.read === undefined ? zeroMissing(result) : result;
   };
+}
+
+/** The column that each of the runs makes of the batch. */
+export function* runAll(runs: readonly ProgramRun[], batch: ColumnBatch): Work<readonly Column[]> {
+  const columns: Column[] = [];
+  for (const run of runs) {
+    if (columns.length > 0) yield;
+    columns.push(yield* run(batch));
+  }
+  return columns;
 }
 
 /** For each step the computed slots that no later step reads. */

@@ -2,7 +2,7 @@ import type { TextVector } from "@ringtide/tsfile";
 
 /**
  * 1 for the texts that contain `sought`, else 0. Looks at every so many bytes of all texts together: a byte that is not in
- * `sought` rules out all places around it.
+ * `sought` rules out all places around it. Where many places nearly fit, it changes to a search in linear time.
  */
 export function textsWith(sought: Uint8Array, { offsets, bytes }: TextVector): Uint8Array {
   const found = new Uint8Array(offsets.length - 1);
@@ -13,9 +13,15 @@ export function textsWith(sought: Uint8Array, { offsets, bytes }: TextVector): U
   const total = offsets.at(-1) ?? 0;
   let row = 0;
   let end = (offsets[0] ?? 0) + last;
+  let comparisonsLeft = 4 * (total - (offsets[0] ?? 0));
   while (end < total) {
     const byte = bytes[end] as number;
     const start = end - last;
+    if (byte === lastByte) comparisonsLeft -= sought.length;
+    if (comparisonsLeft < 0) {
+      const find = finderOf(sought, "first");
+      return found.map((_, at) => (find(bytes, offsets[at] as number, offsets[at + 1] as number) < 0 ? 0 : 1));
+    }
     if (byte === lastByte && isAt(sought, bytes, start)) {
       while ((offsets[row + 1] as number) <= start) row++;
       const next = offsets[row + 1] as number;
@@ -38,16 +44,32 @@ function stepsOf(sought: Uint8Array): Int32Array {
   return steps;
 }
 
-/** Where `sought` stands first in bytes [from, to). −1: nowhere. */
-export function findBytes(sought: Uint8Array, bytes: Uint8Array, from: number, to: number): number {
-  for (let at = from; at <= to - sought.length; at++) if (isAt(sought, bytes, at)) return at;
-  return -1;
-}
+/** Where something stands in bytes [from, to). −1: nowhere. */
+type Finder = (bytes: Uint8Array, from: number, to: number) => number;
 
-/** Where `sought` stands last in bytes [from, to). −1: nowhere. */
-export function findLastBytes(sought: Uint8Array, bytes: Uint8Array, from: number, to: number): number {
-  for (let at = to - sought.length; at >= from; at--) if (isAt(sought, bytes, at)) return at;
-  return -1;
+/** Finds the first or the last place of `sought`, which is not empty, in linear time (Knuth, Morris and Pratt). */
+export function finderOf(sought: Uint8Array, which: "first" | "last"): Finder {
+  const isFirst = which === "first";
+  const wanted = isFirst ? sought : sought.toReversed();
+  /** For each number of matched bytes: how many of them still match when the next one does not. */
+  const fallback = new Int32Array(wanted.length + 1);
+  for (let at = 1, matched = 0; at < wanted.length; at++) {
+    while (matched > 0 && wanted[at] !== wanted[matched]) matched = fallback[matched] as number;
+    if (wanted[at] === wanted[matched]) matched++;
+    fallback[at + 1] = matched;
+  }
+  const [firstByte] = wanted;
+  const step = isFirst ? 1 : -1;
+  return (bytes, from, to) => {
+    const end = isFirst ? to : from - 1;
+    for (let at = isFirst ? from : to - 1, matched = 0; at !== end; at += step) {
+      const byte = bytes[at];
+      if (matched === 0 && byte !== firstByte) continue;
+      while (matched > 0 && byte !== wanted[matched]) matched = fallback[matched] as number;
+      if (byte === wanted[matched] && ++matched === wanted.length) return isFirst ? at + 1 - matched : at;
+    }
+    return -1;
+  };
 }
 
 export function isAt(sought: Uint8Array, bytes: Uint8Array, at: number): boolean {

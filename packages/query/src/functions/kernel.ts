@@ -1,5 +1,6 @@
 import type { Literal } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, type SeriesType } from "@ringtide/tsfile";
+import type { Work } from "../work.ts";
 import { doublesIn } from "./numbers.ts";
 import { inBoth } from "./presence.ts";
 
@@ -22,6 +23,9 @@ type Allocate = (rows: number) => Float64Array;
  */
 export type Kernel = (inputs: readonly Column[], batch: ColumnBatch, allocate: Allocate) => Column;
 
+/** A kernel that may take long even for one row, and so pauses. */
+type PausingKernel = (inputs: readonly Column[]) => Work<Column>;
+
 /** A call whose types are known. */
 export interface Computation {
   /** Positions of the inputs that it reads. The others are constants, which it knows. */
@@ -29,7 +33,7 @@ export interface Computation {
   /** Positions of those that it wants as DOUBLE, whatever they are. */
   readonly doubles?: readonly number[];
   /** Called before the first of a series of batches. Kernels that remember earlier rows begin anew. */
-  readonly begin: () => Kernel;
+  readonly begin: () => Kernel | PausingKernel;
 }
 
 /** Prepares a call. The types of its inputs have been checked. */
@@ -41,6 +45,11 @@ type Loop<Numbers extends readonly unknown[]> = (out: Float64Array, ...inputs: N
 /** Computes each row by itself. */
 export function ofColumns(reads: readonly number[], kernel: Kernel): Computation {
   return { reads, begin: () => kernel };
+}
+
+/** The same for the first input, with pauses. */
+export function withPauses(kernel: PausingKernel): Computation {
+  return { reads: [0], begin: () => kernel };
 }
 
 /** Makes a DOUBLE of a number. */

@@ -1,4 +1,5 @@
 import { type Column, DataType, isPresent, rowsOf } from "@ringtide/tsfile";
+import { atOnce } from "../work.ts";
 import { changesOf } from "./neighbours/changes.ts";
 import { differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
 import { type Alongside, type NeighbourMaker, ofValues, ofValuesAndTimes } from "./neighbours/neighbours.ts";
@@ -26,7 +27,7 @@ const makeAbsolute = abs([], new Map()).begin();
 
 function absolute(column: Column): Column {
   const batch = { rows: rowsOf(column), times: undefined, columns: [column] };
-  return makeAbsolute([column], batch, (rows) => new Float64Array(rows));
+  return atOnce(makeAbsolute([column], batch, (rows) => new Float64Array(rows)));
 }
 
 function doubleDifferences(values: Column): Column {

@@ -4,6 +4,15 @@ import { type Column, DataType, MAX_BLOCK_DECODED_BYTES } from "@ringtide/tsfile
 /** Shorter pieces are copied faster byte by byte. */
 const LONG_PIECE_BYTES = 32;
 
+/** QUERY_TOO_LARGE when a function makes more text of so many rows than a block can have. */
+export function checkTextBytes(bytes: number, rows: number): void {
+  if (bytes <= MAX_BLOCK_DECODED_BYTES) return;
+  throw new RingtideError(
+    "QUERY_TOO_LARGE",
+    `a function makes texts of more than ${MAX_BLOCK_DECODED_BYTES} bytes of ${rows} rows: make shorter texts, or narrow the time range`,
+  );
+}
+
 /** Writes the texts of a column, one after the other. */
 export class TextWriter {
   readonly #offsets: Uint32Array;
@@ -13,7 +22,7 @@ export class TextWriter {
 
   constructor(rows: number, expectedBytes: number) {
     this.#offsets = new Uint32Array(rows + 1);
-    this.#bytes = new Uint8Array(expectedBytes);
+    this.#bytes = new Uint8Array(Math.min(expectedBytes, MAX_BLOCK_DECODED_BYTES));
   }
 
   /** Adds bytes [from, to) to the text that is being written. */
@@ -34,12 +43,7 @@ export class TextWriter {
   }
 
   #grow(needed: number): void {
-    if (needed > MAX_BLOCK_DECODED_BYTES) {
-      throw new RingtideError(
-        "QUERY_TOO_LARGE",
-        `a function makes texts of more than ${MAX_BLOCK_DECODED_BYTES} bytes of ${this.#offsets.length - 1} rows`,
-      );
-    }
+    checkTextBytes(needed, this.#offsets.length - 1);
     const grown = new Uint8Array(Math.min(MAX_BLOCK_DECODED_BYTES, Math.max(needed, 2 * this.#bytes.length)));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;

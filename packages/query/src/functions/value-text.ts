@@ -3,7 +3,8 @@ import { type Literal, parseInt64 } from "@ringtide/sql";
 import { blobText, DataType, isDate, parseDate, SeriesType, type Value } from "@ringtide/tsfile";
 
 const WHOLE = /^[+-]?\d+$/;
-const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?Infinity$|^NaN$/;
+/** Digits match in one way only: with `\d+\.?\d*`, a long run of them before a letter would take quadratic time. */
+const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?Infinity$|^NaN$/;
 
 /** The value that a text stands for. Decimals of whole numbers are cut off. Undefined: it has no value of that type. */
 export function valueOfText(type: SeriesType, text: string): Value | undefined {

@@ -12,6 +12,7 @@ import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { batchBytes, projectColumns } from "../columns.ts";
 import type { ProgramRun } from "../expressions/bound.ts";
 import type { ChoiceCall } from "../expressions/choice-calls.ts";
+import { runAll } from "../expressions/run.ts";
 import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
@@ -88,15 +89,17 @@ async function* addNeighbours(
   { columns, kept, calls }: Omit<Stage, "keepsRows">,
   pacer: QueryPacer,
 ): AsyncGenerator<ColumnBatch> {
-  const running = calls.map(({ function: name, parameters, input }) => {
+  const running = calls.map(({ function: name, parameters, input }): ProgramRun => {
     const run = input.begin();
     const compute = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters);
-    return (batch: ColumnBatch) => compute(run(batch), () => timeColumn(batch));
+    return function* (batch) {
+      return compute(yield* run(batch), () => timeColumn(batch));
+    };
   });
   const places = [...kept, ...calls.map(({ at }) => at)];
   const parts = new Parts(pacer);
   for await (const batch of rows) {
-    const computed = await parts.columns(batch, (part) => running.map((compute) => compute(part)));
+    const computed = await parts.columns(batch, (part) => runAll(running, part));
     const made = [...kept.map((at) => columnAt(batch, at)), ...computed];
     yield { rows: batch.rows, times: batch.times, columns: arranged(columns.length, batch.rows, made, places) };
   }
@@ -204,7 +207,8 @@ class Feed {
     const batch = next.value.times === undefined ? atOneTime(next.value) : next.value;
     if (batch.rows === 0 || batch.times === undefined) return;
     this.hasTime = next.value.times !== undefined;
-    const inputs = await this.#parts.columns(batch, (part) => this.#calls.map(({ run }) => run(part)));
+    const runs = this.#calls.map(({ run }) => run);
+    const inputs = await this.#parts.columns(batch, (part) => runAll(runs, part));
     if (this.#kept !== undefined) this.#keep(this.#rows, projectColumns(batch, this.#kept), this.#advice);
     for (const [at, call] of this.#calls.entries()) {
       this.#keepPoints(call.found, call.chooser.add(pointsIn(batch, inputs[at] as Column)));

@@ -3,16 +3,18 @@ import type { QueryPacer } from "../budget.ts";
 import { keepRows } from "../columns.ts";
 import type { Program } from "../expressions/bound.ts";
 import { joinsRows, usesGaps } from "../expressions/operands.ts";
+import { runAll } from "../expressions/run.ts";
 import type { ComputeStep, Rows } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { addChoices } from "./choices.ts";
 import { noRows } from "./columns.ts";
 import { type ComputedColumn, type ComputedColumns, columnsOfItems } from "./computed-columns.ts";
 import { ofEachDevice } from "./devices.ts";
-import { checkCondition, trueRows } from "./expression-filter.ts";
-import { combine, countMask, mergeMask, type RowMask, rowsWithValues } from "./filter.ts";
+import { checkCondition, conditionsMask, trueRows } from "./expression-filter.ts";
+import { countMask, rowsWithValues } from "./filter.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
+import { mergeMask } from "./row-mask.ts";
 
 /**
  * Computes the columns of the items. With ALIGN BY DEVICE, the column with the device stays in front.
@@ -81,7 +83,7 @@ async function* computedBatches(
   for await (const whole of batches) {
     for (let from = 0; from < whole.rows; from += most) {
       const batch = sliceBatch(whole, from, Math.min(from + most, whole.rows));
-      const columns = await parts.columns(batch, (part) => runs.map((run) => run(part)));
+      const columns = await parts.columns(batch, (part) => runAll(runs, part));
       yield { rows: batch.rows, times: batch.times, columns };
     }
   }
@@ -93,13 +95,7 @@ async function* rowsWhere(
   conditions: readonly Program[],
   pacer: QueryPacer,
 ): AsyncGenerator<ColumnBatch> {
-  const judge = combine(
-    "and",
-    conditions.map((condition): RowMask => {
-      const run = condition.begin();
-      return (batch) => trueRows(run(batch), batch.rows);
-    }),
-  );
+  const judge = conditionsMask("and", conditions);
   const parts = new Parts(pacer);
   for await (const batch of batches) {
     const mask = await parts.mask(batch, judge);

@@ -1,10 +1,11 @@
 import { RingtideError } from "@ringtide/common";
 import { type Column, DataType, typeName } from "@ringtide/tsfile";
 import { conditionFor } from "../expressions/bind.ts";
+import type { Program } from "../expressions/bound.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { compareColumn, type TypedComparison } from "../functions/comparisons.ts";
 import type { ExpressionLeaf, RowColumn } from "../model.ts";
-import type { FilterColumn, RowMask } from "./row-mask.ts";
+import { type ComputedMask, type FilterColumn, mergeMask } from "./row-mask.ts";
 
 /** Each combination of series is computed for each row. */
 const MAX_COMBINATIONS = 10_000;
@@ -27,11 +28,28 @@ export function trueRows(column: Column, rows: number): Uint8Array {
   return mask;
 }
 
+/** The rows in which all of the conditions are true (`and`), or any of them (`or`). */
+export function conditionsMask(kind: "and" | "or", conditions: readonly Program[]): ComputedMask {
+  const runs = conditions.map((condition) => condition.begin());
+  return function* (batch) {
+    let out: Uint8Array | undefined;
+    for (const run of runs) {
+      const mask = trueRows(yield* run(batch), batch.rows);
+      if (out === undefined) out = mask;
+      else {
+        mergeMask(kind, out, mask);
+        yield;
+      }
+    }
+    return out ?? new Uint8Array(batch.rows).fill(kind === "and" ? 1 : 0);
+  };
+}
+
 /** The rows in which the expression is true, for each combination of the series that its names stand for. */
-export function expressionMasks(
-  { expression, operands }: ExpressionLeaf,
+export function expressionMask(
+  { expression, operands, quantifier }: ExpressionLeaf,
   find: (series: string) => readonly FilterColumn[],
-): readonly RowMask[] {
+): ComputedMask {
   const lists = operands.map((series) => {
     const columns = series.flatMap(find);
     // A series that is not there has no value.
@@ -44,14 +62,14 @@ export function expressionMasks(
       `a condition stands for ${count} combinations of series: name fewer, or use ALIGN BY DEVICE`,
     );
   }
-  return Array.from(combinationsOf(lists), (columns) => {
+  const programs = Array.from(combinationsOf(lists), (columns) => {
     const program = conditionFor(
       expression,
       columns.map((column) => column && { ...column, at: column.index }),
     );
     if (program.type !== DataType.BOOLEAN)
       throw new RingtideError("SQL_SEMANTIC", "a condition has to be true or false, such as s1 > 5");
-    const run = program.begin();
-    return (batch) => trueRows(run(batch), batch.rows);
+    return program;
   });
+  return conditionsMask(quantifier === "every" ? "and" : "or", programs);
 }

@@ -3,8 +3,9 @@ import { keepRows, projectColumns } from "../columns.ts";
 import type { Rows } from "../model.ts";
 import { isSelected } from "../series.ts";
 import type { AskedRun } from "./asked-run.ts";
-import { countMask, mergeMask, rowsWithValues } from "./filter.ts";
+import { countMask, rowsWithValues } from "./filter.ts";
 import { type Judge, judgeOf } from "./judge.ts";
+import { mergeMask } from "./row-mask.ts";
 
 /** Leaves the rows for which the condition holds, with the selected series. */
 export function filterRows(rows: Rows, run: AskedRun): Rows {

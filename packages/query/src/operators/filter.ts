@@ -3,14 +3,15 @@ import { type ColumnBatch, columnAt, DataType, type TimeVector } from "@ringtide
 import { clearMissing, compareColumn, type TypedComparison, typedComparison } from "../functions/comparisons.ts";
 import { amongNumbers, type ListTest, listTest } from "../functions/membership.ts";
 import type { Predicate } from "../model.ts";
-import { expressionMasks } from "./expression-filter.ts";
-import type { FilterColumn, RowMask } from "./row-mask.ts";
+import { atOnce } from "../work.ts";
+import { expressionMask } from "./expression-filter.ts";
+import { type FilterColumn, mergeMask, type RowMask } from "./row-mask.ts";
 
 export type { FilterColumn, RowMask };
 
 /**
  * Checks types (TYPE_MISMATCH), and returns the function that judges batches. `find` returns the columns of a series of
- * the predicate.
+ * the predicate. The function never pauses, so conditions on values go through `judgeOf`.
  */
 export function compilePredicate(predicate: Predicate, find: (series: string) => readonly FilterColumn[]): RowMask {
   switch (predicate.kind) {
@@ -34,8 +35,10 @@ export function compilePredicate(predicate: Predicate, find: (series: string) =>
       const columns = predicate.series.flatMap(find);
       return overSeries(predicate.quantifier, columns, (column) => listLeaf(column, predicate));
     }
-    case "expression":
-      return combine(predicate.quantifier === "every" ? "and" : "or", expressionMasks(predicate, find));
+    case "expression": {
+      const judge = expressionMask(predicate, find);
+      return (batch) => atOnce(judge(batch));
+    }
   }
 }
 
@@ -86,7 +89,7 @@ function invert(mask: Uint8Array): void {
   for (let row = 0; row < mask.length; row++) mask[row] = 1 - (mask[row] as number);
 }
 
-export function combine(kind: "and" | "or", masks: readonly RowMask[]): RowMask {
+function combine(kind: "and" | "or", masks: readonly RowMask[]): RowMask {
   const [only] = masks;
   if (only !== undefined && masks.length === 1) return only;
   return (batch) => {
@@ -95,12 +98,6 @@ export function combine(kind: "and" | "or", masks: readonly RowMask[]): RowMask 
     for (const judge of masks) mergeMask(kind, out, judge(batch));
     return out;
   };
-}
-
-/** Changes `out` to what both masks say together. */
-export function mergeMask(kind: "and" | "or", out: Uint8Array, mask: Uint8Array): void {
-  if (kind === "and") for (let i = 0; i < out.length; i++) out[i] = (out[i] as number) & (mask[i] as number);
-  else for (let i = 0; i < out.length; i++) out[i] = (out[i] as number) | (mask[i] as number);
 }
 
 const NO_TIMES: TimeVector = { base: 0n, offsets: new Float64Array(0) };

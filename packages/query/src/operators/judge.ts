@@ -1,9 +1,10 @@
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import type { Predicate } from "../model.ts";
-import { compilePredicate, mergeMask } from "./filter.ts";
+import { expressionMask } from "./expression-filter.ts";
+import { compilePredicate } from "./filter.ts";
 import { Parts } from "./parts.ts";
-import type { FilterColumn } from "./row-mask.ts";
+import { type FilterColumn, mergeMask } from "./row-mask.ts";
 
 /** One byte a row: 1 where the condition holds. Other tasks get turns while that takes long. */
 export type Judge = (batch: ColumnBatch) => Uint8Array | Promise<Uint8Array>;
@@ -18,8 +19,8 @@ export function judgeOf(
   pacer: QueryPacer,
 ): Judge {
   if (predicate.kind !== "and" && predicate.kind !== "or") {
-    const judge = compilePredicate(predicate, find);
-    if (predicate.kind !== "expression") return judge;
+    if (predicate.kind !== "expression") return compilePredicate(predicate, find);
+    const judge = expressionMask(predicate, find);
     const parts = new Parts(pacer);
     return (batch) => parts.mask(batch, judge);
   }

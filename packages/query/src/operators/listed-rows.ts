@@ -3,6 +3,7 @@ import type { Expression } from "@ringtide/sql";
 import { type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
 import { programFor } from "../expressions/bind.ts";
 import { joinsRows, operandsIn, withFixedTimes } from "../expressions/operands.ts";
+import { atOnce } from "../work.ts";
 
 /** Rows that are no series, such as those of SHOW QUERIES. */
 interface ListedRows {
@@ -22,7 +23,7 @@ export function valuesOfListed(expression: Expression, { names, batch }: ListedR
     throw new RingtideError("SQL_SEMANTIC", `${name} is no column of this list: it has Time, ${names.join(", ")}`);
   });
   const program = programFor(withFixedTimes(expression, now), columns);
-  const column = batch.rows === 0 ? undefined : program.begin()(batch);
+  const column = batch.rows === 0 ? undefined : atOnce(program.begin()(batch));
   return {
     isCondition: program.type === DataType.BOOLEAN,
     values: Array.from({ length: batch.rows }, (_, row) => (column && valueAt(column, row)) ?? undefined),

@@ -1,12 +1,20 @@
-import { type Column, type ColumnBatch, concatBatches, sliceBatch } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, concatBatches, hasBytes, sliceBatch } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
+import { textBytes } from "../columns.ts";
+import { checkTextBytes } from "../functions/text-writer.ts";
+import type { Work } from "../work.ts";
 import { rowsPerBatch } from "./merge.ts";
+import type { ComputedMask } from "./row-mask.ts";
 
-/** The first part is small: a regular expression may take milliseconds for one text. */
+/** The first part is small: a long expression may take milliseconds for one row. */
 const FIRST_ROWS = 8;
+
+/** A part of several rows has no more text in a column. Long texts may follow short ones, which were quick. */
+const MAX_PART_BYTES = 1 << 20;
 
 /**
  * Works on batches in parts. The slower the work, the fewer rows a part has, so that other tasks soon get their turns.
+ * They also get turns where the work on one part pauses.
  */
 export class Parts {
   readonly #pacer: QueryPacer;
@@ -16,28 +24,59 @@ export class Parts {
     this.#pacer = pacer;
   }
 
-  /** The columns that `compute` makes of the parts, joined. */
-  async columns(batch: ColumnBatch, compute: (part: ColumnBatch) => readonly Column[]): Promise<readonly Column[]> {
+  /** The columns that `compute` makes of the parts, joined. QUERY_TOO_LARGE when texts grow too much. */
+  async columns(
+    batch: ColumnBatch,
+    compute: (part: ColumnBatch) => Work<readonly Column[]>,
+  ): Promise<readonly Column[]> {
     const made: ColumnBatch[] = [];
-    await this.#each(batch, (part) => made.push({ rows: part.rows, times: undefined, columns: compute(part) }));
+    let grownBytes = 0;
+    await this.#each(batch, function* (part) {
+      const columns = yield* compute(part);
+      grownBytes += longestText(columns) - longestText(part.columns);
+      checkTextBytes(grownBytes, batch.rows);
+      made.push({ rows: part.rows, times: undefined, columns });
+    });
     return concatBatches(made).columns;
   }
 
   /** One byte a row, as `judge` says of each part. */
-  async mask(batch: ColumnBatch, judge: (part: ColumnBatch) => Uint8Array): Promise<Uint8Array> {
+  async mask(batch: ColumnBatch, judge: ComputedMask): Promise<Uint8Array> {
     const mask = new Uint8Array(batch.rows);
-    await this.#each(batch, (part, from) => mask.set(judge(part), from));
+    await this.#each(batch, function* (part, from) {
+      mask.set(yield* judge(part), from);
+    });
     return mask;
   }
 
-  async #each(batch: ColumnBatch, work: (part: ColumnBatch, from: number) => void): Promise<void> {
+  async #each(batch: ColumnBatch, work: (part: ColumnBatch, from: number) => Work<void>): Promise<void> {
+    const pacer = this.#pacer;
     let from = 0;
     do {
-      if (this.#pacer.isDue) await this.#pacer.pace();
-      const to = Math.min(from + this.#rows, batch.rows);
-      work(sliceBatch(batch, from, to), from);
-      this.#rows = this.#pacer.isDue ? Math.max(1, this.#rows >>> 1) : Math.min(this.#rows * 2, rowsPerBatch(1));
-      from = to;
+      if (pacer.isDue) await pacer.pace();
+      const part = partOf(batch, from, this.#rows);
+      let isSlow = false;
+      for (const _ of work(part, from)) {
+        if (!pacer.isDue) continue;
+        isSlow = true;
+        await pacer.pace();
+      }
+      this.#rows = isSlow || pacer.isDue ? Math.max(1, this.#rows >>> 1) : Math.min(this.#rows * 2, rowsPerBatch(1));
+      from += part.rows;
     } while (from < batch.rows);
   }
+}
+
+/** At most so many rows from that one on. */
+function partOf(batch: ColumnBatch, from: number, most: number): ColumnBatch {
+  const part = sliceBatch(batch, from, Math.min(from + most, batch.rows));
+  return part.rows > 1 && longestText(part.columns) > MAX_PART_BYTES ? partOf(batch, from, part.rows >>> 1) : part;
+}
+
+/** The bytes of the column with the most text. */
+function longestText(columns: readonly Column[]): number {
+  return columns.reduce(
+    (most, column) => (hasBytes(column) ? Math.max(most, textBytes(column.values.offsets)) : most),
+    0,
+  );
 }

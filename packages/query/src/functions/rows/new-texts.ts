@@ -1,7 +1,7 @@
 import { RingtideError, utf8Bytes } from "@ringtide/common";
 import { columnFromValues, DataType, type TextVector, valuesIn } from "@ringtide/tsfile";
 import { textBytes } from "../../columns.ts";
-import { findBytes, isAscii, nextCharacter } from "../bytes.ts";
+import { finderOf, isAscii, nextCharacter } from "../bytes.ts";
 import { type Input, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { doublesIn } from "../numbers.ts";
 import { hasValue, inAll, inAny } from "../presence.ts";
@@ -94,18 +94,19 @@ function afterCharacters(count: number, bytes: Uint8Array, from: number, to: num
 export const replace: Preparation = ([, replaced, other]) => {
   const sought = constantBytes(replaced);
   const instead = constantBytes(other);
+  const find = finderOf(sought, "first");
   return ofColumns([0], ([column]) => {
     const { offsets, bytes } = textsIn(column);
     const writer = new TextWriter(offsets.length - 1, textBytes(offsets));
     for (let row = 0; row < offsets.length - 1; row++) {
       const end = offsets[row + 1] as number;
       let from = offsets[row] as number;
-      let at = sought.length === 0 ? -1 : findBytes(sought, bytes, from, end);
+      let at = sought.length === 0 ? -1 : find(bytes, from, end);
       while (at >= 0) {
         writer.add(bytes, from, at);
         writer.add(instead);
         from = at + sought.length;
-        at = findBytes(sought, bytes, from, end);
+        at = find(bytes, from, end);
       }
       writer.add(bytes, from, end);
       writer.endText();

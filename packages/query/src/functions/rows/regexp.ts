@@ -2,9 +2,10 @@ import { RingtideError, utf8Bytes } from "@ringtide/common";
 import { DataType, textAt, valuesIn } from "@ringtide/tsfile";
 import { RE2JS, RE2JSException } from "re2js";
 import { textsWith } from "../bytes.ts";
-import { type Computation, ofColumns, type Preparation } from "../kernel.ts";
+import { type Computation, type Preparation, withPauses } from "../kernel.ts";
 import { hasValue } from "../presence.ts";
 import { MAX_PATTERN_CHARACTERS } from "./like.ts";
+import { matchInSteps } from "./regexp-steps.ts";
 import { textsIn } from "./texts.ts";
 
 /** Finds a part of the text. */
@@ -13,18 +14,28 @@ export const regexp: Preparation = (_, parameters) => matching(parameters.get("p
 /** Wants the whole text. */
 export const stringMatches: Preparation = (_, parameters) => matching(parameters.get("regex") ?? "", "all");
 
+/** A text takes up to its length times the instructions of the pattern. There is a pause after so many of these steps. */
+const STRETCH_STEPS = 1 << 15;
+
 function matching(text: string, wanted: "part" | "all"): Computation {
   const pattern = compile(text);
   const word = utf8Bytes(wordIn(pattern.re2().prefilter));
-  return ofColumns([0], ([column]) => {
+  const stretch = Math.ceil(STRETCH_STEPS / pattern.programSize());
+  return withPauses(function* ([column]) {
     const texts = textsIn(column);
     const values = textsWith(word, texts);
     // Reading all texts at once is much faster than one by one.
     const all = column !== undefined && word.length === 0 ? valuesIn(column) : undefined;
+    let characters = 0;
     for (let i = 0; i < values.length; i++) {
       if (values[i] === 0 || !hasValue(column?.present, i)) continue;
       const candidate = all === undefined ? textAt(texts, i) : String(all[i]);
-      values[i] = (wanted === "all" ? pattern.testExact(candidate) : pattern.test(candidate)) ? 1 : 0;
+      if (candidate.length > stretch) values[i] = (yield* matchInSteps(pattern, candidate, wanted, stretch)) ? 1 : 0;
+      else values[i] = (wanted === "all" ? pattern.testExact(candidate) : pattern.test(candidate)) ? 1 : 0;
+      characters += candidate.length;
+      if (characters <= stretch) continue;
+      characters = 0;
+      yield;
     }
     return { type: DataType.BOOLEAN, values, present: column?.present };
   });

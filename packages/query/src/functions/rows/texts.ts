@@ -1,6 +1,6 @@
 import { assert, RingtideError, utf8Bytes } from "@ringtide/common";
 import { type Column, DataType, type TextVector } from "@ringtide/tsfile";
-import { countCharacters, findBytes, findLastBytes, isAt, textsWith } from "../bytes.ts";
+import { countCharacters, finderOf, isAt, textsWith } from "../bytes.ts";
 import { compareTexts } from "../compare-columns.ts";
 import { type Computation, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { inBoth } from "../presence.ts";
@@ -12,7 +12,7 @@ export function textsIn(column: Column | undefined): TextVector {
 }
 
 /** Says of each text whether something holds. */
-export function judging(loop: (holds: Uint8Array, texts: TextVector) => void): Kernel {
+function judging(loop: (holds: Uint8Array, texts: TextVector) => void): Kernel {
   return ([column]) => {
     const texts = textsIn(column);
     const values = new Uint8Array(texts.offsets.length - 1);
@@ -84,13 +84,13 @@ export const endsWith: Preparation = (_, parameters) => {
 export const locate: Preparation = (_, parameters) => {
   const sought = soughtIn(parameters, "target");
   if (sought.length === 0) throw new RingtideError("SQL_SEMANTIC", "locate needs a target that is not empty");
-  const find = parameters.get("reverse")?.toLowerCase() === "true" ? findLastBytes : findBytes;
+  const find = finderOf(sought, parameters.get("reverse")?.toLowerCase() === "true" ? "last" : "first");
   return ofColumns(
     [0],
     measuring((out, { offsets, bytes }) => {
       for (let i = 0; i < out.length; i++) {
         const start = offsets[i] as number;
-        const at = find(sought, bytes, start, offsets[i + 1] as number);
+        const at = find(bytes, start, offsets[i + 1] as number);
         out[i] = at < 0 ? -1 : countCharacters(bytes, start, at);
       }
     }),
