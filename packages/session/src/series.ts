@@ -1,10 +1,11 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { knows, type RequestId, RingtideError } from "@ringtide/common";
+import { hasCode, knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
   type CreateTimeseriesStatement,
   encodingsFor,
+  NO_RENAMING,
   type WrittenAlteration,
   type WrittenProperties,
 } from "@ringtide/sql";
@@ -34,7 +35,14 @@ export async function alterSeries(
   aliasesCount: boolean,
 ): Promise<Written> {
   await requireProperties(cluster);
-  return cluster.data.write({ kind: "alterSeries", path, alteration: alterationOf(alteration), aliasesCount }, request);
+  const write = { kind: "alterSeries", path, alteration: alterationOf(alteration), aliasesCount } as const;
+  return cluster.data.write(write, request).catch((error: unknown) => {
+    const isOfSeries =
+      alteration.kind === "rename" && (path === alteration.from || path.endsWith(`.${alteration.from}`));
+    if (!isOfSeries || !hasCode(error, "PROPERTY_INVALID")) throw error;
+    const message = `${error.message}. RENAME changes the key of a tag or an attribute, and ${NO_RENAMING}`;
+    throw new RingtideError(error.code, message, { details: error.details, cause: error });
+  });
 }
 
 function requireProperties(cluster: ClusterFront): Promise<void> {
