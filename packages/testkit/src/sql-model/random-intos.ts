@@ -3,6 +3,7 @@ import type { Answer, ResultRow } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { textOf } from "./expression-text.ts";
 import { type Asked, expectedOf, randomQuestion } from "./random-answers.ts";
+import type { Question } from "./random-selects.ts";
 import type { RandomData } from "./random-series.ts";
 
 /** No random query reads below it. */
@@ -16,14 +17,19 @@ export interface AskedInto extends Asked {
 
 export function randomInto(dice: Dice, data: RandomData): AskedInto {
   for (;;) {
-    const question = randomQuestion(dice, data);
-    const { from, clauses, byDevice } = question;
-    if (from.includes("root") || clauses.columns !== undefined) continue;
-    const answer = expectedOf({ question, data });
-    if (typeof answer === "string" || answer.rows.length === 0 || answer.names.length > MOST_COLUMNS) continue;
-    const columnCount = answer.names.length - (byDevice ? 1 : 0);
-    return { question, data, columnCount, shaped: (rows) => asWritten(rows, byDevice) };
+    const asked = withInto(randomQuestion(dice, data), data);
+    if (asked !== undefined) return asked;
   }
+}
+
+/** Undefined when the question cannot have INTO, or has no rows. */
+export function withInto(question: Question, data: RandomData): AskedInto | undefined {
+  const { from, clauses, byDevice } = question;
+  if (from.includes("root") || clauses.columns !== undefined) return undefined;
+  const answer = expectedOf({ question, data });
+  if (typeof answer === "string" || answer.rows.length === 0 || answer.names.length > MOST_COLUMNS) return undefined;
+  const columnCount = answer.names.length - (byDevice ? 1 : 0);
+  return { question, data, columnCount, shaped: (rows) => asWritten(rows, byDevice) };
 }
 
 const MOST_COLUMNS = 90;
