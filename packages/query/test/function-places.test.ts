@@ -41,7 +41,9 @@ async function faultOf([name, type, position, dialect]: Case): Promise<string | 
   let fault: string | undefined;
   if (question === undefined) {
     const outcome = await ask().then(() => "rows", told);
-    if (!REFUSALS.test(outcome)) fault = `${outcome}, not a refusal`;
+    // Release 0.12 also ranks these types, which the model does not.
+    const isRanked = dialect === "iotdb-0.12" && /^m(?:in|ax)_value$/.test(name) && ["TEXT", "BOOLEAN"].includes(type);
+    if (!REFUSALS.test(outcome) && !(isRanked && outcome === "rows")) fault = `${outcome}, not a refusal`;
   } else {
     const rules = { cutsBackwards: dialect !== "ringtide", mixesDevices: dialect === "iotdb-1" };
     // Each dialect has its own names of columns.
@@ -75,6 +77,11 @@ it("each function gives the rows of the model in each clause, or is refused wher
   }
   expect(faults.slice(0, 10)).toEqual([]);
   expect(cluster.openStreams).toBe(0);
+});
+
+it("__endTime with DISABLE ALIGN is refused", async () => {
+  const sql = "SELECT __endTime, count(i1) FROM root.a.d1 GROUP BY SESSION(1ms) DISABLE ALIGN";
+  await expect(cluster.rows(sql, "UTC", "iotdb-0.12")).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
 });
 
 it("no SELECT that follows the grammar ends in INTERNAL", async () => {

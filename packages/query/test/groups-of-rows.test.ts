@@ -57,6 +57,7 @@ describe("windows whose borders come from rows", () => {
     ["SELECT avg(s) FROM root.a.* GROUP BY COUNT(s, 3)", /takes one series, not 2: name one, or use ALIGN BY DEVICE/],
     ["SELECT avg(s) FROM root.a.d1 GROUP BY VARIATION(s > 2, 1)", /needs numbers, not BOOLEAN/],
     ["SELECT avg(s) FROM root.a.d1 GROUP BY CONDITION(abs(s))", /CONDITION needs a condition, and abs\(.*\) is DOUBLE/],
+    ["SELECT LAST __endTime FROM root.a.d1 GROUP BY SESSION(1ms)", /SELECT LAST cannot have GROUP BY/],
     ["SELECT avg(s) FROM root.a.d1 HAVING last_value(s)", /HAVING needs a condition, and last_value\(.*\) is DOUBLE/],
     ["SELECT avg(s) FROM root.a.d1 HAVING avg(sum(s)) > 0", /avg takes series, and sum\(s\) is an aggregate/],
     ["SELECT count_if(s > 1, 'keep'='x1') FROM root.a.d1", /count_if takes a number of neighbours/],

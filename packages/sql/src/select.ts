@@ -167,7 +167,13 @@ function checkOnce(clauses: readonly Clause[]): void {
   }
 }
 
-function checkLast({ items, where, clauses }: SelectParts): void {
+/** False for `__endTime`. It stands only with GROUP BY, whose own checks refuse it where it has no place. */
+function hasSeries({ expression }: SelectItem): boolean {
+  return seriesIn(expression).length > 0;
+}
+
+function checkLast({ items: all, where, clauses }: SelectParts): void {
+  const items = all.filter(hasSeries);
   const aggregate = items.find(isAggregated);
   if (aggregate !== undefined) refuse(selectedSeries(aggregate).place, "SELECT LAST takes series, not aggregates");
   const computed = items.find(({ expression }) => expression.kind !== "series");
@@ -242,7 +248,7 @@ function checkedHaving({ items }: SelectParts, { condition, place }: Extract<Cla
 }
 
 function checkDisableAlign({ items, clauses }: SelectParts, place: Place): void {
-  const aggregate = items.find(isAggregated);
+  const aggregate = items.filter(hasSeries).find(isAggregated);
   if (aggregate !== undefined) refuse(selectedSeries(aggregate).place, "DISABLE ALIGN takes series, not aggregates");
   const other = clauses.find(({ kind }) => ["fill", "withoutNull", "alignByDevice"].includes(kind));
   if (other !== undefined) refuse(place, `DISABLE ALIGN cannot stand with ${CLAUSE_NAMES[other.kind]}`);
