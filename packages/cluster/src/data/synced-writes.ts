@@ -32,7 +32,6 @@ import type { CopyFeed } from "@ringtide/proto";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import type { Drop } from "../meta/storage-groups.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
 import { rowSpans } from "./row-spans.ts";
 
@@ -46,7 +45,7 @@ export interface SyncedWritesParts {
     readonly clusterVersion: number;
     readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
     readonly ttls: readonly Ttl[];
-    readonly drops: readonly Drop[];
+    readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];
   };
   /** Brings `agreed` up to date, if that can be done in a moment. */
   readonly catchUpMeta: () => Promise<unknown>;

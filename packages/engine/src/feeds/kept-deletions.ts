@@ -1,5 +1,4 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
-import type { Device } from "../schema/devices.ts";
 import type { VisibleRows } from "./visible-rows.ts";
 
 /** Series of one device that a deletion has hit. */
@@ -30,6 +29,11 @@ export interface KeptDeletion {
 const ROLES = ["unlimited", "limited", "visible"] as const;
 /** In place of a number of measurements: the same ones as those of the device before. Fleets have equal devices. */
 const SAME = 0xffffffff;
+
+interface Device {
+  readonly path: string;
+  readonly byName: ReadonlyMap<string, { readonly id: number; readonly measurement: string }>;
+}
 
 type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
 type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;

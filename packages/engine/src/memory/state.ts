@@ -4,8 +4,8 @@ import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from 
 import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
+import { pruned, recordChange } from "../property-history.ts";
 import type { Creations } from "../schema/creations.ts";
-import { pruned, recordChange } from "../schema/property-history.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions } from "../sources/source.ts";
 import type { Compaction, StoredDevice } from "../store/records.ts";

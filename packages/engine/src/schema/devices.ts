@@ -1,5 +1,5 @@
 import type { DeviceFacts, Series } from "../api.ts";
-import type { PropertyHistory } from "./property-history.ts";
+import type { PropertyHistory } from "../property-history.ts";
 
 /** A device of the group. Neither its id nor the ids of its series are ever used again in the group. */
 export interface Device extends DeviceFacts {

@@ -1,8 +1,8 @@
 import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } from "@ringtide/common";
 import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
+import type { PropertyHistory } from "../property-history.ts";
 import { type Device, DeviceOrder, inPathOrder } from "./devices.ts";
 import { SharedPairs } from "./pairs.ts";
-import type { PropertyHistory } from "./property-history.ts";
 import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
 

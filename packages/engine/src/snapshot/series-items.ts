@@ -1,5 +1,5 @@
 import type { PropertyChange, Series, SeriesItem, SeriesProperties } from "../api.ts";
-import { earlierAt } from "../schema/property-history.ts";
+import { earlierAt } from "../property-history.ts";
 import type { StoredDevice } from "../store/records.ts";
 
 /** `major` of the places of a device's series, before its id is added. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DataType, type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import type { Series, SlotRun } from "../api.ts";
-import type { PropertyHistory } from "../schema/property-history.ts";
+import type { PropertyHistory } from "../property-history.ts";
 import type { Deletion } from "../sources/source.ts";
 import { hasExtras, readExtras, writeExtras } from "./extras.ts";
 

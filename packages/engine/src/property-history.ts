@@ -1,4 +1,4 @@
-import type { Series, SeriesProperties } from "../api.ts";
+import type { Series, SeriesProperties } from "./api.ts";
 
 /** The properties of a series just before a change. */
 export interface EarlierProperties {
