@@ -24,6 +24,7 @@ function isText({ tokenType }: IToken): boolean {
  * the same name.
  */
 export function nameOf(token: IToken): string {
+  if (typeof token.payload === "string") return token.payload.normalize("NFC");
   if (isText(token)) return unquote(token).normalize("NFC");
   if (isNode(token.image)) return token.image.normalize("NFC");
   throw new Fault("SQL_SYNTAX", placeOf(token), `the name ${quote(token.image)} has to stand in quotes`);

@@ -45,6 +45,8 @@ const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.
 
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 
+const QUOTES_IN_BACK_QUOTES = /^`["'](?:[^`]|``)*`$/;
+
 class Scanner {
   readonly #text: string;
   readonly #texts: TextSyntax;
@@ -156,7 +158,11 @@ class Scanner {
   /** The token for a path. Its image is the path as ours are. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
-    return tokenOf(path, written.startsWith("`") ? backQuotedType(path) : wordType(path), at, written.length);
+    const token = tokenOf(path, written.startsWith("`") ? backQuotedType(path) : wordType(path), at, written.length);
+    // Quotes inside back quotes are not part of a series' name, but they are part of the name of a user or role.
+    if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
+      token.payload = written.slice(1, -1).replaceAll("``", "`");
+    return token;
   }
 
   #quotedAt(at: number, { quoted, own }: Patterns): IToken {
