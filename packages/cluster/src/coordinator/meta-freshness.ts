@@ -32,7 +32,7 @@ export class MetaFreshness {
   /** The last absence after which this node has caught up, and the last after which that has failed. */
   #caughtUp = 0;
   #failed = 0;
-  #attempt: Promise<void> | undefined;
+  #attempt: { readonly absence: number; readonly done: Promise<void> } | undefined;
 
   constructor(parts: MetaFreshnessParts) {
     this.#parts = parts;
@@ -55,11 +55,10 @@ export class MetaFreshness {
   pending(): Promise<void> | undefined {
     this.#noticePause();
     if (this.#caughtUp === this.#absences || !this.hearsMajority) return undefined;
-    this.#attempt ??= this.#catchUp().finally(() => {
-      this.#attempt = undefined;
-    });
+    // An attempt from before the last absence may end with an answer from that time.
+    if (this.#attempt?.absence !== this.#absences) this.#attempt = { absence: this.#absences, done: this.#catchUp() };
     // While the meta group has no leader, not every write shall wait for one.
-    return this.#failed === this.#absences ? undefined : this.#attempt;
+    return this.#failed === this.#absences ? undefined : this.#attempt.done;
   }
 
   /** Also called by `pending`, because a request may be handled before the first tick after a pause. */
@@ -75,12 +74,14 @@ export class MetaFreshness {
     let reason = "no leader of the meta group has confirmed it";
     try {
       if ((await coordinator.catchUpMetaForWrite(CATCH_UP_MS)) === "leader") {
-        this.#caughtUp = absence;
+        this.#caughtUp = Math.max(this.#caughtUp, absence);
         return;
       }
     } catch (error) {
       reason = asRingtideError(error).message;
     }
+    if (this.#attempt?.absence !== absence) return;
+    this.#attempt = undefined;
     if (this.#failed !== absence)
       logger.warn("this node accepts writes and logins with a meta state that may be out of date", { reason });
     this.#failed = absence;
