@@ -135,7 +135,13 @@ describe("what a group knows of its feeds", () => {
   it("keeps all that one entry deletes", () => {
     const table = new FeedTable([], []);
     table.close(10, { border: 7, news: [news(1)], closedMs: 0, gone: [] }, 1);
-    const one = { dropsSeries: false, from: 1n, to: 2n, devices: [{ path: "root.a", measurements: ["s"] }] };
+    const one = {
+      dropsSeries: false,
+      from: 1n,
+      to: 2n,
+      devices: [{ path: "root.a", measurements: ["s"] }],
+      role: "unlimited" as const,
+    };
     const other = { ...one, dropsSeries: true, devices: [{ path: "root.b", measurements: ["s", "t"] }] };
     for (const deletion of [one, other]) table.keep(11, encodeKeptDeletion(deletion));
     const [kept, ...more] = table.capture().kept;

@@ -42,10 +42,15 @@ describe("FILL", () => {
     expect(await rows(sql)).toEqual(expected.map((value, at) => [4 + 2 * at, value]));
   });
 
-  it("previousUntilLast sees points behind the range, also for clients of IoTDB 0.13", async () => {
+  it("previousUntilLast sees points behind the range, but not for clients of IoTDB 0.13", async () => {
     const sql = "SELECT last_value(t) FROM root.a.d1 GROUP BY ([0, 6), 2ms) FILL(previousUntilLast)";
-    for (const dialect of ["ringtide", "iotdb-0.12", "iotdb-0.13"] as const)
+    for (const dialect of ["ringtide", "iotdb-0.12"] as const)
       expect(await rows(sql, dialect)).toEqual([0, 2, 4].map((time) => [time, "one"]));
+    expect(await rows(sql, "iotdb-0.13")).toEqual([
+      [0, "one"],
+      [2, null],
+      [4, null],
+    ]);
   });
 
   it("with ALIGN BY DEVICE looks at each device by itself, also outside of the range", async () => {

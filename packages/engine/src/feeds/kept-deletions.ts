@@ -76,7 +76,7 @@ function visibleParts(matched: Matched, what: Ordered, { bySeries, byDevice }: V
 }
 
 /** The log index is in the key of the record. */
-function encodeKeptDeletion({ dropsSeries, from, to, devices, role }: Omit<KeptDeletion, "index">): Uint8Array {
+export function encodeKeptDeletion({ dropsSeries, from, to, devices, role }: Omit<KeptDeletion, "index">): Uint8Array {
   const writer = new ByteWriter(64 + devices.length * 64);
   writer
     .u8(ROLES.indexOf(role) + 1)
