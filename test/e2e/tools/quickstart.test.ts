@@ -129,7 +129,7 @@ describe("the first run", () => {
       .toSorted((a, b) => a - b);
     const sizes = Object.values(DEVICES).map(({ lines }) => lines.length);
     expect(counts).toEqual(sizes.toSorted((a, b) => a - b));
-    expect(first.err).toContain("served by this node's own copy");
+    expect(first.err).toContain("served by a replica that may be behind");
   });
 });
 

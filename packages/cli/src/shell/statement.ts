@@ -28,7 +28,7 @@ export interface ShellOptions {
 
 /** Notes for answers that did not come from the leader: they may lack the newest writes. */
 const SERVED: Readonly<Record<string, string>> = {
-  local: "served by this node's own copy, which may be behind the leader",
+  local: "served by a replica that may be behind the leader",
   replica: "served by a replica that may be behind the leader",
 };
 

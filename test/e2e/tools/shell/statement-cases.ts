@@ -41,7 +41,7 @@ export function statementCases(shared: () => Shared): void {
         "│ 1970-01-01T00:00:00.001Z │ 20.5              │ a                    │",
         '│ 1970-01-01T00:00:00.002Z │ null              │ b, "c"               │',
       ]);
-      expect(err).toMatch(/^2 rows, [\d.]+ m?s, served by this node's own copy, which may be behind the leader\n$/);
+      expect(err).toMatch(/^2 rows, [\d.]+ m?s, served by a replica that may be behind the leader\n$/);
     });
 
     it("takes several, and SQL that begins with a comment; csv is nothing else, and notes stand beside it", async () => {
