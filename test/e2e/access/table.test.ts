@@ -165,14 +165,16 @@ it("each call needs the privilege that the manual names, at every door", async (
     ),
   ];
   for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user))), "–"]);
-  for (const page of ["/metrics", "/health", "/ready"])
+  for (const page of ["/metrics", "/health", "/ready", "/safe-to-stop"])
     rows.push([
       `http_port: ${page}`,
       await whoMay(async (user) => {
         const authorization = `Basic ${Buffer.from(`${user}:${PASSWORD}`).toString("base64")}`;
         const { status } = await fetch(`http://127.0.0.1:${address.port + 1}${page}`, { headers: { authorization } });
-        expect([200, 403]).toContain(status);
-        return status === 200;
+        // A single node is never safe to stop.
+        const answered = page === "/safe-to-stop" ? 503 : 200;
+        expect([answered, 403]).toContain(status);
+        return status === answered;
       }),
       "–",
     ]);

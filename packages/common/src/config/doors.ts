@@ -49,7 +49,10 @@ export const DOORS = {
   },
   http: {
     port: "http_port",
-    portKey: optionalPort(18080, "HTTP port for monitoring: /metrics, /health, /ready (docs/monitoring.md)."),
+    portKey: optionalPort(
+      18080,
+      "HTTP port for monitoring: /metrics, /health, /ready, /safe-to-stop (docs/monitoring.md).",
+    ),
     address: "bind_address",
     enable: undefined,
     allow: "http_allow",
