@@ -219,6 +219,47 @@ describe("continuous queries and TTL", () => {
     expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .*early loses rows/));
   });
 
+  it("a run stops waiting for a slow or failing query before its rows expire, and says so", async () => {
+    const at = await running();
+    await at.fill("root.plant.d", EPOCH_MS, 60);
+    await at.fill("root.mill.d", EPOCH_MS, 60);
+    await at.sql("SET TTL TO root.plant 10s", "SET TTL TO root.mill 10s", "CREATE TIMESERIES root.mill.site.n TEXT");
+    const counting = (name: string, to: string, windows: string) =>
+      create(name, `SELECT count(s) INTO root.${to}.site(n) FROM root.a.d1 GROUP BY (${windows})`);
+    const reading = (name: string, from: string, item: string) =>
+      at.notes(create(name, `SELECT ${item} INTO root.${name}.\${2}(\${3}) FROM root.${from}.* GROUP BY (2s)`));
+    await at.sql(counting("slow", "plant", "60s"), counting("broken", "mill", "2s"));
+    const notes = [await reading("x", "plant", "sum(*)"), await reading("y", "mill", "count(*)")];
+    await reading("z", "plant", "difference(sum(*))");
+    await at.cluster.run(EPOCH_MS + 30_000 - at.nowMs());
+    const windows = (name: string) =>
+      at.rows(`SELECT v FROM root.${name}.d* WHERE time >= ${EPOCH_MS + 6000} AND time < ${EPOCH_MS + 20_000}`);
+    const all = (value: number) => Array.from({ length: 7 }, (_, i) => `${EPOCH_MS + 6000 + 2000 * i} ${value}`);
+    expect([await windows("x"), await windows("y"), await windows("z")]).toEqual([all(2), all(2), all(0)]);
+    const warned = { skipped: 0n, "last error": expect.stringMatching(/stopped waiting .* TTL/) };
+    expect((await at.show()).slice(2)).toMatchObject([warned, warned, warned]);
+    expect(notes[0]).toMatch(/query x may miss results .* up to 1m .* root.plant expire after 10s/);
+    expect(notes[1]).not.toContain("may miss");
+    expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .* x may miss results/));
+  });
+
+  it("a run waits although the rows that it only computes again have expired", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS - 10_000, 60);
+    await at.sql("CREATE DATABASE root.ones WITH TTL=10s", summing("ones", "raw", "1s", "RESAMPLE RANGE 9s, 2s"));
+    await at.sql(summing("twos", "ones", "2s", "RESAMPLE FOR 20s"));
+    await at.cluster.run(10_000);
+    expect((await at.show())[1]).toMatchObject({ points: expect.toSatisfy((n) => n > 0), "last error": null });
+  });
+
+  it("SHOW says when the results of a run are already expired at the target", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 60);
+    await at.sql("CREATE DATABASE root.sums WITH TTL=1s", summing("sums", "raw", "2s"));
+    await at.cluster.run(4000);
+    expect((await at.show())[0]?.["last error"]).toMatch(/expired.*root.sums.d has a TTL of 1s/);
+  });
+
   it("the first example of the manual keeps raw rows for a week, and their means for ever", async () => {
     const manual = readFileSync(new URL("../../../docs/continuous-queries.md", import.meta.url), "utf8");
     const at = await running({ nodes: 1, flags: { default_ttl: `${DAY}` } });

@@ -7,6 +7,7 @@ import type { Definition, Definitions } from "./definition.ts";
 import type { Pattern } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import type { RunRange } from "./schedule.ts";
+import { ageWhenDue } from "./waiting.ts";
 
 /** A query that writes a source of another one, and how far it is. */
 export interface Upstream {
@@ -28,6 +29,7 @@ export class Chains {
   #writers = new WeakMap<Definition, ReadonlySet<Definition>>();
   #upstream = new WeakMap<Definition, readonly Definition[]>();
   #rewritten = new WeakMap<Definition, bigint>();
+  #waits = new WeakMap<Definition, bigint>();
 
   constructor(options: SessionServiceOptions, definitions: Definitions) {
     this.#options = options;
@@ -55,6 +57,7 @@ export class Chains {
         if (!keepsAll || !this.#queries.has(definition))
           for (const pattern of definition.writes) this.#targets.add(pattern, definition);
       [this.#writers, this.#upstream, this.#rewritten] = [new WeakMap(), new WeakMap(), new WeakMap()];
+      this.#waits = new WeakMap();
     }
     this.#queries = queries;
     this.#followed = list;
@@ -92,6 +95,17 @@ export class Chains {
       if (slowest === undefined || writtenBefore < slowest.writtenBefore) slowest = { query, next, writtenBefore };
     }
     return slowest;
+  }
+
+  /** For how many ticks a run may have to wait while all queries are on time. It is less where their windows end together. */
+  longestWaitOf(definition: Definition): bigint {
+    const known = this.#waits.get(definition);
+    if (known !== undefined) return known;
+    const { precision } = this.#options;
+    const delays = this.#upstreamOf(definition).map((one) => ageWhenDue(one, precision) + this.longestWaitOf(one));
+    const wait = later(delays.reduce(later, 0n) - roughTicks(definition.statement.endBefore, precision), 0n);
+    this.#waits.set(definition, wait);
+    return wait;
   }
 
   /**

@@ -77,7 +77,7 @@ export class ContinuousQueries {
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
       ...chainNotes,
-      ...ttlNotesOf(`continuous query ${name}`, definition, cluster),
+      ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];
     return { affected, notes };
   }
@@ -99,13 +99,15 @@ export class ContinuousQueries {
   async notesOnTtl(session: Session, path: string): Promise<readonly string[]> {
     const { cluster, clock } = this.#options;
     const pacer = new Pacer(clock);
+    const { chains } = this.#parts;
+    await chains.follow();
     const notes = new Set<string>();
     for (const query of cluster.metaState.continuousQueries) {
       if (pacer.isDue) await pacer.pace();
       const definition = this.#parts.definitions.of(query.order);
       if (definition instanceof RingtideError) continue;
       const subject = `continuous query ${this.#nameFor(session, query)}`;
-      for (const note of ttlNotesOf(subject, definition, cluster, path)) notes.add(note);
+      for (const note of ttlNotesOf(subject, definition, chains, cluster, path)) notes.add(note);
     }
     const more = notes.size - MAX_TTL_NOTES;
     const rest = more > 0 ? [`${more} more such notes on continuous queries are left out`] : [];

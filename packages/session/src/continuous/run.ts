@@ -26,6 +26,8 @@ interface Run {
   readonly definition: Definition;
   readonly border: bigint;
   readonly range: RunRange;
+  /** It has stopped waiting for a query that writes its sources. */
+  readonly isEarly: boolean;
 }
 
 /** A run that exceeds the limits of a query, and reads back this many times its own range, reads back less next time. */
@@ -33,7 +35,7 @@ const FAR_BACK = 16n;
 
 /** Computes and writes the rows of one run, as the creator of the query. */
 export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<RunOutcome> {
-  const { assignment, definition, border, range } = run;
+  const { assignment, definition, border, range, isEarly } = run;
   const { statement, grid, schedule, dialect } = definition;
   const { guard, queries, into } = parts;
   const rows = grid.rowsOf(range);
@@ -62,14 +64,19 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const points = targets.reduce((sum, { written }) => sum + written, 0);
     const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
     const since = formatTimestamp(rows.start, options.precision, zone);
+    const warnings = [
+      // The other query is not named, because the creator of this one may not be allowed to see it.
+      isEarly &&
+        `the run for the rows from ${since} on stopped waiting for a query that writes its sources, because they were about to expire by their TTL: its results lack what that query writes later`,
+      expired !== undefined && expiredNote(expired, options.precision, zone),
+      lookBack.hasGivenUp &&
+        `the first rows from ${since} on were computed without an earlier value that lies too far back for one query`,
+    ].filter((warning) => warning !== false);
     return {
       ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
       isIncomplete:
         last !== undefined && newFrom < rows.end && targets.some((one) => (one.range?.start ?? newFrom) > newFrom),
-      ...(expired !== undefined && { warning: expiredNote(expired, options.precision, zone) }),
-      ...(lookBack.hasGivenUp && {
-        warning: `the first rows from ${since} on were computed without an earlier value that lies too far back for one query`,
-      }),
+      ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
   } catch (error) {
     const back = rows.start - lookBack.earliest;

@@ -8,10 +8,17 @@ import type { Definition, Definitions } from "./definition.ts";
 import { computeRun, type RunParts } from "./run.ts";
 import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
 import { UpstreamProgress } from "./upstream-progress.ts";
+import { endOfWait } from "./waiting.ts";
 
 export interface RunnerParts extends RunParts {
   readonly definitions: Definitions;
   readonly chains: Chains;
+}
+
+interface ReadyRun {
+  readonly border: bigint;
+  /** It has stopped waiting for a query that writes its sources. */
+  readonly isEarly: boolean;
 }
 
 /** A full hour must not become a peak of load. */
@@ -153,21 +160,22 @@ export class Runner {
     const { schedule } = definition;
     const { signal } = assignment.over;
     // A run that goes on waiting asks no leader.
-    if (assignment.waitsSinceMs !== undefined && (await this.#readyBorder(assignment, definition, now)) === undefined)
+    if (assignment.waitsSinceMs !== undefined && (await this.#readyRun(assignment, definition, now)) === undefined)
       return;
     // The query may have gone to another node, and its creator may have lost a privilege.
     await cluster.coordinator.catchUpMeta("strong", new Deadline(clock, queryTimeoutMs), signal);
     this.#follow();
     if (signal.aborted || cluster.metaState.isReadOnly) return;
-    const border = await this.#readyBorder(assignment, definition, now);
-    if (border === undefined) return;
+    const ready = await this.#readyRun(assignment, definition, now);
+    if (ready === undefined) return;
+    const { border, isEarly } = ready;
     const range = this.#parts.chains.rangeOf(definition, border);
-    const outcome = await computeRun(this.#options, this.#parts, { assignment, definition, border, range });
+    const outcome = await computeRun(this.#options, this.#parts, { assignment, definition, border, range, isEarly });
     assignment.done(border, schedule, outcome);
   }
 
-  /** The border of the next run, if it is due and other queries have written what it reads. */
-  async #readyBorder(assignment: Assignment, definition: Definition, now: bigint): Promise<bigint | undefined> {
+  /** The next run, if it is due, and other queries have written what it reads or its rows are about to expire. */
+  async #readyRun(assignment: Assignment, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
     const { schedule, grid, statement } = definition;
     await this.#parts.chains.follow();
     const slowest = this.#upstream.slowestFor(definition);
@@ -181,12 +189,19 @@ export class Runner {
     if (border > now) return undefined;
     if (slowest === undefined || slowest.writtenBefore >= grid.rowsOf(schedule.rangeOf(border)).readEnd) {
       assignment.waitsSinceMs = undefined;
-      return border;
+      return { border, isEarly: false };
+    }
+    const end = endOfWait(definition, border, this.#options);
+    if (slowest.next <= now) this.#upstream.askAbout(slowest.query);
+    if (end !== undefined && end <= now) {
+      assignment.waitsSinceMs = undefined;
+      return { border, isEarly: true };
     }
     const nowMs = this.#options.clock.monotonicMs();
     assignment.waitsSinceMs ??= nowMs;
-    assignment.notBeforeMs = nowMs + Math.min(LOOK_EVERY_MS + (nowMs - assignment.waitsSinceMs) / 10, LONGEST_WAIT_MS);
-    if (slowest.next <= now) this.#upstream.askAbout(slowest.query);
+    const pauseMs = Math.min(LOOK_EVERY_MS + (nowMs - assignment.waitsSinceMs) / 10, LONGEST_WAIT_MS);
+    const leftMs = end === undefined ? pauseMs : Number((end - now) / TICKS_PER_MS[this.#options.precision]) + 1;
+    assignment.notBeforeMs = nowMs + Math.min(pauseMs, leftMs);
     return undefined;
   }
 

@@ -91,7 +91,7 @@ function inexactnessNow(definition: Definition, chains: Chains, cluster: Cluster
   // Releases of IoTDB define such gaps, and their clients use them to take samples.
   const isMeant = definition.inexactness === LEAVES_GAPS && definition.dialect.name !== "ringtide";
   const own = isMeant ? undefined : definition.inexactness;
-  return own ?? (chains.feedsItself(definition) ? FEEDS_ITSELF : lossByTtl(definition, cluster));
+  return own ?? (chains.feedsItself(definition) ? FEEDS_ITSELF : lossByTtl(definition, chains, cluster));
 }
 
 function stateOf(

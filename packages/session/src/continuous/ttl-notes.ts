@@ -1,8 +1,9 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import { FOREVER_MS, isPrefixPath, TICKS_PER_MS, type Ttl, ttlText, ttlTopOf } from "@ringtide/common";
-import { type Duration, roughTicks } from "@ringtide/sql";
+import { FOREVER_MS, isPrefixPath, TICKS_PER_MS, type Ttl, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
+import type { Chains } from "./chains.ts";
 import type { Definition } from "./definition.ts";
 import { shortestTtl, ttlsOf } from "./source-ttl.ts";
+import { ageWhenDue, usablePart } from "./waiting.ts";
 
 /**
  * What the TTLs mean for a query, where that is hardly what its creator wants. `subject` names the query. With `changed`,
@@ -11,6 +12,7 @@ import { shortestTtl, ttlsOf } from "./source-ttl.ts";
 export function ttlNotesOf(
   subject: string,
   definition: Definition,
+  chains: Chains,
   cluster: ClusterFront,
   changed = "root",
 ): readonly string[] {
@@ -19,7 +21,7 @@ export function ttlNotesOf(
   const target = ttlsOf(definition.writes, cluster).find((ttl) =>
     sources.some((source) => ttl.ttlMs <= source.ttlMs && (isChanged(ttl) || isChanged(source))),
   );
-  const loss = sources.some(isChanged) ? lossByTtl(definition, cluster) : undefined;
+  const loss = sources.some(isChanged) ? lossByTtl(definition, chains, cluster) : undefined;
   const notes = loss === undefined ? [] : [`${subject} ${loss}`];
   if (target === undefined) return notes;
   const top = ttlTopOf(target.path);
@@ -33,16 +35,17 @@ export function ttlNotesOf(
 }
 
 /** Completes a sentence about a query whose source expires before its runs read it. Undefined: it lives long enough. */
-export function lossByTtl({ reads, statement }: Definition, cluster: ClusterFront): string | undefined {
-  if (cluster.metaState.ttls.length === 0) return undefined;
+export function lossByTtl(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
+  const ttl = cluster.metaState.ttls.length === 0 ? undefined : shortestTtl(definition.reads, cluster);
+  if (ttl === undefined) return undefined;
   const { precision } = cluster.record;
-  const msOf = (span: Duration | undefined) =>
-    span === undefined ? 0 : Number(roughTicks(span, precision) / TICKS_PER_MS[precision]);
-  const { groupBy } = statement.body.select;
-  const [every, step] = [msOf(statement.every), msOf(groupBy?.step)];
-  // How old the first row of a window can be when the run is due in whose range the window ends.
-  const ageMs = msOf(statement.endBefore) + msOf(groupBy?.interval) + (every % step === 0 ? every - step : every);
-  const ttl = shortestTtl(reads, cluster);
-  if (ttl === undefined || ttl.ttlMs > ageMs) return undefined;
-  return `loses rows: those of ${ttlTopOf(ttl.path)} expire after ${ttlText(ttl.ttlMs)}, and its runs read them when they are up to ${ttlText(ageMs)} old. Set a longer TTL`;
+  const text = (ticks: bigint) => ttlText(Number(ticks / TICKS_PER_MS[precision]));
+  const expiry = `of ${ttlTopOf(ttl.path)} expire after ${ttlText(ttl.ttlMs)}`;
+  const age = ageWhenDue(definition, precision);
+  const left = ticksOf(ttl.ttlMs, precision) - age;
+  if (left <= 0n)
+    return `loses rows: those ${expiry}, and its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
+  const wait = chains.longestWaitOf(definition);
+  if (wait < usablePart(left, precision)) return undefined;
+  return `may miss results of the queries that write its sources: these come up to ${text(wait)} after a run is due, and the run stops waiting before the rows ${expiry}. Set a longer TTL, or a FROM that does not match those results`;
 }
