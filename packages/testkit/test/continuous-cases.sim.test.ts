@@ -260,6 +260,18 @@ describe("continuous queries and TTL", () => {
     expect((await at.show())[0]?.["last error"]).toMatch(/expired.*root.sums.d has a TTL of 1s/);
   });
 
+  it("SET TTL names no path and no TTL of a query that the user may not see", async () => {
+    const at = await running();
+    await at.sql("CREATE DATABASE root.secret WITH TTL=1s", summing("secret", "a", "60s"));
+    await at.sql("CREATE USER u 'password'", "GRANT USER u PRIVILEGES ALL ON root.a");
+    const { session } = await at.during(at.cluster.connect({ user: "u", password: "password" }));
+    const notes = async () => (await at.during(session.execute("SET TTL TO root.a 30d"))).notes.join("\n");
+    expect(await notes()).not.toMatch(/secret|1s/);
+    expect(await notes()).toContain("continuous query of another user");
+    await at.sql("GRANT USER u PRIVILEGES MONITOR ON root");
+    expect(await notes()).toMatch(/query secret expire .* after 1s by the TTL of root.secret/);
+  });
+
   it("the first example of the manual keeps raw rows for a week, and their means for ever", async () => {
     const manual = readFileSync(new URL("../../../docs/continuous-queries.md", import.meta.url), "utf8");
     const at = await running({ nodes: 1, flags: { default_ttl: `${DAY}` } });

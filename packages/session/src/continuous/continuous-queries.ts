@@ -20,6 +20,9 @@ import { ttlNotesOf } from "./ttl-notes.ts";
 
 /** One TTL may concern hundreds of queries. */
 const MAX_TTL_NOTES = 5;
+/** The full notes have the paths, TTLs and intervals of a query. */
+const HIDDEN_TTL_NOTE =
+  "with this TTL, a continuous query of another user may lose rows, or its results may expire with their source: tell an administrator";
 
 /** Creates, drops and shows continuous queries, and runs those of this node. */
 export class ContinuousQueries {
@@ -106,8 +109,8 @@ export class ContinuousQueries {
       if (pacer.isDue) await pacer.pace();
       const definition = this.#parts.definitions.of(query.order);
       if (definition instanceof RingtideError) continue;
-      const subject = `continuous query ${this.#nameFor(session, query)}`;
-      for (const note of ttlNotesOf(subject, definition, chains, cluster, path)) notes.add(note);
+      const found = ttlNotesOf(`continuous query ${query.order.name}`, definition, chains, cluster, path);
+      for (const note of found) notes.add(this.#maySee(session, query) ? note : HIDDEN_TTL_NOTE);
     }
     const more = notes.size - MAX_TTL_NOTES;
     const rest = more > 0 ? [`${more} more such notes on continuous queries are left out`] : [];
