@@ -74,7 +74,7 @@ export class SessionService {
       continuous: new ContinuousQueries(options, { guard: this.#guard, queries, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options),
-      templates: new TemplateChanges(options),
+      templates: new TemplateChanges(options, this.#guard),
       schemaExport: new SchemaExport(options),
       access: new AccessStatements(options),
       defaultConsistency: () => options.defaultConsistency,

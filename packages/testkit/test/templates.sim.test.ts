@@ -148,6 +148,18 @@ describe("a template", () => {
     expect(await at.series("root.f.*.c")).toEqual(["root.f.d0.c INT64", "root.f.d1.c INT64"]);
   });
 
+  it("with nested series is activated only by a user who may create series on the whole device", async () => {
+    const at = await fleet({ nodes: 1 }, ["CREATE TEMPLATE t (speed FLOAT, GPS.lat FLOAT)", SET]);
+    await at.sql("CREATE USER u 'secret'", "GRANT USER u PRIVILEGES ALL ON root.f.d.GPS");
+    const user = await at.connect(at.cluster, { user: "u", password: "secret" });
+    const activate = () => refusal(user.sql("CREATE TIMESERIES OF TEMPLATE ON root.f.d.GPS"));
+    expect(await activate()).toMatch(/^NO_PERMISSION: .*CREATE_TIMESERIES.* root\.f\.d(?!\.GPS)/);
+    expect(await at.series()).toEqual([]);
+    await at.sql("GRANT USER u PRIVILEGES CREATE_TIMESERIES ON root.f.d");
+    expect(await activate()).toBe("no error");
+    expect(await at.series()).toHaveLength(2);
+  });
+
   it("comes back from a backup, and after all nodes were killed", async () => {
     const at = await fleet({}, [CREATE, SET, insert("root.f.d0")]);
     await at.backUp();

@@ -21,7 +21,8 @@ import {
 import { shownFormat } from "@ringtide/engine";
 import type { TemplateChange, TemplateColumn } from "@ringtide/sql";
 import { SeriesType, storedType } from "@ringtide/tsfile";
-import type { StatementOf } from "../access/needs.ts";
+import type { Guard } from "../access/guard.ts";
+import type { Need, StatementOf } from "../access/needs.ts";
 import type { Dialect } from "../dialects/dialect.ts";
 import { checkEncoding } from "../series.ts";
 import type { Session } from "../session.ts";
@@ -41,9 +42,11 @@ interface Asked {
 /** Carries out the statements that change templates and their use. Each returns how many things it has changed. */
 export class TemplateChanges {
   readonly #options: SearchOptions;
+  readonly #guard: Guard;
 
-  constructor(options: SearchOptions) {
+  constructor(options: SearchOptions, guard: Guard) {
     this.#options = options;
+    this.#guard = guard;
   }
 
   async change(statement: TemplateChange, asked: Asked): Promise<number> {
@@ -180,13 +183,16 @@ export class TemplateChanges {
   }
 
   /** A repeat creates nothing, so it needs no number. Counts series. */
-  async #activate(devices: readonly string[], { dialect }: Session): Promise<number> {
+  async #activate(devices: readonly string[], { dialect, principal }: Session): Promise<number> {
     const { templates } = this.#options.cluster.metaState;
     const uses = devices.map((device) => {
       const use = templates.setOn(device);
       if (use !== undefined) return [use.owner, use.whole] as const;
       throw new RingtideError("TEMPLATE_NOT_SET", `no template is set on ${device} or above it`);
     });
+    // The statement may name only a nested part, and creates the series of the whole device.
+    const needs = uses.map(([path]): Need => ({ privilege: "CREATE_TIMESERIES", path }));
+    await this.#guard.require(principal, needs, `CREATE TIMESERIES OF SCHEMA TEMPLATE ON ${devices.join(", ")}`);
     const created = await this.#create(uses);
     const used = uses.find(([, { series }]) => series.length > 0);
     if (created === 0 && used !== undefined && dialect.writes.templatesAreStrict)
