@@ -19,7 +19,7 @@ import { Report } from "./report.ts";
 const DEFAULT_PORT = 55560;
 
 export const SHARED_FLAGS = {
-  host: { alias: "h", type: "string", default: "127.0.0.1", describe: "host of a node" },
+  host: { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" },
   port: { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" },
   ...CREDENTIAL_FLAGS,
   ...TLS_FLAGS,
