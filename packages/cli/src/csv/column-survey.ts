@@ -48,6 +48,7 @@ export class ColumnSurvey {
   /** The words that were taken for no value. */
   missing: Map<string, number> | undefined;
   #numbers = 0;
+  #notFiniteCells = 0;
   #booleans = 0;
   #texts = 0;
   #identifiers = 0;
@@ -109,6 +110,7 @@ export class ColumnSurvey {
     }
     if (!/\d/.test(plain)) {
       this.#firstNotFinite ??= `line ${line} has ${shown(text)}`;
+      this.#notFiniteCells++;
       this.#notFinite = count(this.#notFinite, text);
     } else if (point === undefined || comma === undefined) this.only[point === undefined ? "comma" : "point"]++;
     else if (point !== comma) {
@@ -142,11 +144,10 @@ export class ColumnSurvey {
     return [...(this.#sentinels ?? [])].filter(([value]) => isFar(value));
   }
 
-  /** The unit that follows the numbers. A lone `k` or `M` beside plain numbers may be a factor, and is none. */
+  /** The unit that follows all numbers. Beside `1.2 kW`, a plain `903` may be in another unit. */
   get unit(): string | undefined {
     const [unit, cells] = this.#units?.entries().next().value ?? [];
-    const isFactor = /^[kmg]$/i.test(unit ?? "") && cells !== this.#numbers;
-    return this.#units?.size === 1 && !isFactor ? unit : undefined;
+    return this.#units?.size === 1 && (cells ?? 0) >= this.#numbers - this.#notFiniteCells ? unit : undefined;
   }
 
   /** The number of different texts, as far as they are counted, if the texts repeat like names. Else 0. */
@@ -159,7 +160,10 @@ export class ColumnSurvey {
     if (this.#booleans > 0) return "it has true or false beside numbers";
     if (this.only.point > 0 && this.only.comma > 0) return "it has decimal points and decimal commas";
     if (this.#units === undefined || this.unit !== undefined) return undefined;
-    return `its numbers differ in their units (${[...this.#units.keys()].join(", ")})`;
+    const units = [...this.#units.keys()].join(", ");
+    return this.#units.size === 1
+      ? `only some numbers have the unit ${units}`
+      : `its numbers differ in their units (${units})`;
   }
 
   /** Why a column that has numbers is one of texts. */
@@ -181,7 +185,8 @@ export class ColumnSurvey {
     const hasFailures = hasFewWords && (this.#hasFractions || words.every((word) => FAILURE.test(word)));
     if (this.#hasCodes || !(isMostlyNumbers || hasFailures)) return undefined;
     const forms = this.#whyMixedForms;
-    if (forms !== undefined) return this.#hasFractions ? { kind: "forms", what: forms, words: [] } : undefined;
+    const areMeasured = this.#hasFractions || this.#units !== undefined;
+    if (forms !== undefined) return areMeasured ? { kind: "forms", what: forms, words: [] } : undefined;
     // Texts with digits, such as <0.5, are values: --null would lose them.
     const areMarkers = hasFewWords && words.every((word) => word !== "" && !/\p{Nd}/u.test(word.replace(/^#.*/, "")));
     return { kind: "words", what: this.#firstText ?? "", words: areMarkers ? [...words, ...notFinite] : [] };
