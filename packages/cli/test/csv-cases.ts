@@ -61,6 +61,66 @@ export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
     file: `Time,Date,v\n12,${T0},1\n15,${T1},2\n`,
     points: { ...V, Time: [`${T0}=12`, `${T1}=15`] },
   },
+  "parts in the plural": timed("Years,Months,Days,Hours,Minutes", "2026,3,13,8,0", "2026,3,13,8,15", {
+    points: at([T0, 1], ["2026-03-13T08:15", 2]),
+  }),
+  "a date and HHMMSS": timed("Date,Time", "2026-03-13,080000", "2026-03-13,090000"),
+  "HHMMSS without leading zeros": timed("Date,Time", "20260313,80000", "20260313,90000"),
+  "the hour ending": timed("Date,HE", "2026-03-13,8", "2026-03-13,9"),
+  "an hour under an unknown header": {
+    file: "Date,Uur,v\n2026-03-13,8,1\n2026-03-13,9,2\n2026-03-14,8,3\n2026-03-14,9,4\n",
+    advice: ['--time-column "Date,Uur"'],
+    points: at([T0, 1], [T1, 2], ["2026-03-14T08:00", 3], ["2026-03-14T09:00", 4]),
+  },
+  "a minute under an unknown header": {
+    file: `Year,Month,Day,Hour,x,v\n${["8,0,1", "8,15,2", "9,0,3", "9,15,4"].map((rest) => `2026,3,13,${rest}\n`).join("")}`,
+    advice: ['--time-column "Year,Month,Day,Hour,x"'],
+    points: at([T0, 1], ["2026-03-13T08:15", 2], [T1, 3], ["2026-03-13T09:15", 4]),
+  },
+  ...Object.fromEntries(
+    [
+      ["Date,Time,AM/PM", "2026-03-13,12:00,AM", "2026-03-13,3:00,PM"],
+      ["Time,Half", "2026-03-13 12:00:00,a.m.", "2026-03-13 03:00:00,p.m."],
+      ["Year,Month,Day,Hour,AMPM", "2026,3,13,12,am", "2026,3,13,3,pm"],
+    ].map(([header = "", first = "", second = ""]) => [
+      `AM and PM in ${header}`,
+      timed(header, first, second, { points: at(["2026-03-13T00:00", 1], ["2026-03-13T15:00", 2]) }),
+    ]),
+  ),
+  "shifts beside a clock of 24 hours": {
+    file: "Date,Time,Shift\n2026-03-13,11:00,PM\n2026-03-13,15:00,PM\n",
+    points: { Shift: ["2026-03-13T11:00='PM'", "2026-03-13T15:00='PM'"] },
+  },
+  "rain after the hour": timed("Year,Month,Day,Hour,mm", "2026,3,13,8,3", "2026,3,13,9,0", {
+    points: { ...V, mm: [`${T0}=3`, `${T1}=0`] },
+    says: ['--time-column "Year,Month,Day,Hour,mm"'],
+  }),
+  "rain after the day of the year": timed("Year,Day,mm", "2026,31,3", "2026,32,4", {
+    points: {
+      ...at(["2026-01-31T00:00", 1], ["2026-02-01T00:00", 2]),
+      mm: ["2026-01-31T00:00=3", "2026-02-01T00:00=4"],
+    },
+  }),
+  "rain alone": { file: "Date,Hour,mm\n2026-03-13,8,3\n2026-03-13,9,0\n", points: { mm: [`${T0}=3`, `${T1}=0`] } },
+  "rain at two stations": {
+    file: "Station,Date,Hour,mm\na,2026-03-13,8,1\nb,2026-03-13,8,2\na,2026-03-13,9,3\nb,2026-03-13,9,4\n",
+    advice: ["--device-column Station"],
+    points: { "a.mm": [`${T0}=1`, `${T1}=3`], "b.mm": [`${T0}=2`, `${T1}=4`] },
+  },
+  "minutes named mm": timed("Date,Hour,mm", "2026-03-13,8,15", "2026-03-13,8,30", {
+    points: at(["2026-03-13T08:15", 1], ["2026-03-13T08:30", 2]),
+  }),
+  "minutes named mm by a flag": timed("Date,Hour,mm", "2026-03-13,8,15", "2026-03-13,9,15", {
+    flags: "--time-column Date,Hour,mm",
+    points: at(["2026-03-13T08:15", 1], ["2026-03-13T09:15", 2]),
+  }),
+  "the sunrise of each day": {
+    file: "Date,Sunrise\n2026-03-13,06:40\n2026-03-14,06:38\n",
+    points: { Sunrise: ["2026-03-13T00:00='06:40'", "2026-03-14T00:00='06:38'"] },
+    says: ['--time-column "Date,Sunrise"'],
+  },
+  "a clock under an unknown header": timed("Date,Kl", "2026-03-13,8:00", "2026-03-13,9:00"),
+  "a time without a header": timed("", T0, T1, { says: ["the time is taken from column 1"] }),
   "no year": timed("Month,Day,Hour", "3,13,8", "3,13,9", { advice: ["--year 2026"] }),
   "parts with unknown names": timed("a,b,c,d", "2026,3,13,8", "2026,3,13,9", {
     flags: "--time-column a,b,c,d --time-format 'yyyy M d H'",
@@ -210,6 +270,9 @@ export const VALUES: Readonly<Record<string, Case>> = {
   "NaN that is meant": valued(["12.5", "NAN"], [12.5, Number.NaN], { advice: ["--type v=DOUBLE"] }),
   "a unit in each field": valued(["21,5 °C", "-3 °C"], [21.5, -3], { says: ["without the unit", "v (°C)"] }),
   "a unit without a space, and a word": valued(["45%", "ERR", "50%"], [45, null, 50], { advice: ["--null ERR"] }),
+  "a unit in some fields": valued(["903", "1.2 kW"], ["'903'", "'1.2 kW'"], { advice: ["--type v=TEXT"] }),
+  "a unit after some whole numbers": valued(["903", "1 kW"], ["'903'", "'1 kW'"], { advice: ["--type v=TEXT"] }),
+  "a unit in each field but NaN": valued(["1.5 kW", "NaN"], [1.5, null], { advice: ["--null NaN"] }),
   "two units": valued(["1.5 kW", "800 W"], ["'1.5 kW'", "'800 W'"], { advice: ["--type v=TEXT"] }),
   "a number for no value": valued(["1,5", "-200,0", "-200"], [1.5, null, null], { flags: "--null -200" }),
   "a doubtful decimal comma": valued(["1.200", "1.300"], [1200, 1300], { advice: ["--decimal comma"] }),
@@ -264,6 +327,16 @@ export const FORMS: Readonly<Record<string, Case>> = {
     advice: ["--header 'Time,a,b'"],
     points: { a: V.v, b: [`${T0}=3`, `${T1}=4`] },
   },
+  "no header, and the time in the second column": {
+    file: "0;2026.03.13 08:00;1;9.875\n1;2026.03.13 09:00;2;9.5\n",
+    advice: ["--header 'a,Time,b,c'"],
+    points: { a: [`${T0}=0`, `${T1}=1`], b: V.v, c: [`${T0}=9.875`, `${T1}=9.5`] },
+  },
+  "no header, and date and time apart": {
+    file: "2026-03-13,08:00,1\n2026-03-13,09:00,2\n",
+    advice: ["--header 'Date,Time,a'"],
+    points: { a: V.v },
+  },
   "a header twice": timed("Time,v", `${T0},1`, `${T1},2`, { advice: ["--name-columns"], points: { ...V, v_2: V.v } }),
   "values without a header": timed("Time,", `${T0},1`, `${T1},2`, {
     advice: ["--name-columns"],
@@ -297,6 +370,14 @@ export const UNCHANGED: Readonly<Record<string, Case>> = {
       v: ["2026-03-13T00:00=1", "2026-03-14T00:00=2"],
       Hour: ["2026-03-13T00:00=8", "2026-03-14T00:00=9"],
     },
+  },
+  "the hours of each day": {
+    file: "Date,Hours\n2026-03-13,8\n2026-03-14,9\n",
+    points: { Hours: ["2026-03-13T00:00=8", "2026-03-14T00:00=9"] },
+  },
+  "milliseconds from before 1970 until today": {
+    file: "ts,v\n-63158400000,1\n-31536000000,2\n0,3\n1773388800000,4\n",
+    points: at(["1968-01-01T00:00", 1], ["1969-01-01T00:00", 2], ["1970-01-01T00:00", 3], [T0, 4]),
   },
   "notes with a number": valued(["door open", "12", "checked"], ["'door open'", "'12'", "'checked'"]),
   codes: valued(["007", "12", "15"], ["'007'", "'12'", "'15'"]),

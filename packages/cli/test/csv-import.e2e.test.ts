@@ -73,6 +73,14 @@ it.each([
   [`Time,v\n${T0},1\n`, "--device-column Station", /there is no column 'Station'/],
   [`Time,v\n${T0},1\n`, "--type w=TEXT", /there is no column of values 'w'/],
   [`Time,v\n${T0},1,2\n`, "", /no row matches the header/],
+  ["Date,SettlementPeriod,v\n2026-03-13,47,1\n2026-03-13,48,2\n", "", /^(?!.*--\w+-column).*part of the time/s],
+  ["Date,x,v\n2026-03-13,AM,1\n2026-03-13,PM,2\n", "", /^(?!.*--\w+-column).*part of the time/s],
+  [
+    "Date,x,v\n2026-03-13,47,1\n2026-03-13,48,2\n2026-03-14,47,3\n2026-03-14,48,4\n",
+    "",
+    /part of the time.*If it numbers .* --device-column x/,
+  ],
+  ["Date,Time\n2026-03-13,08:00\n", "", /no column of values/],
 ])("stops at %j with '%s', and names no flag that would give wrong data", async (content, flags, message) => {
   const csv = fileOf(content);
   expect(await csv.import(flags)).toEqual({
@@ -85,6 +93,7 @@ it.each([
 it.each([
   ["Date,n(INT32),Hour\n2026-03-13,1,8\n2026-03-13,two,9\n", ""],
   ["Year DOY HHMM n(INT32)\n2026 72 800 1\n2026 72 900 two\n", ""],
+  ["Date,Kl,n(INT32)\n2026-03-13,8:00,1\n2026-03-13,9:00,two\n", ""],
   [`"date","n(INT32)"\n"1","${T0}",1\n"2","${T1}",two\n`, ""],
   [`Time,n(INT32)\nUTC+1,W\n${T1},1\n2026-03-13T10:00,two\n`, ""],
   [`${T0};1\n${T1};two\n`, "--header Time,n(INT32)"],
@@ -125,6 +134,13 @@ it.each([
 it("rejects the time 0 of a logger whose clock was not set", async () => {
   const csv = fileOf("Time,v\n0,1\n1773388800000,2\n");
   expect([(await csv.import()).end, await csv.points()]).toEqual(["partial", { v: [`${T0}=2`] }]);
+});
+
+it("rejects -1 and 0 among recent times, and names them when -tp makes them times", async () => {
+  const csv = fileOf("Time,v\n-1,1\n0,1\n1773388800000,2\n");
+  expect([(await csv.import()).end, await csv.points()]).toEqual(["partial", { v: [`${T0}=2`] }]);
+  const { said } = await fileOf("Time,v\n-1,1\n0,1\n1773388800,2\n").import("-tp s");
+  expect(said).toContain("around 1970 among recent ones: 2 rows, first in line 2");
 });
 
 it("does not stop for words in a column whose series exists", async () => {

@@ -84,7 +84,7 @@ it.each<[Content, string, string]>([
   ["Time,v\n46023.5,1\n", "CSV_AMBIGUOUS", "--dates spreadsheet"],
   ["Time,v\nnoon,1\n", "CSV_UNREADABLE", "line 2: 'noon' is no time"],
   ["Time,v,v\n1,2,3\n", "CSV_UNREADABLE", "'v' is there twice"],
-  ["2026-01-01,1\n2026-01-02,2\n", "CSV_UNREADABLE", "no row of titles"],
+  ["2026-01-01,1\n2026-01-02,2\n", "CSV_UNREADABLE", "no header"],
   ["", "CSV_UNREADABLE", "it is empty"],
   ["PK\x03\x04", "CSV_UNREADABLE", "a workbook"],
   [Buffer.from("Time,v\n1,\xce\xc2\xb6\xc8\n", "latin1"), "CSV_UNREADABLE", "line 2: byte 3"],

@@ -41,6 +41,11 @@ export function isClock(text: string): boolean {
   return text.length <= LONGEST_DATE && /:|\.\d\d\.|\dh\d|m\.?$/i.test(text) && ONLY_CLOCK.test(text);
 }
 
+/** True for `AM` or `p.m.`. */
+export function isHalfOfDay(text: string): boolean {
+  return /^[ap]\.?\s?m\.?$/i.test(text);
+}
+
 function matchOf(text: string): RegExpExecArray | null {
   if (text.length > LONGEST_DATE) return null;
   const usual = text

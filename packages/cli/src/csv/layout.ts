@@ -1,10 +1,12 @@
-import { isClock, isDate } from "./dates.ts";
+import { quoted as quotedWord } from "../quoted.ts";
+import { isClock, isDate, isDay } from "./dates.ts";
 import { isUnit, plainNumber } from "./numbers.ts";
 import { type ReadOptions, shown } from "./options.ts";
 import { decidedIn } from "./reason-title.ts";
 import { type CsvRecord, type Dialect, isBlank, recordsOf } from "./records.ts";
 import { type TextFile, textOf, unreadable } from "./text.ts";
-import { namedTimes, positionsOf, suggestsTime, type TimeColumns, timeColumnsOf, timeJoiner } from "./time-columns.ts";
+import { namedTimes, positionsOf, suggestsTime, type TimeColumns, timeColumnsOf } from "./time-columns.ts";
+import { timeJoiner } from "./time-joiner.ts";
 
 /* Finds the separator, the header and the columns of the time, from the beginning of a file. */
 
@@ -61,6 +63,32 @@ export function columnsNamed(names: readonly string[], list: string): readonly n
   return all.includes(-1) ? undefined : all;
 }
 
+/** For messages: `the column 'Read at'`, or `column 1` without a header. */
+export function columnText({ titles }: Layout, at: number): string {
+  const name = titles.fields[at]?.trim() ?? "";
+  return name === "" ? `column ${at + 1}` : `the column ${shown(name)}`;
+}
+
+/** The value of a flag that names these columns. */
+export function columnList({ titles }: Layout, columns: readonly number[]): string {
+  const nameOf = (at: number) => titles.fields[at]?.trim() ?? "";
+  return quotedWord(columns.map((at) => (/^$|,/.test(nameOf(at)) ? at + 1 : nameOf(at))).join(","));
+}
+
+const LETTERS = "abcdefghijklmnopqrstuvwxyz";
+
+/** How to name the columns of this row of data, with an example that fits it. */
+export function headerAdvice(row: CsvRecord | undefined): string {
+  const fields = row === undefined ? [] : trimmed(row);
+  const dateAt = fields.slice(0, LETTERS.length).findIndex(isDate);
+  const timeAt = dateAt >= 0 ? dateAt : fields.findIndex((text) => /^\d{9}/.test(text) || isClock(text));
+  if (timeAt < 0 || fields.length < 2 || fields.length > LETTERS.length)
+    return "name all its columns with --header, separated by commas, and call that of the times Time";
+  const time = isDay(fields[timeAt] ?? "") && isClock(fields[timeAt + 1] ?? "") ? ["Date", "Time"] : ["Time"];
+  const others = Array.from({ length: fields.length - time.length }, (_, i) => LETTERS.charAt(i));
+  return `name its ${fields.length} columns, as in --header '${others.toSpliced(timeAt, 0, ...time).join(",")}'`;
+}
+
 interface Candidate {
   readonly layout: Layout;
   readonly score: number;
@@ -70,12 +98,15 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
   const newline = await newlineOf(file);
   let best: Candidate | undefined;
   let first: CsvRecord | undefined;
+  let data: CsvRecord | undefined;
   for (const separator of options.separator === undefined ? [...SEPARATORS, " "] : [options.separator]) {
     // Most files have spaces somewhere, so these separate columns only where nothing else does.
     if (separator === " " && (best?.score ?? 0) >= 1) break;
     const dialect: Dialect = { separator, newline, quotes: options.quotes ?? "doubled" };
     const sample = await sampleOf(file, dialect);
     first ??= sample[0];
+    const row = sample.find((record) => record.fields.length > 1 && hasData(record));
+    if (row !== undefined && (data === undefined || (!hasDate(data) && hasDate(row) && separator !== " "))) data = row;
     for (const candidate of candidatesIn(sample, dialect, options))
       if (best === undefined || candidate.score > best.score) best = candidate;
   }
@@ -89,7 +120,7 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
         : shown(options.timeColumn);
   throw unreadable(
     file.path,
-    `it has no row of titles with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, name its columns with --header 'Time,a,b'. Otherwise name the column of times with --time-column, and the character between columns with --separator`,
+    `it has no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise name the column of times with --time-column, and the character between columns with --separator`,
   );
 }
 

@@ -1,6 +1,15 @@
 import { counted, type Precision } from "@ringtide/common";
 import { isFixedOffset } from "@ringtide/sql";
-import { hasReasons, type Layout, MAX_COLUMNS, timeTextOf, tooWide } from "./layout.ts";
+import {
+  columnList,
+  columnText,
+  hasReasons,
+  headerAdvice,
+  type Layout,
+  MAX_COLUMNS,
+  timeTextOf,
+  tooWide,
+} from "./layout.ts";
 import { type DateOrder, type ReadOptions, Refusal, shown } from "./options.ts";
 import { type PlannedColumn, ValueSurvey } from "./planned-columns.ts";
 import { layoutWithQuotes } from "./quotes.ts";
@@ -8,7 +17,7 @@ import { type Decided, decidedIn } from "./reason-title.ts";
 import { type CsvRecord, isBlank, recordsOf } from "./records.ts";
 import { RowOrder } from "./row-order.ts";
 import { ambiguous, encodingOf, type TextFile, unreadable } from "./text.ts";
-import { positionsOf } from "./time-columns.ts";
+import { doubtfulPart, namesClock, positionsOf } from "./time-columns.ts";
 import { TimeSurvey } from "./time-survey.ts";
 import { type TimeForm, TimeReader } from "./times.ts";
 import { keyOf, type Titles, titlesOf } from "./titles.ts";
@@ -77,19 +86,24 @@ export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
     hasTicks: titles.isExported,
     hasTypes,
     header: header.join(","),
+    column: header.length > 1 ? `the columns ${shown(header.join(","))}` : columnText(layout, layout.timeAt),
     order: orderIn(timeHeading(layout)),
   };
   const times = survey.times.form(path, precision, facts);
-  const { hasLocalTimes } = survey.times;
+  const { hasLocalTimes, nearZero } = survey.times;
+  if (nearZero !== undefined && times.refusesSmall !== true && !times.hasDates && !titles.isExported)
+    say(`times around 1970 among recent ones: ${nearZero}. If they mean no time, delete these rows after the import`);
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
   const columnsByMeasurement = survey.values.columns();
   const columns = [...columnsByMeasurement.values()].flat();
-  const { date: _, clock: __, zone: ___, ...otherRoles } = layout.time.roles;
+  const { date: _, clock, zone: __, ...otherRoles } = layout.time.roles;
+  const isGuessedClock = clock !== undefined && !namesClock(layout.titles.fields[clock]?.trim() ?? "");
   const decided = {
     dates: times.isOrderKnown ? times.order : undefined,
     decimal: survey.values.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
     zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
-    roles: Object.values(otherRoles).some((at) => at !== undefined) ? shiftedRoles(layout) : undefined,
+    roles:
+      isGuessedClock || Object.values(otherRoles).some((at) => at !== undefined) ? shiftedRoles(layout) : undefined,
   } as const;
   const assumesUtc = options.zone === undefined && (hasLocalTimes || options.dates === "spreadsheet");
   const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
@@ -118,7 +132,8 @@ function shiftedRoles(layout: Layout): Decided["roles"] {
 /** Says what was guessed about the layout, and what is skipped. */
 function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (what: string) => void): void {
   const { dialect, preamble, unitRows, time } = layout;
-  const nameOf = (at: number) => shown(layout.titles.fields[at]?.trim() ?? "");
+  const names = layout.titles.fields.map((field) => field.trim());
+  const nameOf = (at: number) => (names[at] === "" ? at + 1 : shown(names[at] ?? ""));
   if (dialect.quotes === "backslash" && options.quotes === undefined)
     say("quotes and backslashes are read as IoTDB's tool writes them; --quotes doubled reads RFC 4180");
   if (preamble.length > 0)
@@ -133,7 +148,13 @@ function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (wh
     options.timeColumn === undefined &&
     !/^(?:time|timestamp|date ?time|date)$/i.test(layout.titles.fields[layout.timeAt]?.trim() ?? "")
   )
-    say(`the time is taken from the column ${nameOf(layout.timeAt)}`);
+    say(`the time is taken from ${columnText(layout, layout.timeAt)}`);
+  const rows = layout.sample.slice(0, 1).map(({ fields }) => fields.map((field) => field.trim()));
+  const part = options.timeColumn === undefined ? doubtfulPart({ names, rows }, time) : undefined;
+  if (part !== undefined && titles.columns.some(({ at }) => at === part))
+    say(
+      `${columnText(layout, part)} is read as values. If it is a part of the time, ${REDO} --time-column ${columnList(layout, [...positionsOf(time), part])}`,
+    );
 }
 
 function requireYear(path: string, { time: { roles } }: Layout, options: ReadOptions): void {
@@ -223,7 +244,12 @@ class Survey {
     if (this.rows === 0 && this.#firstWrongWidth !== undefined && !hasReasons(this.#layout))
       throw unreadable(
         this.#path,
-        `no row matches the header; ${this.#firstWrongWidth}. If the rows are right, name all their columns with --header 'Time,a,b'`,
+        `no row matches the header; ${this.#firstWrongWidth}. If the rows are right, the header is not: ${headerAdvice(this.#layout.sample[0])}`,
+      );
+    if (this.rows > 0 && this.#titles.columns.length + this.#titles.foreign.length === 0)
+      throw unreadable(
+        this.#path,
+        "it has no column of values: each is a part of the time, names a series, or is skipped. If a column of values was taken for a part of the time, name the time with --time-column and --time-format",
       );
     const line = this.#order.wrapLine;
     if (line !== undefined && (year !== undefined || (start !== undefined && unit === undefined)))

@@ -1,7 +1,7 @@
 import { counted } from "@ringtide/common";
 import { quoted } from "../quoted.ts";
-import { isClock, isDate, isDay } from "./dates.ts";
-import { timeTextOf } from "./layout.ts";
+import { isClock, isDate, isDay, isHalfOfDay } from "./dates.ts";
+import { columnList, columnText, timeTextOf } from "./layout.ts";
 import { shown } from "./options.ts";
 import type { Plan } from "./plan.ts";
 import type { Repeats } from "./repeats.ts";
@@ -19,6 +19,8 @@ const OTHER_WORD =
   /\b(?:sensor|channel|name|id|key|source|symbol|series|item|point)\b|(?:station|sensor|device|mote|site|node|meter)id\b/;
 /** Words that may stand beside those above in the header of a name, unlike `temperature` in `room temperature`. */
 const FILLER = /\b(?:id|name|code|no|nr|num|number|key|type|entity)\b/g;
+const TIME_WORD =
+  /\b(?:time(?! series)|timestamp|date|zeit|uhrzeit|years?|months?|weeks?|days?|hrs?|hh|he|hhmm(?:ss)?|mins?|mm|secs?|seconds?|ms|millis\w*|quarter|slot|am ?pm)\b|(?:hour|minute|period|interval)s?\b/;
 const MAX_SEARCHED = 200;
 const MAX_LABELS = 4;
 
@@ -72,8 +74,7 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
   const open = [...new Set(plan.columns.filter(({ name }) => !name.startsWith("root.")).map(({ at }) => at))];
   const searched = open.slice(0, MAX_SEARCHED);
   const groups = sample.filter((group) => distinctBy([group], searched) > 1);
-  const flagged = (columns: readonly number[]) =>
-    quoted(columns.map((at) => (/^$|,/.test(names[at] ?? "") ? at + 1 : names[at])).join(","));
+  const flagged = (columns: readonly number[]) => columnList(plan.layout, columns);
   if (groups.length === 0 || open.length < 2) return undefined;
   const all = groups.flat();
   const isLike = (at: number, test: (text: string) => boolean) => all.slice(0, 20).every((row) => test(row[at] ?? ""));
@@ -84,10 +85,12 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
   const finer = searched.find((at) => hasDays && isLike(at, (text) => isClock(text) || isDate(text)) && isEnough([at]));
   if (finer !== undefined && isMany) {
     const columns = isLike(finer, isClock) ? [...positionsOf(plan.layout.time), finer] : [finer];
-    return `The column ${shown(names[finer] ?? "")} has finer times: say --time-column ${flagged(columns)}`;
+    return `There are finer times in ${columnText(plan.layout, finer)}: say --time-column ${flagged(columns)}`;
   }
   const labels: number[] = [];
-  for (const tier of tiersOf(groups, searched, names, { isMany, isMost: rows * 3 >= plan.rows }))
+  const isTime = (at: number) =>
+    TIME_WORD.test(wordsOf(names[at] ?? "")) || isLike(at, (text) => isHalfOfDay(text) || /^\d\d?:\d\d\b/.test(text));
+  for (const tier of tiersOf(groups, searched, names, { isMany, isMost: rows * 3 >= plan.rows, isTime }))
     while (labels.length < Math.min(MAX_LABELS, open.length - 1) && !isEnough(labels)) {
       const gains = tier.map((at) => distinctBy(groups, [...labels, at]));
       const best = Math.max(...gains);
@@ -95,6 +98,8 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
       labels.push(tier[gains.indexOf(best)] as number);
     }
   if (labels.length === 0 || !isEnough(labels)) return undefined;
+  const part = labels.find(isTime);
+  if (part !== undefined) return partAdvice(plan, part, all);
   const hasValues = open.some((at) => VALUE_NAME.test(names[at] ?? ""));
   const measurement = plan.measurementAt === undefined ? measurementAmong(labels, names, hasValues) : undefined;
   const devices = labels.filter((at) => at !== measurement).toSorted((a, b) => a - b);
@@ -103,18 +108,40 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
     ...(measurement === undefined ? [] : [`--measurement-column ${flagged([measurement])}`]),
   ];
   const which = labels.map((at) => shown(names[at] ?? "")).join(" and ");
+  const number = labels.find((at) => !namesSource(names[at] ?? "") && isLike(at, (text) => /^\d{1,5}$/.test(text)));
+  if (number !== undefined)
+    return `${partAdvice(plan, number, all)}. If it numbers devices or measurements, say ${flags.join(" ")}`;
   return `They differ in ${which}, so they belong to different series: say ${flags.join(" ")}`;
 }
 
+/** Names --time-column only if the column's values fit the next finer part of the time. */
+function partAdvice({ layout }: Plan, at: number, rows: Groups[number]): string {
+  const { roles, joined } = layout.time;
+  const hasDays = isDay(layout.joinTime(rows[0] ?? [])) && (roles.date ?? roles.day) !== undefined;
+  const [part, most] = hasDays ? ["hour", 24] : [roles.minute === undefined ? "minute" : "second", 59];
+  const hasRoom = joined === undefined && (hasDays || (roles.hour !== undefined && roles.second === undefined));
+  const fits = hasRoom && rows.every((row) => /^\d+$/.test(row[at] ?? "") && Number(row[at]) <= most);
+  const flag = `--time-column ${columnList(layout, [...positionsOf(layout.time), at])}`;
+  const advice = fits ? `If it is the ${part}, say ${flag}. If it is another part` : "If it is";
+  return `They differ in ${columnText(layout, at)}, which may be a part of the time. ${advice}, rewrite the file with the whole time in one column`;
+}
+
+interface TierFacts {
+  readonly isMany: boolean;
+  readonly isMost: boolean;
+  /** The header or the values of the column suggest a part of the time. */
+  readonly isTime: (at: number) => boolean;
+}
+
 /**
- * The columns that may name a device or a measurement, the most likely first. Any column of readings tells a few rows
- * apart by chance, so the fewer rows repeat, the more a column has to look like one of names.
+ * The columns that may name a device, a measurement or a part of the time, the most likely first. Any column of
+ * readings tells a few rows apart by chance, so the fewer rows repeat, the more a column has to look like one of names.
  */
 function tiersOf(
   groups: Groups,
   columns: readonly number[],
   names: readonly string[],
-  { isMany, isMost }: { readonly isMany: boolean; readonly isMost: boolean },
+  { isMany, isMost, isTime }: TierFacts,
 ): readonly (readonly number[])[] {
   const all = groups.flat();
   const largest = groups.reduce((most, group) => Math.max(most, group.length), 0);
@@ -134,7 +161,9 @@ function tiersOf(
   const isLabel = (at: number) => isText(at) && (recurs(at) || sizeOf(at) <= largest) && !isDate(all[0]?.[at] ?? "");
   const texts = isMany && (differInNumbers || numbers.length === 0) ? filled.filter(isLabel) : [];
   const levels = isMost ? filled.filter((at) => !isText(at) && recurs(at) && sizeOf(at) <= largest) : [];
-  return [named, texts, levels];
+  const times = isMany ? filled.filter((at) => isTime(at) && sizeOf(at) <= largest && !isDate(all[0]?.[at] ?? "")) : [];
+  const sources = (tier: readonly number[]) => tier.filter((at) => !isTime(at));
+  return [sources(named), times, sources(texts), sources(levels)];
 }
 
 function measurementAmong(labels: readonly number[], names: readonly string[], hasValues: boolean): number | undefined {

@@ -1,4 +1,4 @@
-import { dateOfDayOfYear, fullYear, isClock, isDate, isDay, monthOf, two } from "./dates.ts";
+import { isClock, isDate, isDay, isHalfOfDay, isoOf, monthOf } from "./dates.ts";
 import type { ReadOptions } from "./options.ts";
 import { timePattern } from "./time-pattern.ts";
 import { zoneInHeader, zoneSuffix } from "./zones.ts";
@@ -6,17 +6,23 @@ import { zoneInHeader, zoneSuffix } from "./zones.ts";
 /* Finds the columns that make the time of a row. A header suggests a column, and its values have to confirm it. */
 
 const PART_NAMES = {
-  year: /^(?:year|yr|yy|yyyy|jahr|ann[ée]e|a[ñn]o|anno|年)$/,
-  month: /^(?:month|mon|mo|mnth|mm|monat|mois|mes|月)$/,
-  day: /^(?:day|dy|dd|da|day ?of ?month|tag|jour|d[ií]a|日)$/,
+  year: /^(?:years?|yr|yy|yyyy|jahr|ann[ée]e|a[ñn]o|anno|年)$/,
+  month: /^(?:months?|mon|mo|mnth|mm|monat|mois|mes|月)$/,
+  day: /^(?:days?|dy|dd|da|day ?of ?month|tag|jour|d[ií]a|日)$/,
   dayOfYear: /^(?:doy|[jy]day|jd|day ?of ?(?:the )?year|julian ?(?:day|date)?)$/,
-  hour: /^(?:hour|hr|hh|hour ?(?:of ?day|ending)|stunde|heure|hora|时|時)$/,
+  hour: /^(?:hours?|hrs?|hh|he|hour ?(?:of ?day|ending)|stunde|heure|hora|时|時)$/,
   hhmm: /^(?:time|hour|hhmm|hrmn|hour.?min(?:ute)?)$/,
-  minute: /^(?:minute|min|mn|mi|mm|minuto|分)$/,
-  second: /^(?:second|sec|ss|sekunde|秒)$/,
+  hhmmss: /^(?:time|(?:uhr)?zeit|hhmmss)$/,
+  minute: /^(?:minutes?|mins?|mn|mi|mm|minuto|分)$/,
+  second: /^(?:seconds?|secs?|ss|sekunde|秒)$/,
   millisecond: /^(?:milliseconds?|msec|millitm)$/,
 } as const;
-export type Role = keyof typeof PART_NAMES | "date" | "clock" | "zone";
+/** Names of parts that measurements have too: rain in mm, a minimum, hours of sunshine. */
+const AMBIGUOUS_PART = /^(?:days|hours|hrs|he|minutes|mins?|mm|seconds|secs|ss|time|(?:uhr)?zeit)$/;
+const CLOCK_NAME =
+  /^(?:(?:local|utc|gmt|start|log|sample|reading) ?)?(?:time(?: ?stamp| of day)?|hour|(?:uhr)?zeit|heure|h?ora|tij?d|klo|czas|clock|hh.?mm.*|时间|時刻|時間)?$/;
+/** `half` is AM or PM. */
+export type Role = keyof typeof PART_NAMES | "date" | "clock" | "half" | "zone";
 /** The position of each part of a time. `date` may also hold a whole time, or a number. */
 export type Roles = { readonly [role in Role]?: number | undefined };
 
@@ -69,14 +75,28 @@ export function suggestsTime(name: string): boolean {
   return TIME_WORD.test(word) || [PART_NAMES.year, PART_NAMES.month, PART_NAMES.dayOfYear].some((is) => is.test(word));
 }
 
+/** True for `Time`, and false for `Sunrise`. */
+export const namesClock = (name: string): boolean => CLOCK_NAME.test(bare(name));
+
+/** The column after the time, if it was left out of the time only because its header is ambiguous. */
+export function doubtfulPart({ names, rows }: Table, { roles }: TimeColumns): number | undefined {
+  const at = Math.max(...positionsOf({ roles })) + 1;
+  const [row = []] = rows;
+  const [word, text] = [bare(names[at] ?? ""), row[at] ?? ""];
+  if ((roles.clock ?? roles.hhmm ?? roles.hhmmss ?? roles.minute) !== undefined) return undefined;
+  if (roles.hour !== undefined) return PART_NAMES.minute.test(word) && /^[0-5]?\d$/.test(text) ? at : undefined;
+  const hasDays = roles.date === undefined ? roles.day !== undefined : isDay(row[roles.date] ?? "");
+  return hasDays && isClock(text) ? at : undefined;
+}
+
 /** The positions of the columns that are no series. A column of zones remains one. */
 export function positionsOf({ roles: { zone: _, ...roles }, joined }: TimeColumns): readonly number[] {
   return joined ?? Object.values(roles).filter((at) => at !== undefined);
 }
 
 /** pandas writes the day 13 as 13.0 in a column that has gaps. */
-const withoutZeros = (text: string) => text.replace(/^(\d+)[.,]0+$/, "$1");
-const numberOf = (text: string) => (NUMBER.test(text) ? Number(text.replace(",", ".")) : Number.NaN);
+export const withoutZeros = (text: string) => text.replace(/^(\d+)[.,]0+$/, "$1");
+export const numberOf = (text: string) => (NUMBER.test(text) ? Number(text.replace(",", ".")) : Number.NaN);
 const within = (least: number, most: number) => (text: string) => numberOf(text) >= least && numberOf(text) <= most;
 
 class Finder {
@@ -144,18 +164,18 @@ class Finder {
       const days = this.#open.filter((one) => this.#holds(one, (text) => isDay(text)));
       const packed = this.#open.filter((one) => this.#isPackedDay(one));
       const date = days.includes(at - 1) ? at - 1 : (days[0] ?? packed[0]);
-      return date === undefined ? undefined : this.#withZone({ date, ...this.#clockAt(at) }, at);
+      return date === undefined ? undefined : this.#withSuffixes({ date, ...this.#clockAt(at) }, at);
     }
     const isPacked = this.#isPackedDay(at);
     if (!isPacked && !this.#values(at, this.#table.rows.slice(0, ROWS_TESTED)).some(isDate)) return undefined;
     const hasDays =
       isPacked ||
       this.#values(at, this.#table.rows.slice(0, ROWS_TESTED)).every((text) => isDay(text) || !isDate(text));
-    if (!hasDays) return this.#withZone({ date: at }, at);
+    if (!hasDays) return this.#withSuffixes({ date: at }, at);
     const days = this.#values(at);
-    const clock = this.#timeOfDay(at, this.#isListed || new Set(days).size < days.length);
+    const clock = this.#timeOfDay([at], this.#isListed || new Set(days).size < days.length);
     if (clock === undefined) return isPacked ? undefined : { date: at };
-    return this.#withZone({ date: at, ...clock }, clock.clock);
+    return this.#withSuffixes({ date: at, ...clock }, clock.clock);
   }
 
   #isPackedDay(at: number): boolean {
@@ -175,66 +195,131 @@ class Finder {
     return { clock, millisecond: hasNoFraction ? this.#part("millisecond", within(0, 999), [clock + 1]) : undefined };
   }
 
+  /**
+   * True when the times in the columns `coarse` repeat from row to row, and this column counts up or down within
+   * them. A measurement does not, and neither does it count when a column of names tells the same rows apart.
+   */
+  #refines(coarse: readonly number[], at: number): boolean {
+    const { rows } = this.#table;
+    const rank = (text = "") => (isClock(text) ? Date.parse(isoOf(`2000-01-01 ${text}`, "ymd") ?? "") : numberOf(text));
+    const labels = this.#open.filter((one) => /^\p{L}/u.test(rows[0]?.[one] ?? ""));
+    const steps: (readonly [before: readonly string[], row: readonly string[]])[] = [];
+    let [times, rising] = [0, 0];
+    for (const [i, row] of rows.entries()) {
+      const before = rows[i - 1];
+      if (before === undefined || coarse.some((one) => row[one] !== before[one])) times++;
+      else if (row[at] !== before[at]) {
+        steps.push([before, row]);
+        if (rank(row[at]) > rank(before[at])) rising++;
+      }
+    }
+    const isOrdered = Math.max(rising, steps.length - rising) * 10 >= steps.length * 9;
+    const isLabelled = labels.some((one) => steps.every(([before, row]) => before[one] !== row[one]));
+    return steps.length > 0 && steps.length * 2 >= times && isOrdered && !isLabelled;
+  }
+
+  /** False for a column with the name of a part that is more likely a measurement. */
+  #isPart(coarse: readonly number[], at: number): boolean {
+    const [word = "", before = ""] = [this.#words.get(at), this.#words.get(at - 1)];
+    if (this.#isListed || !AMBIGUOUS_PART.test(word)) return true;
+    const continuesPattern = /^(?:hh mm|mm ss|mi ss|months days)$/.test(`${before} ${word}`);
+    return continuesPattern || this.#values(at).some((text) => /^0\d/.test(text)) || this.#refines(coarse, at);
+  }
+
   /** The time of day that belongs to a date: in the next column or, with `anywhere`, in one whose name says so. */
-  #timeOfDay(dateAt: number, anywhere: boolean): Roles | undefined {
-    const next = this.#open.includes(dateAt + 1) ? [dateAt + 1] : [];
-    const among = anywhere ? [...next, ...this.#open.filter((at) => at !== dateAt)] : next;
+  #timeOfDay(date: readonly number[], anywhere: boolean): Roles | undefined {
+    const nextAt = (date.at(-1) ?? 0) + 1;
+    const others = this.#open.filter((at) => !date.includes(at));
+    const next = others.filter((at) => at === nextAt);
+    const among = anywhere ? [...next, ...others] : next;
     const isNamed = (at: number) =>
-      this.#isListed || /^(?:time|hour|(?:uhr)?zeit|hh.?mm.*)$/.test(this.#words.get(at) ?? "");
+      this.#isListed || (namesClock(this.#table.names[at] ?? "") && (at === nextAt || this.#words.get(at) !== ""));
     const clock = among.find(
-      (at) => (at === dateAt + 1 || isNamed(at)) && (this.#holds(at, isClock) || this.#hasDottedClocks(at)),
+      (at) =>
+        (at === nextAt || isNamed(at)) &&
+        (this.#holds(at, isClock) || this.#hasDottedClocks(at)) &&
+        (isNamed(at) || this.#refines(date, at)),
     );
     if (clock !== undefined) return this.#clockAt(clock);
-    const hhmm = this.#part("hhmm", (text) => /^\d{1,4}$/.test(text), among);
-    const packed =
-      hhmm === undefined
-        ? []
-        : this.#values(hhmm)
-            .map(withoutZeros)
-            .filter((text) => /^\d+$/.test(text));
-    const isValid = packed.every((text) => Number(text) <= 2400 && Number(text) % 100 < 60);
-    if (isValid && packed.some((text) => text.length > 2)) return { hhmm };
-    const hour = this.#part("hour", within(0, 24), among);
-    if (hour === undefined) return undefined;
-    const after = (at: number | undefined) => (at === undefined ? [] : this.#isListed ? this.#open : [at + 1]);
-    // Beside a column Max, Min is a minimum.
-    const isMinimum = this.#words.get(hour + 1) === "min" && [...this.#words.values()].includes("max");
-    const isMinute = (text: string) => /^[0-5]?\d$/.test(text);
-    const minute = isMinimum
-      ? undefined
-      : this.#part(
-          "minute",
-          isMinute,
-          after(hour).filter((at) => at > hour || this.#words.get(at) !== "mm"),
-        );
-    const second = this.#part("second", within(0, 60), after(minute));
-    return { hour, minute, second, millisecond: this.#part("millisecond", within(0, 999), after(second)) };
+    const hhmmss = this.#packedClock("hhmmss", 6, among);
+    if (hhmmss !== undefined && this.#isPart(date, hhmmss)) return { hhmmss };
+    const hhmm = this.#packedClock("hhmm", 4, among);
+    return hhmm === undefined ? this.#clockParts(date, among) : { hhmm };
+  }
+
+  #packedClock(role: "hhmm" | "hhmmss", digits: number, among: readonly number[]): number | undefined {
+    const at = this.#part(role, (text) => /^\d+$/.test(text) && text.length <= digits, among);
+    const values = at === undefined ? [] : this.#values(at).map(withoutZeros);
+    const packed = values.filter((text) => /^\d+$/.test(text));
+    const isValid = (text: string) => /^(?:(?:[01]\d|2[0-3])(?:[0-5]\d)+|240+)$/.test(text.padStart(digits, "0"));
+    return packed.every(isValid) && packed.some((text) => text.length > digits - 2) ? at : undefined;
+  }
+
+  /** Hour, minute and second in columns of their own. */
+  #clockParts(date: readonly number[], among: readonly number[]): Roles | undefined {
+    const found: number[] = [];
+    const isSixtieth = (text: string) => /^[0-5]?\d$/.test(text);
+    const tests = { hour: within(0, 24), minute: isSixtieth, second: within(0, 60), millisecond: within(0, 999) };
+    for (const role of ["hour", "minute", "second", "millisecond"] as const) {
+      const last = found.at(-1);
+      const free = among.filter((at) => !found.includes(at));
+      const open = last === undefined || this.#isListed ? free : [last + 1];
+      // The columns of --time-column count in their order, whatever their headers are.
+      const fits = (at: number) => this.#isListed && this.#values(at).map(withoutZeros).every(tests[role]);
+      const at = this.#part(role, tests[role], open) ?? free.slice(0, 1).find(fits);
+      if (at === undefined) break;
+      found.push(at);
+    }
+    const count = found.findLastIndex((at, i) => this.#isPart([...date, ...found.slice(0, i)], at)) + 1;
+    const [hour, minute, second, millisecond] = found.slice(0, count);
+    return hour === undefined ? undefined : { hour, minute, second, millisecond };
   }
 
   /** Year, month and day, or year and day of the year, in columns of their own. */
   #parts(): Roles | undefined {
     const year = this.#part("year", (text) => /^(?:\d{4}|\d\d?)$/.test(text));
-    const month = this.#part("month", (text) => monthOf(text) >= 1 && monthOf(text) <= 12);
-    const day = month === undefined ? undefined : this.#part("day", within(1, 31));
-    const lateDay = month === undefined ? this.#part("day", within(1, 367)) : undefined;
+    // No order of a date has the month last, so mm after year and day is rain or a minute.
+    const dayAt = this.#part("day", within(1, 367)) ?? Infinity;
+    const open = this.#open.filter((at) => this.#words.get(at) !== "mm" || at < Math.max(year ?? Infinity, dayAt));
+    const month = this.#part("month", (text) => monthOf(text) >= 1 && monthOf(text) <= 12, open);
+    const coarse = [year, month].filter((at) => at !== undefined);
+    const named = this.#part("day", within(1, month === undefined ? 367 : 31));
+    const anyDay = named !== undefined && this.#isPart(coarse, named) ? named : undefined;
+    const [day, lateDay] = month === undefined ? [undefined, anyDay] : [anyDay, undefined];
     const isDayOfYear = lateDay !== undefined && year !== undefined && this.#values(lateDay).some(within(32, 367));
     const dayOfYear =
       day === undefined ? (this.#part("dayOfYear", within(1, 367)) ?? (isDayOfYear ? lateDay : undefined)) : undefined;
     const last = day ?? dayOfYear;
     if (last === undefined) return year === undefined || month === undefined ? undefined : { year, month };
     const date = dayOfYear === undefined ? { year, month, day } : { year, dayOfYear };
-    return { ...date, ...this.#timeOfDay(last, true) };
+    const used = [year, dayOfYear === undefined ? month : undefined, last].filter((at) => at !== undefined);
+    return this.#withSuffixes({ ...date, ...this.#timeOfDay(used, true) }, undefined);
   }
 
-  /** A column of zones counts when it follows the time, and nothing else names a zone. */
-  #withZone(roles: Roles, clockAt: number | undefined): Roles {
+  /** The column of AM and PM, if the times have twelve hours and do not say it themselves. */
+  #halfOf({ date, clock, hhmm, hhmmss, hour }: Roles): number | undefined {
+    const [packed, scale] = hhmmss === undefined ? [hhmm, 100] : [hhmmss, 10_000];
+    const hourOf = (text: string) =>
+      (packed ?? hour) === undefined
+        ? Number(/(?:^|[ T])(\d\d?)[:.]\d\d(?::[\d:.,]+|\.\d\d(?:[.,]\d+)?)?$/.exec(text)?.[1])
+        : numberOf(text) / (packed === undefined ? 1 : scale);
+    const at = clock ?? packed ?? hour ?? date;
+    if (at === undefined || !this.#holds(at, (text) => hourOf(text) < 13)) return undefined;
+    if (this.#values(at).some((text) => hourOf(text) >= 13)) return undefined;
+    return [at + 1, ...this.#open].find((one) => this.#open.includes(one) && this.#holds(one, isHalfOfDay));
+  }
+
+  /** Adds AM or PM, and the zone. A column of zones counts when it follows the time, and nothing else names a zone. */
+  #withSuffixes(time: Roles, clockAt: number | undefined): Roles {
+    const roles = { ...time, half: this.#halfOf(time) };
     if (clockAt === undefined || this.#options.zone !== undefined) return roles;
+    const zone = roles.half === clockAt + 1 ? clockAt + 2 : clockAt + 1;
     const hasZones =
-      ZONE_NAME.test(this.#words.get(clockAt + 1) ?? "") &&
-      this.#holds(clockAt + 1, (text) => zoneSuffix(text) !== undefined) &&
+      ZONE_NAME.test(this.#words.get(zone) ?? "") &&
+      this.#holds(zone, (text) => zoneSuffix(text) !== undefined) &&
       this.#holds(clockAt, (text) => /(?:^|[ T])\d\d?:[\d:.]+$/.test(text)) &&
       zoneInHeader(this.#table.names[clockAt] ?? "") === undefined;
-    return hasZones ? { ...roles, zone: clockAt + 1 } : roles;
+    return hasZones ? { ...roles, zone } : roles;
   }
 }
 
@@ -267,53 +352,4 @@ function matching({ names, rows }: Table, format: string, year: string | undefin
       if (matches.length * 2 > tested.length) return Array.from({ length: count }, (_, i) => from + i);
     }
   return undefined;
-}
-
-/** Returns what gives the time of a row as one text. Parts that make no time give a text that is none. */
-export function timeJoiner({ roles, joined }: TimeColumns, year = ""): (fields: readonly string[]) => string {
-  if (joined !== undefined) return (fields) => joined.map((at) => fields[at]?.trim() ?? "").join(" ");
-  const used = Object.values(roles).filter((at) => at !== undefined);
-  const { date } = roles;
-  if (date !== undefined && used.length === 1) return (fields) => fields[date]?.trim() ?? "";
-  return (fields) => {
-    const part = (role: Role) => {
-      const at = roles[role];
-      const field = at === undefined ? undefined : fields[at]?.trim() || "?";
-      return field === undefined || role === "clock" ? field : withoutZeros(field);
-    };
-    const text = [part("date") ?? dateOf(part, year), clockOf(part), part("zone")];
-    return text.filter((piece) => piece !== undefined).join(" ");
-  };
-}
-
-type Parts = (role: Role) => string | undefined;
-
-function dateOf(part: Parts, givenYear: string): string {
-  const year = part("year") ?? givenYear;
-  const dayOfYear = part("dayOfYear");
-  if (dayOfYear !== undefined)
-    return dateOfDayOfYear(year, Math.floor(numberOf(dayOfYear))) ?? `day ${dayOfYear} of ${year}`;
-  const month = part("month") ?? "";
-  return `${/^\d+$/.test(year) ? fullYear(year) : year}-${two(monthOf(month) || month)}-${two(part("day") ?? 1)}`;
-}
-
-function clockOf(part: Parts): string | undefined {
-  const [clock, hhmm, hour, minute, second] = [
-    part("clock"),
-    part("hhmm"),
-    part("hour"),
-    part("minute"),
-    part("second"),
-  ];
-  const milliseconds = part("millisecond")?.padStart(3, "0");
-  const fraction = milliseconds === undefined ? "" : `.${milliseconds}`;
-  if (clock !== undefined) return clock + fraction;
-  if (hhmm !== undefined) return hhmm.padStart(4, "0").replace(/..$/, ":$&");
-  if (minute !== undefined)
-    return `${two(hour ?? "")}:${two(minute)}:${(second ?? "00").replace(/^\d(?!\d)/, "0$&")}${fraction}`;
-  // Hours and days of the year may have a fraction, which is seldom exact.
-  const hours = hour === undefined ? (numberOf(part("dayOfYear") ?? "") % 1) * 24 : numberOf(hour);
-  if (Number.isNaN(hours)) return hour;
-  const seconds = Math.round(hours * 3600);
-  return `${two(Math.floor(seconds / 3600))}:${two(Math.floor(seconds / 60) % 60)}:${two(seconds % 60)}`;
 }

@@ -9,6 +9,8 @@ import { DURATION, ISO, isoOfDays, NANOS, NUMBER, patternOf, type TimeForm } fro
 
 /** From 1973 to 2200. Other numbers are more likely in another unit, or count from another start. */
 const LIKELY_MS = [1e11, 7.3e12] as const;
+/** Marks for no time, such as 0, -1 and -9999, are nearer to zero than this. */
+const NEAR_ZERO = 1_000_000;
 /** From 1954 to 2064, in the days of spreadsheets. */
 const LIKELY_DAYS = [20_000, 60_000] as const;
 const [YEAR, MONTH, DAY] = ["(?:1[89]|20)\\d\\d", "(?:0[1-9]|1[0-2])", "(?:0[1-9]|[12]\\d|3[01])"];
@@ -45,6 +47,8 @@ export interface TimeFacts {
   /** Its headers have types, so it was written for this import, and small numbers are meant as times. */
   readonly hasTypes: boolean;
   readonly header: string;
+  /** The time's columns, as a message names them. */
+  readonly column: string;
   /** The order that the header names. */
   readonly order: DateOrder | undefined;
 }
@@ -65,6 +69,11 @@ export class TimeSurvey {
   #largest = 0;
   #smallest = Infinity;
   #packed = 0;
+  #firstEarly: number | undefined;
+  /** Different times lie before 1970, so those around 1970 are real too. One may be a mark for no time. */
+  #spans1970 = false;
+  #nearZero = 0;
+  #firstNearZero: Example | undefined;
   /** The first time with a zone abbreviation that has several meanings. */
   #unknownZone: Example | undefined;
   /** True when a date has no zone of its own. */
@@ -87,6 +96,13 @@ export class TimeSurvey {
       const number = Number.parseInt(text, 10);
       this.#largest = Math.max(this.#largest, Math.abs(number));
       this.#smallest = Math.min(this.#smallest, number);
+      if (Math.abs(number) < NEAR_ZERO) {
+        this.#nearZero++;
+        this.#firstNearZero ??= { line, text };
+      } else if (number < 0) {
+        this.#firstEarly ??= number;
+        this.#spans1970 ||= number !== this.#firstEarly;
+      }
       return true;
     }
     if (this.#options.start !== undefined && (DURATION.test(text) || isClock(text))) return ++this.#numbers > 0;
@@ -117,7 +133,7 @@ export class TimeSurvey {
     const { dates, unit, start, zone } = this.#options;
     const hasDates = this.#dates > 0 && (facts.hasTicks || this.#dates >= this.#numbers);
     if (this.#first !== undefined && this.#dates + this.#numbers === 0)
-      throw unreadable(path, this.#whyNoTime(this.#first, facts.header));
+      throw unreadable(path, this.#whyNoTime(this.#first, facts.column));
     if (this.#unknownZone !== undefined && zone === undefined)
       throw ambiguous(
         path,
@@ -129,12 +145,19 @@ export class TimeSurvey {
     const doubt = guessesUnit && this.#firstNumber && this.#doubtAboutNumbers(this.#firstNumber, precision, facts);
     if (typeof doubt === "string") throw ambiguous(path, doubt);
     const isLikely = this.#largest / Number(TICKS_PER_MS[precision]) >= LIKELY_MS[0];
-    const refusesSmall = guessesUnit && !facts.hasTicks && !facts.hasTypes && isLikely && this.#smallest >= 0;
+    const refusesSmall = guessesUnit && !facts.hasTicks && !facts.hasTypes && isLikely && !this.#spans1970;
     return { ...this.#order(path, facts.order), hasDates, refusesSmall };
   }
 
-  #whyNoTime(first: Example, header: string): string {
-    const what = `${placeOf(first)} is no time, and no other row of the column ${shown(header)} has one`;
+  /** The number and the place of times such as 0 or -1, if the others are recent in any unit. */
+  get nearZero(): string | undefined {
+    const isRecent = this.#largest >= LIKELY_MS[0] / 1000 && this.#options.start === undefined;
+    if (this.#firstNearZero === undefined || !isRecent || this.#spans1970) return undefined;
+    return `${counted(this.#nearZero, "row")}, first in ${placeOf(this.#firstNearZero)}`;
+  }
+
+  #whyNoTime(first: Example, column: string): string {
+    const what = `${placeOf(first)} is no time, and no other row of ${column} has one`;
     if (this.#pattern !== undefined) return `${what}: it does not match --time-format`;
     if (isClock(first.text) || DURATION.test(first.text))
       return `${what} with a date: for times of day, name the day with --start 2026-01-31; for elapsed time, name the start with --start '2026-01-31 10:00'`;
@@ -143,8 +166,8 @@ export class TimeSurvey {
     return `${what}: describe the times with --time-format, as in --time-format 'dd.MM.yyyy HH:mm', or name their column with --time-column`;
   }
 
-  #doubtAboutNumbers(first: Example, precision: Precision, { hasTicks, hasTypes, header }: TimeFacts) {
-    const place = `${placeOf(first)} in the column ${shown(header)}`;
+  #doubtAboutNumbers(first: Example, precision: Precision, { hasTicks, hasTypes, header, column }: TimeFacts) {
+    const place = `${placeOf(first)} in ${column}`;
     if (this.#options.start !== undefined) return `${place} needs a unit: add -tp s, or ms, us, ns, min, h or d`;
     const isWhole = this.#wholeNumbers * 2 >= this.#numbers;
     if (hasTicks && isWhole) return undefined;

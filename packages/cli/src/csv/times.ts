@@ -86,9 +86,9 @@ export class TimeReader {
     if (this.#pattern !== undefined) return this.#ofDate(ISO.exec(this.#pattern(text) ?? ""), text);
     if (!hasDates && unit === this.#precision && dates !== "spreadsheet" && WHOLE.test(text)) {
       const ticks = start === undefined ? BigInt(text) : this.#start + BigInt(text);
-      if (this.#smallest === undefined || ticks >= this.#smallest)
+      if (this.#smallest === undefined || ticks >= this.#smallest || ticks <= -this.#smallest)
         return start === undefined ? ticks : inRange(ticks, text);
-      return new Refusal(`${shown(text)} would be a time in 1970 among recent ones: correct it`);
+      return new Refusal(`${shown(text)} would be a time around 1970 among recent ones: correct it`);
     }
     const date = ISO.exec(text);
     if (date !== null) return this.#ofDate(date, text);
