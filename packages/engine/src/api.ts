@@ -2,7 +2,7 @@ import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
 import type { ColumnBatch, ColumnStatistics, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
 import type { OwnSchema, SchemaView } from "./series.ts";
-import type { FileContentIdentity, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
+import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
@@ -308,6 +308,8 @@ export interface ReplicaStorage extends EngineReader {
    * entries that were applied here.
    */
   isNew(request: RequestId): boolean;
+  /** The items of an import that this replica has not applied yet. Throws as `check` does if the source does not match. */
+  missingOf(command: ImportCommand): readonly ImportItem[];
   /**
    * Applies the payload of a PHYSICAL_PLAN entry. Synchronous and deterministic. Throws only when this replica cannot
    * go on. Indexes must ascend.

@@ -245,16 +245,15 @@ export class Engine implements ReplicaStorage {
 
   check(payload: Uint8Array, isCurrent = true, rules: WriteRules = "newest"): Iterable<void, CheckedWrite> {
     const { maxEntryBytes, timeLimit } = this.#options;
-    const isNew = (request: RequestId) => this.isNew(request);
     // A replica that lacks entries may lack the range that came last.
-    const checkOrigin = (command: ImportCommand) => isCurrent && missingOf(command, this.#state.origins);
-    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, isNew, checkOrigin };
+    const checkOrigin = (command: ImportCommand) => isCurrent && this.missingOf(command);
+    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, isNew: this.isNew, checkOrigin };
     return checkPayload(payload, this.#state.schema, checks);
   }
 
-  isNew(request: RequestId): boolean {
-    return this.#state.requests.isNew(request);
-  }
+  readonly isNew = (request: RequestId): boolean => this.#state.requests.isNew(request);
+
+  readonly missingOf = (command: ImportCommand) => missingOf(command, this.#state.origins);
 
   apply(index: number, payload: Uint8Array): ApplyOutcome {
     this.#advance(index);

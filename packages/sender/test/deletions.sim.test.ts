@@ -1,5 +1,5 @@
-import { EPOCH_MS } from "@ringtide/testkit";
-import { beforeAll, expect, it } from "vitest";
+import { EPOCH_MS, SMALL_SIZES } from "@ringtide/testkit";
+import { beforeAll, describe, expect, it } from "vitest";
 import { Site } from "./support/sites.ts";
 
 const HOUR = 3_600_000;
@@ -127,4 +127,77 @@ it("verifies as equal what the rules keep, and finds other surplus rows", async 
   await centre.run(`DELETE FROM root.check.d.s WHERE time = ${EPOCH_MS - 5000}`);
   await centre.write("root.check.d.s", [EPOCH_MS - 1500]);
   expect((await verify(true)).differences).toHaveLength(1);
+});
+
+it("reports nothing as held back when a deletion and the rows written after it are sent again", async () => {
+  await edge.write("root.replay.d.s", YEARS);
+  await edge.send(centre);
+  await edge.run("DELETE FROM root.replay.d.s");
+  await edge.write("root.replay.d.s", TODAY);
+  // The centre applies the range, but the client ends before it has noted that.
+  const heal = edge.cluster.node(0).machine.disk.device.fail({ operation: "write", path: "sync.log", times: 100 });
+  await expect(edge.send(centre, { maxFailures: 1 })).rejects.toMatchObject({ code: "DISK_IO" });
+  heal();
+  expect(await centre.times("root.replay.d.s")).toEqual(TODAY);
+  const report = await edge.send(centre);
+  expect(report).toMatchObject({ ranges: 1, rows: 0 });
+  expect(report.heldBack).toBeUndefined();
+  expect(await centre.times("root.replay.d.s")).toEqual(TODAY);
+});
+
+describe("when reading the series takes longer than the write timeout", () => {
+  const SLOW = {
+    flags: { write_operation_timeout_ms: "1000" },
+    machine: () => ({ disk: { latency: { readMs: 80 } } }),
+    // Without a cache, a retry is no faster than the first attempt, as with more data than the cache holds.
+    changes: { ...SMALL_SIZES, compactionFiles: 1000, cacheMemoryPercent: 0 },
+  };
+  const COUNT = 20;
+
+  /** Each file overlaps the next, so that statistics cannot replace the rows. Returns the times. */
+  async function writeHistory(site: Site, series: string): Promise<readonly number[]> {
+    const files = Array.from({ length: COUNT }, (_, i) => [10 * i, 10 * i + 15]);
+    for (const times of files) {
+      await site.write(series, times);
+      await site.run("FLUSH");
+    }
+    return files.flat().sort((a, b) => a - b);
+  }
+
+  it.each(["DELETE FROM root.many", "DELETE STORAGE GROUP root.many"])(
+    "%s succeeds, and the series that were not read are held back",
+    async (statement) => {
+      const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+      for (let i = 0; i < COUNT; i++) await edge.write(`root.many.d${i}.s`, YEARS);
+      await edge.send(centre);
+      await expect(edge.run(statement)).resolves.toBeUndefined();
+      expect(await edge.rows("SELECT s FROM root.many.*")).toEqual([]);
+      const { heldBack = 0 } = await edge.send(centre);
+      expect(heldBack).toBeGreaterThan(0);
+      expect(heldBack).toBeLessThan(COUNT);
+      expect(await centre.rows("SELECT s FROM root.many.* ALIGN BY DEVICE")).toHaveLength(heldBack * YEARS.length);
+    },
+  );
+
+  it("the edge deletes a series with a long history, and the centre keeps all of its rows", async () => {
+    const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+    const times = await writeHistory(edge, "root.long.d.s");
+    await edge.send(centre);
+    await expect(edge.run("DELETE TIMESERIES root.long.d.s")).resolves.toBeUndefined();
+    expect(await edge.send(centre)).toMatchObject({ heldBack: 1 });
+    expect([await edge.times("root.long.d.s"), await centre.times("root.long.d.s")]).toEqual([undefined, times]);
+  });
+
+  it("the centre keeps a series that it cannot check for remaining rows, and sync continues", async () => {
+    const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+    await writeHistory(centre, "root.long.d.s");
+    // The check has to read all deleted rows to find that none is left.
+    await centre.run("DELETE FROM root.long.d.s");
+    await edge.write("root.long.d.s", TODAY);
+    await edge.send(centre);
+    await edge.run("DELETE TIMESERIES root.long.d.s");
+    await expect(edge.send(centre, { maxFailures: 1 })).resolves.toMatchObject({ heldBack: 1 });
+    expect(edge.said).toContainEqual(expect.stringContaining("could not check in time"));
+    expect(await centre.times("root.long.d.s")).toEqual([]);
+  });
 });

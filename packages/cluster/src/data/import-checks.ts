@@ -1,4 +1,4 @@
-import { type Clock, hasCode, Pacer, RingtideError } from "@ringtide/common";
+import { type Deadline, hasCode, Pacer, RingtideError } from "@ringtide/common";
 import {
   conflictsOf,
   type DeletionItem,
@@ -6,44 +6,69 @@ import {
   type ImportItem,
   type ReplicaStorage,
 } from "@ringtide/engine";
-import { countRows } from "./row-spans.ts";
+import { countRows, readBeforeWrite } from "./row-spans.ts";
 
 /** An error lists at most this many. The next attempt finds the others. */
 const MAX_CONFLICTS = 4096;
 const MAX_REASON_UNITS = 400;
 /** After this time, the check only finds out whether a series has rows, not how many. */
 const COUNTING_MS = 500;
+const UNCHECKED = "the centre could not check in time whether it has other rows in the deleted time range";
 
 interface CheckParts {
   readonly storage: ReplicaStorage;
-  readonly clock: Clock;
+  /** Of the write that imports the items. */
+  readonly deadline: Deadline;
   /** The first time that a TTL does not hide. */
   readonly visibleFrom: (device: string) => bigint;
 }
+
+/** One series of a guarded deletion. */
+type Guarded = readonly [item: DeletionItem, measurement: string];
 
 /** Finds the series with conflicting properties that were not reported yet, and those with rows under a guarded deletion. */
 export async function findConflicts(
   items: readonly ImportItem[],
   parts: CheckParts,
 ): Promise<readonly ImportConflict[]> {
-  const { storage, clock } = parts;
-  const untilMs = clock.monotonicMs() + COUNTING_MS;
-  const isEnough = () => clock.monotonicMs() > untilMs;
-  const pacer = new Pacer(clock);
+  const { storage, deadline } = parts;
+  const pacer = new Pacer(deadline.clock);
   const conflicts: ImportConflict[] = [];
+  const guarded: Guarded[] = [];
   for (const item of items) {
-    if (conflicts.length >= MAX_CONFLICTS) break;
+    if (conflicts.length >= MAX_CONFLICTS) return conflicts;
     for (const measurement of item.measurements) {
-      let reason = "";
-      if (item.kind === "series" && item.change !== undefined && item.change.isReported !== true)
-        reason = conflictsOf(storage.schema, item).join("; ").slice(0, MAX_REASON_UNITS).toWellFormed();
-      else if (item.kind === "deletion" && item.isGuarded === true)
-        reason = await rowsLeft(item, measurement, parts, isEnough);
-      if (reason !== "") conflicts.push({ place: item.place, measurement, reason });
+      if (item.kind === "series" && item.change !== undefined && item.change.isReported !== true) {
+        const reason = conflictsOf(storage.schema, item).join("; ").slice(0, MAX_REASON_UNITS).toWellFormed();
+        if (reason !== "") conflicts.push({ place: item.place, measurement, reason });
+      } else if (item.kind === "deletion" && item.isGuarded === true) guarded.push([item, measurement]);
       if (pacer.isDue) await pacer.pace();
     }
   }
-  return conflicts;
+  return guarded.length === 0 ? conflicts : conflicts.concat(await findHeldBack(guarded, parts));
+}
+
+/** A series that is not checked in time is held back too. Otherwise the import would time out on every retry. */
+async function findHeldBack(guarded: readonly Guarded[], parts: CheckParts): Promise<readonly ImportConflict[]> {
+  const { storage, deadline } = parts;
+  const counting = deadline.part(COUNTING_MS);
+  const pacer = new Pacer(deadline.clock);
+  const found: ImportConflict[] = [];
+  let checked = 0;
+  await readBeforeWrite(storage, deadline, async (signal) => {
+    for (const [item, measurement] of guarded) {
+      if (signal.aborted || found.length >= MAX_CONFLICTS) return;
+      const reason = await rowsLeft(item, measurement, parts, () => counting.isOver, signal);
+      if (reason !== "") found.push({ place: item.place, measurement, reason });
+      checked++;
+      if (pacer.isDue) await pacer.pace();
+    }
+  });
+  const unchecked = guarded
+    .slice(checked)
+    .filter(([{ device }, measurement]) => storage.schema.find(device, measurement) !== undefined)
+    .map(([{ place }, measurement]) => ({ place, measurement, reason: UNCHECKED }));
+  return found.concat(unchecked).slice(0, MAX_CONFLICTS);
 }
 
 export function conflictError(conflicts: readonly ImportConflict[]): RingtideError {
@@ -57,12 +82,14 @@ async function rowsLeft(
   measurement: string,
   { storage, visibleFrom }: CheckParts,
   isEnough: () => boolean,
+  signal: AbortSignal,
 ): Promise<string> {
   const series = storage.schema.find(device, measurement);
   const floor = visibleFrom(device);
   if (series === undefined || floor > to) return "";
   try {
-    const { rows, isExact } = await countRows(storage, series, { from: from > floor ? from : floor, to }, isEnough);
+    const range = { from: from > floor ? from : floor, to };
+    const { rows, isExact } = await countRows(storage, series, range, isEnough, signal);
     if (rows === 0) return "";
     const count = `${isExact ? "" : "at least "}${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}`;
     return dropsSeries ? `the series stays with ${count}` : `the centre keeps ${count} in the deleted time range`;

@@ -1,4 +1,5 @@
-import type { EngineReader, Series, TimeRange } from "@ringtide/engine";
+import { type Deadline, RingtideError, within } from "@ringtide/common";
+import type { EngineReader, ReplicaStorage, Series, TimeRange } from "@ringtide/engine";
 
 /** Each span is one more deletion at the sync target, so only the widest gaps are left out. */
 const MAX_GAPS = 8;
@@ -6,6 +7,27 @@ const MAX_GAPS = 8;
 const WIDE_SHARE = 4n;
 
 type Reader = Pick<EngineReader, "pieces">;
+
+/**
+ * Runs `read` for at most half of the time that a write has left. After that it aborts the signal and resolves at once,
+ * because the engine may read many files before it looks at the signal. The caller uses what `read` has completed by then.
+ */
+export async function readBeforeWrite(
+  storage: Pick<ReplicaStorage, "hold">,
+  write: Deadline,
+  read: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const late = new AbortController();
+  const release = storage.hold();
+  try {
+    await within(read(late.signal).finally(release), write.clock, write.leftMs / 2, () => {
+      late.abort(new RingtideError("OVERLOADED", "the series of a deletion were not read in time"));
+      return late.signal.reason;
+    });
+  } catch (error) {
+    if (!late.signal.aborted || error !== late.signal.reason) throw error;
+  }
+}
 
 /**
  * The time spans in which a series has points, within `range`. Gaps longer than `minGap` separate spans: another cluster may
@@ -16,12 +38,13 @@ export async function rowSpans(
   series: Series,
   range: TimeRange,
   minGap: bigint,
+  signal: AbortSignal,
 ): Promise<readonly TimeRange[]> {
-  const rough = await readSpans(reader, series, range, minGap, () => true);
+  const rough = await readSpans(reader, series, range, minGap, signal, () => true);
   const share = rough.width / WIDE_SHARE;
   const wide = share > minGap ? share : minGap;
   if (rough.widestPiece <= wide) return rough.list;
-  return (await readSpans(reader, series, range, minGap, (first, last) => last - first <= wide)).list;
+  return (await readSpans(reader, series, range, minGap, signal, (first, last) => last - first <= wide)).list;
 }
 
 async function readSpans(
@@ -29,10 +52,11 @@ async function readSpans(
   { device, measurement }: Series,
   range: TimeRange,
   minGap: bigint,
+  signal: AbortSignal,
   useStatistics: (first: bigint, last: bigint) => boolean,
 ): Promise<Spans> {
   const spans = new Spans(minGap);
-  for await (const piece of reader.pieces({ device, measurement, range, useStatistics, signal: NEVER })) {
+  for await (const piece of reader.pieces({ device, measurement, range, useStatistics, signal })) {
     if (piece.kind === "statistics") {
       const { base, statistics } = piece;
       spans.add(base + BigInt(statistics.firstTime), base + BigInt(statistics.lastTime));
@@ -55,17 +79,15 @@ export async function countRows(
   { device, measurement }: Series,
   range: TimeRange,
   isEnough: () => boolean,
+  signal: AbortSignal,
 ): Promise<{ readonly rows: number; readonly isExact: boolean }> {
   let rows = 0;
-  for await (const piece of reader.pieces({ device, measurement, range, useStatistics: () => true, signal: NEVER })) {
+  for await (const piece of reader.pieces({ device, measurement, range, useStatistics: () => true, signal })) {
     rows += piece.kind === "statistics" ? piece.statistics.count : piece.batch.rows;
     if (rows > 0 && isEnough()) return { rows, isExact: false };
   }
   return { rows, isExact: true };
 }
-
-/** The callers limit their time between series. */
-const NEVER = new AbortController().signal;
 
 /** Joins pieces that come in order of time. */
 class Spans {

@@ -33,7 +33,7 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
-import { rowSpans } from "./row-spans.ts";
+import { readBeforeWrite, rowSpans } from "./row-spans.ts";
 
 export interface SyncedWritesParts {
   readonly storage: () => ReplicaStorage;
@@ -61,8 +61,6 @@ interface Log {
 
 /** A shorter pause between two rows does not end a span. */
 const MIN_GAP_MS = 3_600_000n;
-/** The leader reads for half of the write time-out, but at least this many series. */
-const MIN_SERIES = 1000;
 const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /**
@@ -120,26 +118,18 @@ export class SyncedWrites {
     this.#watchers.add(watch);
     try {
       await log.drain(deadline);
-      const items = command.kind === "import" ? command.items : [];
-      const conflicts = await this.#reading(() => findConflicts(items, { storage: storage(), clock, visibleFrom }));
+      // A sender may repeat what was applied here. The rows that followed a deletion would then look like rows that it left.
+      const items = command.kind === "import" ? storage().missingOf(command) : [];
+      const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
       if (!this.#isKnown || !this.#hasTarget) return await log.append(payload, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
-      const reading = new Deadline(clock, timeoutMs / 2);
-      const bySeries = await this.#reading(() => this.#spansOf(command, visibleFrom, room, reading));
+      const missing = command.kind === "import" ? { ...command, items } : command;
+      const bySeries = await this.#spansOf(missing, visibleFrom, room, deadline);
       const byDevice = new Map(written.entries().filter(([path]) => fits(room, BYTES.device + utf8Bytes(path).length)));
       return await log.append(withVisibleRows(payload, { bySeries, byDevice }), deadline);
     } finally {
       this.#watchers.delete(watch);
-    }
-  }
-
-  async #reading<T>(read: () => Promise<T>): Promise<T> {
-    const release = this.#parts.storage().hold();
-    try {
-      return await read();
-    } finally {
-      release();
     }
   }
 
@@ -165,11 +155,11 @@ export class SyncedWrites {
     const bySeries = new Map<number, readonly TimeRange[]>();
     const shared = new Map<string, readonly TimeRange[]>();
     /** Returns false when the spans are unknown or do not fit. */
-    const add = async (series: Series, { from, to }: TimeRange): Promise<boolean> => {
+    const add = async (series: Series, { from, to }: TimeRange, signal: AbortSignal): Promise<boolean> => {
       const floor = visibleFrom(series.device);
       // Another entry may have deleted the series meanwhile.
       if (floor > to || storage.schema.find(series.device, series.measurement)?.id !== series.id) return true;
-      const found = await rowSpans(storage, series, { from: from > floor ? from : floor, to }, minGap);
+      const found = await rowSpans(storage, series, { from: from > floor ? from : floor, to }, minGap, signal);
       if (found.length === 0) return true;
       const spans = (bySeries.get(series.id) ?? []).concat(found);
       const key = spans.map((span) => `${span.from} ${span.to}`).join();
@@ -180,15 +170,18 @@ export class SyncedWrites {
       bySeries.set(series.id, known ?? spans);
       return true;
     };
-    let [read, skipped] = [0, 0];
-    for (const [all, range] of deletedBy(command, storage.schema))
-      for (const series of all) {
-        const isLate = ++read > MIN_SERIES && deadline.isOver;
-        if (isLate || !(await add(series, range).catch(isGone))) skipped++;
-        if (pacer.isDue) await pacer.pace();
-      }
+    const deleted = Array.from(deletedBy(command, storage.schema));
+    let skipped = deleted.reduce((sum, [all]) => sum + all.length, 0);
+    await readBeforeWrite(storage, deadline, async (signal) => {
+      for (const [all, range] of deleted)
+        for (const series of all) {
+          if (signal.aborted) return;
+          if (await add(series, range, signal).catch(isGone)) skipped--;
+          if (pacer.isDue) await pacer.pace();
+        }
+    });
     if (skipped > 0)
-      logger.warn("a deletion has too many series or a damaged file: sync targets keep the rows of some series", {
+      logger.warn("a deletion is too large or hits a damaged file: sync targets keep the rows of some series", {
         ...{ group: groupName(storage.group), series: skipped },
       });
     return bySeries;

@@ -1,7 +1,7 @@
 import type { Session } from "@ringtide/client";
 import type { Compression, LogFields } from "@ringtide/common";
 import { nullLogger } from "@ringtide/common";
-import { SimCluster, TASK_MODULES, World, writeOwnerFiles } from "@ringtide/testkit";
+import { SimCluster, type SimClusterOptions, TASK_MODULES, World, writeOwnerFiles } from "@ringtide/testkit";
 import { type RoundReport, Sender, type SenderSettings } from "../../src/index.ts";
 
 const SYNC_PORT = 5555;
@@ -22,15 +22,23 @@ export class Site {
   }
 
   /** Starts a site for each name, all in one world. */
-  static async start<const Name extends string>(...names: Name[]): Promise<Record<Name, Site>> {
+  static start<const Name extends string>(...names: Name[]): Promise<Record<Name, Site>> {
+    return Site.startWith({}, ...names);
+  }
+
+  static async startWith<const Name extends string>(
+    options: Pick<SimClusterOptions, "flags" | "machine" | "changes">,
+    ...names: Name[]
+  ): Promise<Record<Name, Site>> {
     const world = new World(1, { taskModules: TASK_MODULES });
     const sites: [Name, Site][] = [];
     for (const name of names) {
       const flags = {
         ...{ cluster_name: name, default_replica_num: "1", expiry_interval_ms: "1000" },
         ...{ is_sync_enable: "true", sync_server_port: String(SYNC_PORT) },
+        ...options.flags,
       };
-      const cluster = new SimCluster({ seed: 1, world, machineName: name, nodes: 1, flags });
+      const cluster = new SimCluster({ ...options, seed: 1, world, machineName: name, nodes: 1, flags });
       await cluster.form();
       sites.push([name, new Site(cluster, (await cluster.runFor(cluster.connect(), LIMIT_MS)).session)]);
     }
