@@ -99,7 +99,7 @@ describe("a restored cluster", () => {
       expect.stringMatching(/^root.b has a time to live of 60 min: any rows of it before .* --without-ttl keeps them$/),
     ]);
     expect(await rows("SELECT s FROM root.b.d")).toEqual([]);
-    const deletable = () => at.during(restored.node(0).node?.cluster.expiry.deletable() ?? expect.unreachable());
+    const deletable = () => at.during(restored.node(0).node?.cluster.expiry.deletable(false) ?? expect.unreachable());
     await restored.run(30_000);
     expect(await deletable()).toEqual([]);
     await sql("UNSET TTL TO root.b");

@@ -9,7 +9,7 @@ const NOTHING: Outcome = { affected: 0, refused: [] };
 
 function makeRange(): IncomingRange {
   const end = { index: 5, name: 1 };
-  return new IncomingRange({ feed: 1, group: 1, done: null, end, cut: 1, targetPath: "root", splits: [] });
+  return new IncomingRange({ feed: 1, group: 1, done: null, end, cut: 1, targetPath: "root", splits: [], protocol: 2 });
 }
 
 /** A queue whose writes end when the test says so. */

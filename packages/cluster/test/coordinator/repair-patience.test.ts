@@ -16,7 +16,7 @@ function damagedUntil(wholeAtMs: number) {
     isAlive: () => true,
     isFit: () => world.nowMs >= wholeAtMs,
   };
-  const call = new LeaderCall(leaders as Leaders, clock);
+  const call = new LeaderCall(leaders as Leaders, clock, 2000);
   const damage = [new RingtideError("DISK_CORRUPT", "a checksum fails")];
   const wait = async (pauseMs = 0) => {
     await world.scheduler.runFor(sleep(clock, pauseMs), world.nowMs + pauseMs + 1);
