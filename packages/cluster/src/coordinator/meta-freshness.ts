@@ -1,5 +1,5 @@
 import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
-import type { Peers } from "../health/peers.ts";
+import { type Peers, SILENT_HEARTBEATS } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
@@ -14,7 +14,6 @@ interface MetaFreshnessParts {
 
 /** Statements such as SET SYSTEM TO READONLY do not wait for a node that has been silent for this long. */
 const AWAY_MS = 1000;
-const AWAY_HEARTBEATS = 8;
 /** Enough for an election. Clients' timeouts are longer. */
 const CATCH_UP_MS = 4000;
 
@@ -36,7 +35,7 @@ export class MetaFreshness {
 
   constructor(parts: MetaFreshnessParts) {
     this.#parts = parts;
-    this.#awayMs = Math.max(AWAY_MS, AWAY_HEARTBEATS * parts.options.heartbeatMs);
+    this.#awayMs = Math.max(AWAY_MS, SILENT_HEARTBEATS * parts.options.heartbeatMs);
     this.#lastRunMs = parts.clock.monotonicMs();
   }
 

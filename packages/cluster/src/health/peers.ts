@@ -12,7 +12,7 @@ interface PeersOptions {
 }
 
 /** A peer counts as silent when it sent nothing for this many heartbeat intervals. */
-const SILENT_HEARTBEATS = 8;
+export const SILENT_HEARTBEATS = 8;
 
 /** What heartbeats told about the other nodes. */
 export class Peers {

@@ -91,10 +91,14 @@ export class LogIns {
     return { name, credential: this.#options.cluster.metaState.access.credentialOf(name), from, door };
   }
 
-  #refuse({ user, from, door }: LogInRequest): never {
+  #auditRefusal({ user, from, door }: LogInRequest): void {
     const reason = user === "" ? "names no user" : "wrong user or password";
     this.#options.audit({ event: "log-in refused", user, from, door: DOORS[door].port, reason });
-    if (user !== "") throw new RingtideError("UNAUTHENTICATED", "the user or the password is wrong");
+  }
+
+  #refuse(request: LogInRequest): never {
+    this.#auditRefusal(request);
+    if (request.user !== "") throw new RingtideError("UNAUTHENTICATED", "the user or the password is wrong");
     throw new RingtideError(
       "UNAUTHENTICATED",
       "this cluster asks for a user and a password, and the caller names none",
@@ -102,11 +106,10 @@ export class LogIns {
   }
 
   /** The password is wrong by this node's state, which may be out of date. */
-  #refuseUnconfirmed({ user, from, door }: LogInRequest): never {
-    const { audit, cluster } = this.#options;
-    audit({ event: "log-in refused", user, from, door: DOORS[door].port, reason: "wrong user or password" });
+  #refuseUnconfirmed(request: LogInRequest): never {
+    this.#auditRefusal(request);
     // As for a node that is starting: this code makes clients try another node, or try again.
-    if (cluster.metaFreshness.hearsMajority)
+    if (this.#options.cluster.metaFreshness.hearsMajority)
       throw new RingtideError(
         "NET_UNREACHABLE",
         "this node does not know this user and password, and is still catching up with the cluster: try again",
