@@ -1,6 +1,6 @@
-/** `npm run generate -- figures` copies the current figures from docs/benchmarks.md to the README. */
+/** `npm run generate -- figures` copies the headline figures from docs/benchmarks.md to the README. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { placeBetween, readCurrentFigures } from "../bench/support/current-figures.ts";
+import { placeBetween, readCurrentFigures, tableRows } from "../bench/support/current-figures.ts";
 
 const README = new URL("../README.md", import.meta.url);
 const PAGE = new URL("../docs/benchmarks.md", import.meta.url);
@@ -8,29 +8,69 @@ const PAGE = new URL("../docs/benchmarks.md", import.meta.url);
 const BEGIN = "<!-- begin of the figures: npm run generate -- figures -->";
 const END = "<!-- end of the figures -->";
 
-/** What the README has to be, by the table in `page`. */
+/** Returns the README with its list of figures rebuilt from `page`, the text of docs/benchmarks.md. */
 export function fillReadme(readme: string, page: string): string {
-  const figures = new Map(readCurrentFigures(page).map(({ name, value }) => [name, value.split(" / ")]));
-  /** One part of a row's value. */
-  const of = (name: string, part = 0): string => {
-    const text = figures.get(name)?.[part];
-    if (text === undefined) throw new Error(`docs/benchmarks.md has no current figure '${name}'`);
-    return text;
-  };
-  const pause = "pause of a writer after `kill -9`, median / p99, ms";
-  const beside = (what: string) => of(`${what}, ratio`);
+  const current = (name: string) =>
+    required(
+      readCurrentFigures(page).find((row) => row.name === name),
+      `current figure '${name}'`,
+    );
+  const ingest = current("ingest, M points/s");
+  const files = current("data files, bytes per point");
+  const directory = current("data directory, bytes per point");
+  const average = current("query avg1000, ms");
+  const [, averageMs] = average.value.split(" / ");
+
+  const kill = readSection(page, "After kill -9 of a node");
+  const stall = (kind: string) => kill.cell(`${kind} stall, ms`, "default settings");
+  const iotdb = readSection(page, "Comparison with Apache IoTDB 2.0.1-beta");
+  const peers = readSection(page, "Comparison with other databases");
+  const factor = (row: string, peer: string) =>
+    rounded(required(/\((.+x)\)/.exec(peers.cell(row, peer))?.[1], `factor for '${row}' and ${peer}`));
+  const ingestFactor = (peer: string) => `${factor("ingest, M points/s", peer)} ${peer}`;
+
   const lines = [
-    `${of("ingest, M points/s")} million points a second are taken in.`,
-    `A point takes ${of("data files, bytes a point")} bytes in the data files, and ${of("all data of a node, bytes a point")} with the log.`,
-    `The average of each of 1000 series (10.9 million points) takes ${of("query avg1000, ms", 1)} ms.`,
-    `Of the pauses that writers see after \`kill -9\` of a node, half are below ${of(pause)} ms, and 99 % below ${of(pause, 1)} ms.`,
-    `Beside three nodes of IoTDB 2.0.1-beta, which acknowledges before data is on disk, ingest is ${beside("ingest beside IoTDB 2.0.1-beta")} times as fast. Single rows from one client are ${beside("single rows beside IoTDB 2.0.1-beta")} times as fast.`,
-    `Beside single nodes, three nodes of Ringtide take in ${beside("ingest beside InfluxDB 1.6.7")} times as many points as InfluxDB 1.6, ${beside("ingest beside VictoriaMetrics 1.79.5")} times as many as VictoriaMetrics 1.79, and ${beside("ingest beside QuestDB 9.1.0")} times as many as QuestDB 9.1. Of ten queries, only last values are slower: ${beside("last1000 beside QuestDB 9.1.0")} times as fast as with QuestDB.`,
+    `Ingest: ${rounded(ingest.value)} million points/s (version ${ingest.version}).`,
+    `Storage: ${files.value} bytes per point in data files, ${directory.value} including the log (version ${files.version}).`,
+    `Averaging each of 1,000 series, 10.9 million points in total: ${rounded(required(averageMs, "median of avg1000"))} ms (version ${average.version}).`,
+    `Median write stall after \`kill -9\` of a node: ${stall("median")} ms; p99: ${stall("p99")} ms (version ${kill.version()}).`,
+    `Compared with three nodes of IoTDB 2.0.1-beta, which acknowledges writes before they are on disk: ${iotdb.cell("ingest, M points/s", "ratio")}x the ingest rate, but ${iotdb.cell("single rows/s, 1 client", "ratio")}x the rate of single rows from one client (version ${iotdb.version()}).`,
+    `Ingest rate compared with single-node databases: ${ingestFactor("InfluxDB 1.6.7")}, ${ingestFactor("VictoriaMetrics 1.79.5")} and ${ingestFactor("QuestDB 9.1.0")} (version ${peers.version()}). One of the ten queries is slower: last values, at ${factor("last1000, ms", "QuestDB 9.1.0")} the speed of QuestDB (version ${peers.version("repeated")}).`,
   ];
   return placeBetween(readme, BEGIN, END, lines.map(listItem).join("\n"));
 }
 
-/** An item of a list, in lines of at most 120 characters. */
+/** Reads the figures of a section that `npm run bench -- --publish` does not measure. */
+function readSection(page: string, heading: string) {
+  const text = required(
+    page.split(/^## /m).find((section) => section.startsWith(`${heading}\n`)),
+    `section '${heading}'`,
+  );
+  const rows = tableRows(text);
+  return {
+    cell(row: string, column: string): string {
+      const index = rows.find((cells) => cells.includes(column))?.indexOf(column) ?? -1;
+      return required(rows.find(([name]) => name === row)?.[index], `cell '${row}', '${column}' in '${heading}'`);
+    },
+    /** Returns the version from a phrase such as "Measured on version 0.3.0". */
+    version(verb = "Measured"): string {
+      const phrase = new RegExp(`${verb}\\s+on\\s+version\\s+(\\d+\\.\\d+\\.\\d+)`);
+      return required(phrase.exec(text)?.[1], `'${verb} on version' in '${heading}'`);
+    },
+  };
+}
+
+function required<T>(value: T | undefined, what: string): T {
+  if (value === undefined) throw new Error(`docs/benchmarks.md has no ${what}`);
+  return value;
+}
+
+/** Rounds every decimal number in `text` to one decimal place, or to two if it is below 1. */
+function rounded(text: string): string {
+  return text.replace(/\d+\.\d+/g, (number) => Number(number).toFixed(Number(number) < 1 ? 2 : 1));
+}
+
+/** Formats a Markdown list item, wrapped at 120 characters. */
 function listItem(text: string): string {
   const lines = ["-"];
   for (const word of text.split(" ")) {
@@ -41,7 +81,7 @@ function listItem(text: string): string {
   return lines.join("\n");
 }
 
-/** The README, and what it has to be. */
+/** Returns the README as it is and as the generator would write it. */
 export function compareReadme(): { readonly is: string; readonly shouldBe: string } {
   const is = readFileSync(README, "utf8");
   return { is, shouldBe: fillReadme(is, readFileSync(PAGE, "utf8")) };

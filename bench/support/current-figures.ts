@@ -1,81 +1,84 @@
 /**
- * The table of current figures at the head of docs/benchmarks.md. `npm run bench -- --publish` writes the rows that it
- * measures. The other rows come from sections of the page.
+ * Reads and updates the table of current figures at the top of docs/benchmarks.md. `npm run bench -- --publish`
+ * measures every row of that table.
  */
 import { short } from "./figures.ts";
 
 export interface CurrentFigure {
   readonly name: string;
-  /** From the lowest to the highest run, as in `1.5 to 2`. Several figures have " / " between them. */
+  /** The range over all runs, such as `1.5 to 2`. A row with several figures separates them with " / ". */
   readonly value: string;
-  /** What measured it. */
+  /** The benchmark that produced the value. */
   readonly by: string;
   readonly version: string;
   readonly date: string;
 }
 
-/** Of each figure that a bench prints, by its place in the output: what the runs gave. */
+/** The results of all runs, keyed by the figure's path in the benchmark's JSON output. */
 export type Samples = ReadonlyMap<string, readonly number[]>;
 
 interface Published {
   readonly by: string;
-  readonly places: readonly string[];
+  readonly paths: readonly string[];
   readonly scale?: number;
 }
 
 const CLIENTS = { 1: "1 client", 16: "16 clients", 256: "256 clients" };
 const QUERIES = "raw100kx10 raw1k agg1 aggPart1 count1000 avg1000 max1000 groupBy1000 last1000 filter".split(" ");
 
-const ingest = (places: readonly string[], scale = 1): Published => ({
+const ingest = (paths: readonly string[], scale = 1): Published => ({
   by: "`bench:ingest`",
-  places: places.map((place) => `ingest ${place}`),
+  paths: paths.map((path) => `ingest ${path}`),
   scale,
 });
 
-/** The rows that `npm run bench` measures, by name. */
+/** The source of each table row, keyed by the row's name. */
 const PUBLISHED: Readonly<Record<string, Published>> = {
   "ingest, M points/s": ingest(["pointsPerSecond"], 1e-6),
-  "M points per CPU second of client and nodes": ingest(["pointsPerCpuSecond"], 1e-6),
-  "first 10.9 M points, cold, M points/s": ingest(["coldPointsPerSecond"], 1e-6),
-  "tablet p50 / p99, ms": ingest(["tabletP50Ms", "tabletP99Ms"]),
-  "longest time without any acknowledgement, ms": ingest(["longestPauseMs"]),
-  "data files, bytes a point": ingest(["fileBytesPerPoint"]),
-  "all data of a node, bytes a point": ingest(["nodeBytesPerPoint"]),
-  "memory of a node after 10.9 M points / at the end, MB": ingest(["coldRssMb", "rssMb"]),
+  "M points per CPU second, client and nodes": ingest(["pointsPerCpuSecond"], 1e-6),
+  "cold ingest (first 10.9 M points), M points/s": ingest(["coldPointsPerSecond"], 1e-6),
+  "tablet latency p50 / p99, ms": ingest(["tabletP50Ms", "tabletP99Ms"]),
+  "longest write stall, ms": ingest(["longestPauseMs"]),
+  "data files, bytes per point": ingest(["fileBytesPerPoint"]),
+  "data directory, bytes per point": ingest(["nodeBytesPerPoint"]),
+  "node memory after 10.9 M points / at the end, MB": ingest(["coldRssMb", "rssMb"]),
   ...Object.fromEntries(
     Object.entries(CLIENTS).flatMap(([clients, text]): [string, Published][] => {
-      const places = (...names: string[]) => names.map((name) => `single rows clients${clients} ${name}`);
+      const paths = (...names: string[]) => names.map((name) => `single rows clients${clients} ${name}`);
       const by = "`bench -- rows`";
       return [
-        [`single rows/s, ${text}`, { by, places: places("perSecond") }],
-        [`single row p50 / p99, ms, ${text}`, { by, places: places("p50Ms", "p99Ms") }],
-        [`CPU of nodes / client a row, µs, ${text}`, { by, places: places("nodeCpuMicros", "clientCpuMicros") }],
+        [`single rows/s, ${text}`, { by, paths: paths("perSecond") }],
+        [`single row p50 / p99, ms, ${text}`, { by, paths: paths("p50Ms", "p99Ms") }],
+        [`CPU per row, nodes / client, µs, ${text}`, { by, paths: paths("nodeCpuMicros", "clientCpuMicros") }],
       ];
     }),
   ),
   ...Object.fromEntries(
     QUERIES.map((name): [string, Published] => [
       `query ${name}, ms`,
-      { by: "`bench:query`", places: ["minMs", "medianMs", "maxMs"].map((kind) => `query queries ${name} ${kind}`) },
+      { by: "`bench:query`", paths: ["minMs", "medianMs", "maxMs"].map((kind) => `query queries ${name} ${kind}`) },
     ]),
   ),
 };
 
 const BEGIN = "<!-- begin of the current figures -->";
 const END = "<!-- end of the current figures -->";
-const HEAD = "| | | measured by | version | date |\n|---|--:|---|---|---|";
+const HEAD = "| figure | value | benchmark | version | date |\n|---|--:|---|---|---|";
 
-/** The rows of the table in the page. */
+/** Returns the rows of the table of current figures. */
 export function readCurrentFigures(page: string): CurrentFigure[] {
-  const table = textBetween(page, BEGIN, END);
-  const rows = table.split("\n").filter((line) => line.startsWith("| ") && !line.startsWith("| |"));
-  return rows.map((line) => {
-    const [name = "", value = "", by = "", version = "", date = ""] = line.slice(2, -2).split(" | ");
-    return { name, value, by, version, date };
-  });
+  const [, ...rows] = tableRows(textBetween(page, BEGIN, END));
+  return rows.map(([name = "", value = "", by = "", version = "", date = ""]) => ({ name, value, by, version, date }));
 }
 
-/** The page with new rows where `samples` has their figures. The other rows stay. */
+/** Returns the cells of every Markdown table row in `text`, including header rows. */
+export function tableRows(text: string): string[][] {
+  const cellsOf = (line: string) => line.slice(1, -1).split("|");
+  const lines = text.split("\n").filter((line) => line.startsWith("| "));
+  return lines.map((line) => cellsOf(line).map((cell) => cell.trim()));
+}
+
+/** Returns the page with the rows that `samples` covers updated. Other rows keep their value, version and date. */
 export function publish(page: string, samples: Samples, stamp: Pick<CurrentFigure, "version" | "date">): string {
   const before = readCurrentFigures(page);
   const missing = Object.keys(PUBLISHED).filter((name) => !before.some((row) => row.name === name));
@@ -89,10 +92,10 @@ export function publish(page: string, samples: Samples, stamp: Pick<CurrentFigur
   return placeBetween(page, BEGIN, END, [HEAD, ...lines].join("\n"));
 }
 
-/** Undefined when a figure was not measured. */
-function measuredText({ places, scale = 1 }: Published, samples: Samples): string | undefined {
-  const parts = places.map((place) => {
-    const found = Array.from(samples).filter(([name]) => name === place || name.startsWith(`${place} `));
+/** Formats the value of a row. Returns undefined if any of its figures was not measured. */
+function measuredText({ paths, scale = 1 }: Published, samples: Samples): string | undefined {
+  const parts = paths.map((path) => {
+    const found = Array.from(samples).filter(([name]) => name === path || name.startsWith(`${path} `));
     return rangeText(found.flatMap(([, values]) => values.map((value) => value * scale)));
   });
   return parts.includes("") ? undefined : parts.join(" / ");
@@ -113,7 +116,7 @@ function textBetween(page: string, begin: string, end: string): string {
   return parts[0] ?? "";
 }
 
-/** The page with another text between two marks, each of which it has once. */
+/** Replaces the text between two markers. Each marker must occur exactly once in the page. */
 export function placeBetween(page: string, begin: string, end: string, text: string): string {
   return page.replace(`${begin}${textBetween(page, begin, end)}${end}`, () => `${begin}\n\n${text}\n\n${end}`);
 }
