@@ -7,12 +7,12 @@ import { CALLED, entryOf } from "../src/functions.ts";
 
 const PAGE = join(import.meta.dirname, "../../../docs/functions.md");
 
-/** The first column of each table, by the kinds of its functions. */
+/** The first column header of each table, and the kind of function that it lists. */
 const TABLES: Readonly<Record<string, FunctionEntry["kind"]>> = {
-  "for each row": "row",
-  "with the rows before": "neighbours",
-  "of a whole series": "choice",
-  aggregate: "aggregate",
+  "Scalar function": "row",
+  "Preceding-row function": "neighbours",
+  "Whole-series function": "choice",
+  Aggregate: "aggregate",
 };
 
 function tableOf([title, kind]: readonly [string, FunctionEntry["kind"]]): string {
@@ -22,9 +22,11 @@ function tableOf([title, kind]: readonly [string, FunctionEntry["kind"]]): strin
     const cells = [`\`${name}\``, inputText(entry), resultText(entry), entry.about ?? "", parameters.join("; ")];
     return `| ${[...cells, `\`${entry.example}\``].join(" | ")} |`;
   });
-  return [`| ${title} | takes | gives | what | parameters | example |`, "|---|---|---|---|---|---|", ...rows].join(
-    "\n",
-  );
+  return [
+    `| ${title} | Arguments | Result | Description | Parameters | Example |`,
+    "|---|---|---|---|---|---|",
+    ...rows,
+  ].join("\n");
 }
 
 function inputText({ takes, optional = 0, more }: FunctionEntry): string {
@@ -42,7 +44,7 @@ function parameterText([name, { kind, default: fallback = "", least, most, oneOf
   const values = kind === "boolean" ? ["true", "false"] : oneOf;
   const range = least === undefined || most === undefined ? undefined : `${least} to ${most}`;
   const allowed = values?.map((value) => `\`${value}\``).join(", ") ?? range;
-  // Limits that no number reaches say nothing.
+  // A default this long only means "unlimited", so it is not shown.
   const isLimit = fallback.length > 15;
   return `\`${name}\`${allowed === undefined ? "" : `: ${allowed}`}${fallback === "" || isLimit ? "" : ` (${fallback})`}`;
 }
