@@ -10,7 +10,7 @@ import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { PROJECT } from "../../support/scripts.ts";
 
-/* Each row of docs/iotdb-compatibility.md has a proof in manuals/page.txt, whose head says how it is written. */
+/* Each table row of docs/iotdb-compatibility.md has a proof in manuals/page.txt, which also explains the format. */
 
 const read = (path: string) => readFileSync(`${PROJECT}/${path}`, "utf8");
 const MARKS = [
@@ -20,7 +20,7 @@ const MARKS = [
 const RELEASES = { "0.12": "V_0_12", "0.13": "V_0_13", "1.0": "V_1_0" };
 const MESSAGE_BYTES = 1024 * 1024;
 
-/** The rows of the page's tables, without their heads. */
+/** The rows of the page's tables, without their header rows. */
 const ROWS = read("docs/iotdb-compatibility.md")
   .replace(new RegExp(`${MARKS[0]}[^]*${MARKS[1]}`), "")
   .split(/^## /m)
@@ -78,8 +78,8 @@ it("each row has a proof, and each proof a row", () => {
 it("the counts are right", () => {
   const judged = ROWS.flatMap(({ section, verdict }) => {
     if (section === "Calls" || section === "Statements") return { section, verdict };
-    if (section === "Queries of IoTDB's manuals") return { section, verdict: "refused" };
-    return section === "Different answers, and why" ? { section, verdict: "differs" } : [];
+    if (section === "Queries from IoTDB's manuals") return { section, verdict: "refused" };
+    return section === "Differences in results" ? { section, verdict: "differs" } : [];
   });
   const verdicts = ["works", "differs", "refused"];
   expect(judged.filter(({ verdict }) => !verdicts.includes(verdict))).toEqual([]);
@@ -89,7 +89,7 @@ it("the counts are right", () => {
     Map.groupBy(judged, ({ section }) => section),
     ([section, rows]) => lineOf(section, rows),
   );
-  const head = [`| rows in | ${verdicts.join(" | ")} |`, "|---|--:|--:|--:|"];
+  const head = [`| Section | ${verdicts.join(" | ")} |`, "|---|--:|--:|--:|"];
   compareWithManual("iotdb-compatibility.md", MARKS, [...head, ...lines, lineOf("all", judged)].join("\n"));
 });
 
