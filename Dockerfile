@@ -1,6 +1,6 @@
-# One node, or any other command of `ringtide`: docs/containers.md shows how it is used.
+# An image that runs a node, or any other `ringtide` command. See docs/containers.md.
 
-# What npm needs to know to install the tools. While these files stay the same, the tools are not installed again.
+# Extracts the package manifests, so that the `npm ci` layer stays cached until one of them changes.
 FROM node:24-bookworm-slim AS manifests
 WORKDIR /build
 COPY . .
@@ -11,7 +11,7 @@ WORKDIR /build
 COPY --from=manifests /build .
 RUN npm ci
 COPY . .
-# The package, installed as users do it. It brings its own Node, whose headers and manuals nobody needs here.
+# Installs the package as a user would. It bundles Node, whose headers and manual pages the image does not need.
 RUN npm pack \
   && npm install --global --prefix /opt/ringtide ./ringtide-*.tgz \
   && cd /opt/ringtide/lib/node_modules/ringtide/node_modules \
@@ -20,8 +20,8 @@ RUN npm pack \
 FROM debian:bookworm-slim
 COPY --from=build /opt/ringtide /opt/ringtide
 ENV PATH=/opt/ringtide/bin:$PATH
-# A node finds conf/ and data/ in the directory in which it starts. It opens its ports on all addresses, for other
-# containers and the health check. It needs at most twice shutdown_grace_ms and 5 s to stop: Docker kills it after 10 s.
+# A node looks for conf/ and data/ in its working directory. It listens on all addresses, for other containers and the
+# health check. Stopping takes at most twice shutdown_grace_ms plus 5 s, which must fit into Docker's 10 s.
 WORKDIR /ringtide
 RUN useradd --uid 1000 --home-dir /ringtide --no-create-home ringtide \
   && mkdir conf data \
@@ -31,7 +31,7 @@ RUN useradd --uid 1000 --home-dir /ringtide --no-create-home ringtide \
 USER ringtide
 VOLUME /ringtide/data
 EXPOSE 6667 9003 9004 18080 40010 40011 55560
-# Asks for /ready, with or without TLS. Its answer, which says what the node waits for, is in `docker inspect`.
+# Requests /ready, with or without TLS. `docker inspect` shows the response, which names what the node is waiting for.
 HEALTHCHECK --interval=5s --timeout=10s --start-period=1m \
   CMD ["sh", "-c", "cd /opt/ringtide/lib/node_modules/ringtide && exec node_modules/node-linux-*/bin/node bin/container-health.mjs 18080"]
 ENTRYPOINT ["ringtide"]

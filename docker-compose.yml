@@ -1,9 +1,9 @@
-# Three nodes, and a fourth that joins them later: docs/containers.md
+# Three nodes, and an optional fourth that joins them. See docs/containers.md.
 x-seeds: &seeds node1:9003:40010:55560,node2:9003:40010:55560,node3:9003:40010:55560
 x-node: &node
   build: .
   image: ringtide
-  # After a failure and a reboot.
+  # Restarts the node after a crash or a reboot.
   restart: unless-stopped
 
 services:

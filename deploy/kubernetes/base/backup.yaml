@@ -7,9 +7,9 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      # Each try uses what the one before has sent.
+      # Each retry reuses the files that earlier attempts uploaded.
       backoffLimit: 3
-      # A job that hangs must not hold up the next one.
+      # A job that hangs must not block the next one.
       activeDeadlineSeconds: 82800
       template:
         metadata:
@@ -34,7 +34,7 @@ spec:
               command:
                 - sh
                 - -euc
-                # Older backups go only when the new one is found whole.
+                # Older backups are pruned only after the new one has been verified.
                 - |
                   [ ! -e /etc/ringtide-backup/key ] || set -- --key-file /etc/ringtide-backup/key
                   ringtide backup --to "$DEST" -h ringtide -p 55560 -u "$RINGTIDE_USER" "$@"

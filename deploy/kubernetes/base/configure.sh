@@ -9,7 +9,7 @@ for seed in ringtide-0 ringtide-1 ringtide-2; do
 done
 [ "${REPLACED_POD:-}" != "$POD_NAME" ] || role=replaced
 
-# In a file, because flags show in the machine's list of processes.
+# The secret goes into a file, because a flag would be visible in the process list.
 secret="$(cat "$SECRETS/internal-secret")"
 mkdir -p conf
 cat "$SETTINGS/ringtide-cluster.properties" >conf/ringtide-cluster.properties

@@ -1,4 +1,4 @@
-# A group of three replicas can spare one, however many nodes there are.
+# A group of three replicas tolerates the loss of only one, regardless of the number of nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,14 +1,14 @@
-# A cluster of Ringtide: docs/kubernetes.md shows how it is used, and how its secrets are made.
+# A Ringtide cluster. docs/kubernetes.md explains how to install it and create its secrets.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ringtide
 images:
-  # Made from the Dockerfile, and pushed to a registry of yours.
+  # Build the image from the Dockerfile, and push it to your registry.
   - name: ringtide
     newName: registry.example.com/ringtide
     newTag: 0.3.0
 replicas:
-  # At least 3. Before you lower it, remove the last nodes from the cluster.
+  # At least 3. Before you lower it, remove the highest-numbered nodes from the cluster.
   - name: ringtide
     count: 3
 resources:
@@ -17,7 +17,7 @@ resources:
   - disruption-budget.yaml
   - backup.yaml
 configMapGenerator:
-  # Its name changes with its content, which marks the pods as outdated for ../update.sh.
+  # The generated name changes with the content, which marks the pods as outdated for ../update.sh.
   - name: ringtide
     files:
       - ringtide-cluster.properties

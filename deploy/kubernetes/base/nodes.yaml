@@ -4,14 +4,14 @@ metadata:
   name: ringtide
 spec:
   serviceName: ringtide-nodes
-  # No seed is ready before all of them run.
+  # No seed becomes ready until all seeds are running.
   podManagementPolicy: Parallel
   # With Parallel, Kubernetes' rolling update replaces a pod while another is down, and ignores the disruption budget.
-  # ../update.sh replaces the pods instead. The null removes the defaults of an earlier rolling update.
+  # ../update.sh replaces the pods instead. The null clears the defaults left by an earlier rolling update.
   updateStrategy:
     type: OnDelete
     rollingUpdate: null
-  # Time for a node to take up its groups again, before update.sh stops the next one.
+  # Gives a node time to rejoin its groups before update.sh stops the next one.
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/component: node
     spec:
       automountServiceAccountToken: false
-      # Kubernetes would set variables that begin with RINGTIDE_.
+      # Service links would set environment variables that begin with RINGTIDE_.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
@@ -36,7 +36,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       affinity:
-        # One node a machine: two on the same one could take a majority with them.
+        # One node per machine: losing a machine with two nodes could cost a group its majority.
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -56,7 +56,7 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
-            # Exists only while a pod whose volume is lost is replaced.
+            # This ConfigMap exists only while a pod with a lost volume is being replaced.
             - name: REPLACED_POD
               valueFrom:
                 configMapKeyRef: { name: ringtide-replace, key: pod, optional: true }
@@ -67,7 +67,7 @@ spec:
             - { name: clients, containerPort: 55560 }
             - { name: iotdb, containerPort: 6667 }
             - { name: http, containerPort: 18080 }
-          # Answers while the node waits for names, seeds or replicas, which a restart would not bring.
+          # /health succeeds while the node waits for DNS, seeds or replicas, because a restart would not help.
           livenessProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 10
@@ -99,7 +99,7 @@ spec:
         - name: secrets
           secret:
             secretName: ringtide
-            # 0440: the group is fsGroup.
+            # Mode 0440. The node reads the files through fsGroup.
             defaultMode: 288
             items:
               - { key: root-password, path: root-password }

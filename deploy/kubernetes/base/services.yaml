@@ -1,11 +1,11 @@
-# Gives each pod the name by which the others know it.
+# Gives each pod the DNS name that the other nodes use to reach it.
 apiVersion: v1
 kind: Service
 metadata:
   name: ringtide-nodes
 spec:
   clusterIP: None
-  # Seeds need each other's names to become ready.
+  # The seeds must resolve each other's names before they can become ready.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: ringtide
@@ -13,7 +13,7 @@ spec:
   ports:
     - { name: http, port: 18080, targetPort: http }
 ---
-# Leads clients to a node that is ready.
+# Routes clients to a ready node.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Starts the node of this pod. On a volume that belongs to a member, all three commands just start that member.
+# Starts this pod's node. If the volume already belongs to a member, all three commands simply start that member.
 set -eu
 . "$SETTINGS/configure.sh"
 case "$role" in

@@ -11,7 +11,7 @@ spec:
           command:
             - sh
             - -euc
-            # Seeds and name are those of the configuration. Later pods join, and get their replicas from the seeds.
+            # The configuration supplies the seeds and the cluster name. Other pods copy their replicas from the seeds.
             - |
               . "$SETTINGS/configure.sh"
               [ "$role" = seed ] || exit 0
@@ -25,7 +25,7 @@ spec:
             - name: FROM
               valueFrom:
                 configMapKeyRef: { name: ringtide-restore, key: from }
-            # Always a number: "the newest" could be another one for a pod that starts later.
+            # An explicit number, because "the newest" could be a different backup for a pod that starts later.
             - name: BACKUP
               valueFrom:
                 configMapKeyRef: { name: ringtide-restore, key: backup }
