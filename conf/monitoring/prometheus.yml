@@ -1,5 +1,5 @@
-# A configuration of Prometheus for a Ringtide cluster of three machines. Put in their addresses, with the http_port of each node.
-# docs/monitoring.md says more.
+# Prometheus configuration for a three-node Ringtide cluster. Enter the address and http_port of each node.
+# See docs/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -8,7 +8,7 @@ rule_files:
   - ringtide-alerts.yml
 
 scrape_configs:
-  # The alerts and the board know the nodes by this name.
+  # Keep this job name: the alert rules select the nodes by it.
   - job_name: ringtide
     static_configs:
       - targets: ["10.0.0.1:18080", "10.0.0.2:18080", "10.0.0.3:18080"]

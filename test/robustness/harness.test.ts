@@ -157,7 +157,7 @@ describe("the relays", () => {
 
 it("measures short time-outs as the manual gives them", () => {
   const manual = readFileSync("docs/operations.md", "utf8");
-  const block = /## Shorter pauses\n.*?```properties\n(.*?)```/s.exec(manual)?.[1] ?? "";
+  const block = /## Faster failover\n.*?```properties\n(.*?)```/s.exec(manual)?.[1] ?? "";
   expect(
     Object.fromEntries(
       block

@@ -132,7 +132,7 @@ await eventually(`${first.address} is back`, isWhole, { limitMs: UP_MS });
 const fourth = new Machine("10.0.0.4", `${directory}/10.0.0.4`);
 await fourth.boot();
 machines.push(fourth);
-const [toJoin = ""] = blocks("A fourth machine");
+const [toJoin = ""] = blocks("Add a machine");
 for (const script of [...blocks("Install"), ...blocks("Configure"), toJoin, startService])
   await fourth.run(withAddress(script, fourth));
 await eventually("the fourth machine has joined", async () => (await isWhole()) && (await hasReplicas(4)), {
