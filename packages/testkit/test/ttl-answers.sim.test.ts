@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import type { RoundReport } from "@ringtide/sender";
+import type { RoundReport } from "@ringtide/sync-client";
 import { describe, expect, it } from "vitest";
 import { backingUp } from "../../../test/support/backing-up.ts";
 import { EPOCH_MS, SeededRandom, type SimClusterOptions } from "../src/index.ts";

@@ -1,6 +1,6 @@
 import type { LogFields, Logger } from "@ringtide/common";
 import { bytesText, durationText, expiredRowsText, printable } from "@ringtide/common";
-import type { Progress, RoundReport } from "@ringtide/sender";
+import type { Progress, RoundReport } from "@ringtide/sync-client";
 
 /** How often progress is shown: on a terminal in one line, and else as lines of their own. */
 const TERMINAL_EVERY_MS = 200;

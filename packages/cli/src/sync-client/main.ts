@@ -9,7 +9,7 @@ import {
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
-import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sender";
+import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { credentialsOf, netToNode, netWith, tlsOf } from "../services/calling.ts";
 import { takeLock } from "../services/lock.ts";
 import { giveWay, stopSignal } from "../services/service.ts";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
 import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
 import type { OwnerDoor } from "@ringtide/proto";
-import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sender";
+import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { ownerOf } from "../owner-key.ts";
 import { ttlsOf } from "../ttls.ts";
 

@@ -19,8 +19,8 @@ import {
   OperateRequest,
   RingRequest,
 } from "@ringtide/proto";
-import { answerSums } from "@ringtide/receiver";
 import { type CallCounts, callerOf, type Door, type Principal, withEarlierTypes } from "@ringtide/session";
+import { answerSums } from "@ringtide/sync-server";
 import { answerBackup, readForBackup } from "../backups.ts";
 import { answerCopy } from "../copies.ts";
 import { operate } from "../operator/operate.ts";

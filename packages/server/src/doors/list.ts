@@ -1,7 +1,7 @@
 import type { Compression, DoorName, Net } from "@ringtide/common";
 import { iotdbDoor } from "@ringtide/iotdb";
-import { syncDoor } from "@ringtide/receiver";
 import type { Door } from "@ringtide/session";
+import { syncDoor } from "@ringtide/sync-server";
 import type { NodeMetrics } from "../monitoring/node-metrics.ts";
 import { monitoringPages } from "../monitoring/pages.ts";
 import type { Readiness } from "../readiness.ts";

@@ -12,14 +12,14 @@ const ALL: readonly Mutation[] = [
   },
   {
     name: "range-done-before-its-last-answers",
-    file: "packages/sender/src/range-transfer.ts",
+    file: "packages/sync-client/src/range-transfer.ts",
     pattern: "    await delivery.settled();\n    // The group may have",
     replacement: "    // The group may have",
     what: "a sender takes a range for done whose last chunks have no answer yet",
   },
   {
     name: "chunks-behind-a-failed-one-taken",
-    file: "packages/receiver/src/piece-queue.ts",
+    file: "packages/sync-server/src/piece-queue.ts",
     pattern: "      range.failure = asRingtideError(error);\n",
     replacement: "      asRingtideError(error);\n",
     what: "what follows a part that could not be taken is taken: the repeat of that part then passes for known",

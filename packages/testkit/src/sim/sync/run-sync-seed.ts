@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import type { RoundReport } from "@ringtide/sender";
+import type { RoundReport } from "@ringtide/sync-client";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import type { BesidesOptions } from "../besides.ts";
 import { Coverage } from "../coverage.ts";

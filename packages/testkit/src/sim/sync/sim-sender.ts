@@ -1,5 +1,5 @@
 import { asRingtideError, type RingtideError } from "@ringtide/common";
-import { type RoundReport, Sender, type SenderSettings } from "@ringtide/sender";
+import { type RoundReport, Sender, type SenderSettings } from "@ringtide/sync-client";
 import { simCompression } from "../../ports/sim-compression.ts";
 import { writeOwnerFiles } from "../plain-cluster.ts";
 import type { SimNode } from "../sim-node.ts";

@@ -1,6 +1,6 @@
 import type { Session } from "@ringtide/client";
 import { hasCode, sleep } from "@ringtide/common";
-import type { RoundReport } from "@ringtide/sender";
+import type { RoundReport } from "@ringtide/sync-client";
 import { World } from "../../ports/world.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
