@@ -12,7 +12,7 @@ import { ownsSlot } from "@ringtide/engine";
 import {
   BACKUP_LINKS_MS,
   type BackupPlan,
-  type ClosedGroup,
+  type FlushedGroup,
   type LinkedGroup,
   type NamedFile,
   type PlannedGroup,
@@ -100,7 +100,7 @@ export class Links {
     const { nodes, run } = this.#options;
     const { group, epoch, slots } = planned;
     const closed = this.#closed.get(`${group}/${epoch}`) ?? {
-      index: (await nodes.any<ClosedGroup>({ do: "close", group })).index,
+      index: (await nodes.any<FlushedGroup>({ do: "close", group })).index,
       takenMs: plan.nowMs,
     };
     this.#closed.set(`${group}/${epoch}`, closed);

@@ -115,7 +115,7 @@ describe("a backup", () => {
     const old = at.cluster.node(0);
     const replica = old.node?.cluster.localStatus().replicas.find(({ group, role }) => group > 0 && role === "leader");
     for (const position of [1, 2]) at.cluster.node(position).pause();
-    const closing = old.node?.cluster.coordinator.closeNews(replica?.group ?? 0) ?? Promise.resolve(0);
+    const closing = old.node?.cluster.coordinator.flushIfChanged(replica?.group ?? 0) ?? Promise.resolve(0);
     expect(await refusal(at.during(closing))).toMatch(
       /^(CONSISTENCY_UNAVAILABLE|NO_LEADER|NOT_LEADER|WRITE_TIMEOUT|NET_TIMEOUT)/,
     );

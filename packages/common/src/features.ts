@@ -62,7 +62,7 @@ export const FEATURES = {
   sources: 3,
   /** Checkpoints have a digest over everything that the log has changed. */
   stateDigests: 3,
-  /** A CLOSE_FILE can ask for digests of all that a replica has. */
+  /** A FLUSH can ask for digests of all that a replica has. */
   contentDigests: 3,
   /** What is left of a data file can take its place. */
   replacedFiles: 3,

@@ -171,16 +171,16 @@ export interface SnapshotManifest {
   readonly group: GroupNumber;
   /** The log index of the checkpoint. The log continues after it. */
   readonly index: number;
-  /** What the host passed to `closeFile` for the checkpoint, in hexadecimal digits. */
+  /** What the host passed to `flushMemtable` for the checkpoint, in hexadecimal digits. */
   readonly groupState: string;
   /** The data files of the replica, and one file with everything else. */
   readonly files: readonly FileIdentity[];
 }
 
-/** Which state digest a CLOSE_FILE asks for, so that replicas of several releases digest the same. 0: none. */
+/** Which state digest a FLUSH asks for, so that replicas of several releases digest the same. 0: none. */
 export type DigestVersion = 0 | 1;
 
-/** What goes into the digest of a replica's content. A CLOSE_FILE names it, so that all replicas digest the same. 0: none. */
+/** What goes into the digest of a replica's content. A FLUSH names it, so that all replicas digest the same. 0: none. */
 export type ContentVersion = 0 | 1;
 
 /** Digests of all that a replica has at a log position, by kind. They are the same on all replicas. */
@@ -197,8 +197,8 @@ export interface ContentDigest {
   readonly content: Content | undefined;
 }
 
-/** What a CLOSE_FILE says. */
-export interface CloseOrder {
+/** What a FLUSH says. */
+export interface FlushOrder {
   /** For blocks that are made for this file, and for those of later rows. */
   readonly encoderVersion: EncoderVersion;
   readonly digestVersion: DigestVersion;
@@ -277,7 +277,7 @@ export interface ReplicaStorage extends EngineReader {
    * before it may be cut.
    */
   readonly checkpointIndex: number;
-  /** The `groupState` that `closeFile` got for the checkpoint. Empty before the first checkpoint. */
+  /** The `groupState` that `flushMemtable` got for the checkpoint. Empty before the first checkpoint. */
   readonly checkpointState: Uint8Array;
   /**
    * The log index of the last split of the group; 0 when it has never split. A command that was made for another epoch is
@@ -293,7 +293,7 @@ export interface ReplicaStorage extends EngineReader {
   /** Memory of the open memtable and of those that are being closed. */
   readonly memtableBytes: number;
   /** True while a memtable is being closed. It takes memory until its file is written. */
-  readonly isClosing: boolean;
+  readonly isFlushing: boolean;
   /** Log index of the oldest entry whose data is only in memory; 0 when there is none. */
   readonly oldestIndexInMemory: number;
   /**
@@ -318,11 +318,11 @@ export interface ReplicaStorage extends EngineReader {
   /** Applies an entry without a command (EMPTY_CONTENT, CONFIG_CHANGE). */
   skip(index: number): void;
   /**
-   * Applies CLOSE_FILE. In the background, everything before `index` is written to one immutable file, then the
+   * Applies FLUSH. In the background, everything before `index` is written to one immutable file, then the
    * checkpoint moves to `index`. `groupState` belongs to the host and is stored with the checkpoint; it has at most 64
    * KiB.
    */
-  closeFile(index: number, groupState: Uint8Array, order: CloseOrder): void;
+  flushMemtable(index: number, groupState: Uint8Array, order: FlushOrder): void;
   /** Those of the last checkpoints, oldest first: that of the stored one, and up to 8 since the replica was opened. */
   readonly stateDigests: readonly StateDigest[];
   /**
@@ -340,13 +340,13 @@ export interface ReplicaStorage extends EngineReader {
   hasNewsAfter(border: KnownBorder | undefined): boolean;
   /**
    * Applies COMPACT, whose payload `encodeCompaction` makes. In the background, several files become one, once a later
-   * CLOSE_FILE has its checkpoint. If one of the files is gone by then, the compaction is void.
+   * FLUSH has its checkpoint. If one of the files is gone by then, the compaction is void.
    */
   compact(index: number, payload: Uint8Array): void;
   /** The number of compactions that were applied and have not finished. */
   readonly pendingCompactions: number;
-  /** Some of them begin only after the next CLOSE_FILE. */
-  readonly needsClose: boolean;
+  /** Some of them begin only after the next FLUSH. */
+  readonly needsFlush: boolean;
   /** The index of the oldest file of which half or more is deleted: it is worth rewriting. Reads only file indexes. */
   findGarbage(): Promise<number | undefined>;
   /** Finds expired data whose deletion makes a file worth rewriting. Empty while there is no such file. */
@@ -380,7 +380,7 @@ export interface ReplicaStorage extends EngineReader {
   /**
    * Writes a snapshot of the last checkpoint to `directory`: hard links to the data files, and one file with everything
    * else, all durable. The directory must be on the same file system. It is created if needed, and belongs to the
-   * caller. Applying, closing and reading go on meanwhile. NO_CHECKPOINT before the first CLOSE_FILE, DISK_CORRUPT
+   * caller. Applying, closing and reading go on meanwhile. NO_CHECKPOINT before the first FLUSH, DISK_CORRUPT
    * while a file is damaged. A failed export removes what it made.
    */
   exportSnapshot(directory: string): Promise<SnapshotManifest>;

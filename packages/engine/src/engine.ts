@@ -11,11 +11,11 @@ import { type ColumnBatch, DIGEST_WHOLE_FILE, type Point } from "@ringtide/tsfil
 import type {
   ApplyOutcome,
   CheckedWrite,
-  CloseOrder,
   ContentDigest,
   Expired,
   ExpiredDevices,
   FileIdentity,
+  FlushOrder,
   ImportCommand,
   OwnSchema,
   PieceRequest,
@@ -55,10 +55,10 @@ import { decodeCompaction, MAX_GROUP_STATE_BYTES, type Ownership } from "./store
 import { Store, type StoredState } from "./store/store.ts";
 import { Activities } from "./writing/background.ts";
 import { CleaningTurns } from "./writing/cleaning-turns.ts";
-import { Closer, type Closing } from "./writing/closer.ts";
 import { Compactor } from "./writing/compactor.ts";
 import { ContentDigests } from "./writing/content-digests.ts";
 import { FilesToClean } from "./writing/files-to-clean.ts";
+import { Flusher, type PendingFlush } from "./writing/flusher.ts";
 import { findExpired, findGarbage, oldestTimeAfter } from "./writing/garbage.ts";
 import { Salvager } from "./writing/salvager.ts";
 
@@ -68,7 +68,7 @@ export class Engine implements ReplicaStorage {
   readonly salvager: Salvager;
   readonly #options: EngineOptions;
   readonly #state: ReplicaState;
-  readonly #closer: Closer;
+  readonly #flusher: Flusher;
   readonly #compactor: Compactor;
   readonly #contents: ContentDigests;
   readonly #store: Store;
@@ -85,7 +85,7 @@ export class Engine implements ReplicaStorage {
   /** Undefined while the group has never split. */
   readonly #ownership: Ownership | undefined;
   readonly #filesToClean: FilesToClean;
-  /** Log index of the first command since the last CLOSE_FILE; 0 when there is none. */
+  /** Log index of the first command since the last FLUSH; 0 when there is none. */
   #oldestIndex = 0;
 
   private constructor(options: EngineOptions, store: Store, stored: StoredState, files: DataFiles) {
@@ -106,12 +106,12 @@ export class Engine implements ReplicaStorage {
       exclusive: this.#exclusive,
       onFailure: (error: RingtideError) => options.onFailure?.(error),
     };
-    this.#closer = new Closer({
+    this.#flusher = new Flusher({
       ...shared,
       files,
       compactions: () => this.#compactor.uncommitted,
       openBytes: () => this.#state.memtable.sizeBytes,
-      onDone: (closing, file) => this.#closed(closing, file),
+      onDone: (flushing, file) => this.#flushed(flushing, file),
       stored: stored.checkpoint,
     });
     this.#compactor = new Compactor({
@@ -131,7 +131,7 @@ export class Engine implements ReplicaStorage {
     this.#reader = new Reader({
       state: this.#state,
       files: () => files.list,
-      closing: () => this.#closer.queue.map(({ captured }) => captured.memtable),
+      flushing: () => this.#flusher.queue.map(({ captured }) => captured.memtable),
       lastValues: new LastValues(options.indexCache),
       limits: { maxBatchRows: options.maxBatchRows ?? DEFAULT_MAX_BATCH_ROWS, targetRows: blockRows },
       clock,
@@ -204,7 +204,7 @@ export class Engine implements ReplicaStorage {
   }
 
   get stateDigests(): readonly StateDigest[] {
-    return this.#closer.stateDigests;
+    return this.#flusher.stateDigests;
   }
 
   get contentDigests(): readonly ContentDigest[] {
@@ -225,22 +225,22 @@ export class Engine implements ReplicaStorage {
   }
 
   get isDiskFull(): boolean {
-    return this.#closer.isDiskFull;
+    return this.#flusher.isDiskFull;
   }
 
   get memtableBytes(): number {
-    return this.#closer.queue.reduce(
+    return this.#flusher.queue.reduce(
       (bytes, { captured }) => bytes + captured.memtable.sizeBytes,
       this.#state.memtable.sizeBytes,
     );
   }
 
-  get isClosing(): boolean {
-    return this.#closer.queue.length > 0;
+  get isFlushing(): boolean {
+    return this.#flusher.queue.length > 0;
   }
 
   get oldestIndexInMemory(): number {
-    return this.#closer.queue.find(({ oldestIndex }) => oldestIndex > 0)?.oldestIndex ?? this.#oldestIndex;
+    return this.#flusher.queue.find(({ oldestIndex }) => oldestIndex > 0)?.oldestIndex ?? this.#oldestIndex;
   }
 
   check(payload: Uint8Array, isCurrent = true, rules: WriteRules = "newest"): Iterable<void, CheckedWrite> {
@@ -270,12 +270,12 @@ export class Engine implements ReplicaStorage {
     this.#advance(index);
   }
 
-  closeFile(index: number, groupState: Uint8Array, order: CloseOrder): void {
+  flushMemtable(index: number, groupState: Uint8Array, order: FlushOrder): void {
     assert(groupState.length <= MAX_GROUP_STATE_BYTES, `a group state of ${groupState.length} bytes is too large`);
     this.#advance(index);
-    if (order.feeds !== undefined) this.#state.closeFeeds(index, order.feeds);
+    if (order.feeds !== undefined) this.#state.flushFeeds(index, order.feeds);
     const captured = this.#state.capture(order.encoderVersion);
-    this.#closer.add({ ...order, index, captured, groupState: groupState.slice(), oldestIndex: this.#oldestIndex });
+    this.#flusher.add({ ...order, index, captured, groupState: groupState.slice(), oldestIndex: this.#oldestIndex });
     this.#oldestIndex = 0;
   }
 
@@ -294,24 +294,24 @@ export class Engine implements ReplicaStorage {
   }
 
   oldestTimeAfter(index: number): bigint | undefined {
-    const closing = this.#closer.queue.filter((one) => one.index > index).map(({ captured }) => captured.memtable);
-    return oldestTimeAfter(index, this.#files.list, [this.#state.memtable, ...closing]);
+    const flushing = this.#flusher.queue.filter((one) => one.index > index).map(({ captured }) => captured.memtable);
+    return oldestTimeAfter(index, this.#files.list, [this.#state.memtable, ...flushing]);
   }
 
   hasNewsAfter(border: KnownBorder | undefined): boolean {
     const { index = 0, nextSeriesId = 1 } = border ?? {};
-    const isClosing = this.#closer.queue.some((one) => one.index > index && one.oldestIndex > 0);
-    if (this.#oldestIndex > 0 || isClosing || this.#state.schema.nextIds.series > nextSeriesId) return true;
+    const isFlushing = this.#flusher.queue.some((one) => one.index > index && one.oldestIndex > 0);
+    if (this.#oldestIndex > 0 || isFlushing || this.#state.schema.nextIds.series > nextSeriesId) return true;
     return this.#state.feeds.newestKept > index || this.#files.list.some(({ record }) => record.order > index);
   }
 
-  get needsClose(): boolean {
+  get needsFlush(): boolean {
     return this.#state.compactions.length > 0 || this.#state.replacements.length > 0;
   }
 
   get pendingCompactions(): number {
-    const closing = this.#closer.queue.flatMap(({ captured }) => captured.compactions);
-    return closing.length + this.#state.compactions.length + this.#compactor.pending.length;
+    const flushing = this.#flusher.queue.flatMap(({ captured }) => captured.compactions);
+    return flushing.length + this.#state.compactions.length + this.#compactor.pending.length;
   }
 
   #advance(index: number): void {
@@ -319,16 +319,16 @@ export class Engine implements ReplicaStorage {
     this.#appliedIndex = index;
   }
 
-  #closed(closing: Closing, file: DataFile | undefined): void {
+  #flushed(flushing: PendingFlush, file: DataFile | undefined): void {
     if (file !== undefined) this.#files.add(file);
-    this.#checkpoint = { index: closing.index, groupState: closing.groupState };
-    this.#compactor.add(closing.captured.compactions);
-    if (closing.contentVersion === 1) this.#contents.begin(closing.index, closing.captured.requests);
-    for (const listener of this.#listeners) listener(closing.index);
+    this.#checkpoint = { index: flushing.index, groupState: flushing.groupState };
+    this.#compactor.add(flushing.captured.compactions);
+    if (flushing.contentVersion === 1) this.#contents.begin(flushing.index, flushing.captured.requests);
+    for (const listener of this.#listeners) listener(flushing.index);
   }
 
   async settled(): Promise<void> {
-    await this.#closer.settled();
+    await this.#flusher.settled();
   }
 
   findGarbage(): Promise<number | undefined> {
@@ -428,7 +428,7 @@ export class Engine implements ReplicaStorage {
   }
 
   rest(): Promise<void> {
-    const parts = [this.#closer, this.#compactor, this.#activities];
+    const parts = [this.#flusher, this.#compactor, this.#activities];
     this.#resting ??= Promise.all(parts.map((part) => part.stop())).then(() => undefined);
     return this.#resting;
   }

@@ -156,7 +156,7 @@ describe("schema", () => {
       expect(matched("root.*.d1.s")).toEqual(["root.b.d1.s"]);
       expect(matched("root.b.d1.s")).toEqual(["root.b.d1.s"]);
       expect(matched("root.b.*.s", true)).toEqual(["root.b.d1.s", "root.b.d2.s"]);
-      await host.closeFile();
+      await host.flushMemtable();
       await host.restart();
     }
     expect(host.apply({ kind: "deleteSeries", patterns: ["root.a.b", "root.b.*.s"] })).toEqual({
@@ -171,13 +171,13 @@ describe("schema", () => {
     const host = await start();
     for (const isClosed of [false, true]) {
       host.apply(row(1n, { s: integer(1n), kept: integer(2n) }));
-      if (isClosed) await host.closeFile();
+      if (isClosed) await host.flushMemtable();
       const [before] = host.engine.schema.ofDevice("root.sg.d");
       host.apply({ kind: "deleteSeries", patterns: ["root.sg.d.s"] });
       host.apply(create(["root.sg.d.s", DataType.TEXT]));
       expect(host.engine.schema.find("root.sg.d", "s")?.id).toBeGreaterThan(before?.id ?? 0);
       expect(await rows(host, "root.sg.d", "s", "kept")).toEqual([[1n, null, 2]]);
-      await host.closeFile();
+      await host.flushMemtable();
       await host.restart();
       expect(await rows(host, "root.sg.d", "s")).toEqual([]);
       host.apply({ kind: "deleteSeries", patterns: ["root.sg.d.s"] });
@@ -202,7 +202,7 @@ describe("schema", () => {
       ],
     });
     host.apply(row(2n, { other_3999: integer(5n), [`${name}0`]: text("z") }, "root.sg.wide"));
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(host.engine.schema.ofDevice("root.sg.wide").length).toBe(9500);
     expect(await rows(host, "root.sg.wide", "measurement_9", `${name}0`, "other_3999", "measurement_3999")).toEqual([
@@ -210,7 +210,7 @@ describe("schema", () => {
       [2n, -1, "z", 5, null],
     ]);
     host.apply({ kind: "deleteSeries", patterns: [`root.sg.wide.*`] });
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(host.engine.schema.deviceCount).toBe(0);
   });
@@ -252,7 +252,7 @@ describe("small blocks", () => {
       [5n, -0, null],
     ];
     expect(await rows(host, "root.sg.d", "s", "i")).toEqual(expected);
-    await host.closeFile();
+    await host.flushMemtable();
     expect(await rows(host, "root.sg.d", "s", "i")).toEqual(expected);
   });
 });
@@ -271,14 +271,14 @@ describe("deletions", () => {
       ];
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
       expect(await host.engine.last("root.sg.d", ["s"])).toEqual([{ time: 3n, value: 33 }]);
-      await host.closeFile();
+      await host.flushMemtable();
       await host.restart();
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
     }
     host.apply({ kind: "deleteData", patterns: ["root.**"], ...ALWAYS });
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);
     expect(await host.engine.last("root.sg.d", ["s"])).toEqual([undefined]);
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);
   });
@@ -304,7 +304,7 @@ describe("exactly once", () => {
     expect(host.apply(row(1n, { s: text("x") }), request(2, false))).toMatchObject({ code: "TYPE_MISMATCH" });
     host.apply({ kind: "deleteData", patterns: ["root.**"], ...ALWAYS }, request(3, false));
     for (const checkpoint of [false, true]) {
-      if (checkpoint) await host.closeFile();
+      if (checkpoint) await host.flushMemtable();
       await host.restart();
       expect(host.apply(insert, request(1, true))).toEqual({ ok: true, affected: 1 });
       expect(host.apply(row(1n, { s: integer(9n) }), request(2, true))).toMatchObject({ code: "TYPE_MISMATCH" });

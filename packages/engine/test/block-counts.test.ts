@@ -10,7 +10,7 @@ const start = useHosts();
 async function startWithBlocks() {
   const host = await start({ blockRows: 1000 });
   for (const from of [0, 1000, 2000]) insert(host, rowsFrom(from, 1000));
-  await host.closeFile();
+  await host.flushMemtable();
   insert(host, rowsFrom(3000, 10));
   return host.engine;
 }

@@ -14,11 +14,11 @@ async function startFull(keepFreeBytes: number) {
   const host = await startHost({ clock, disk, keepFreeBytes });
   for (let i = 0; i < 2; i++) {
     insert(host, rowsFrom(i * 200, 200, "root.sg.d", noise()));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   const files = host.engine.files();
   host.append({ compact: files.map(({ index }) => index) });
-  await host.closeFile();
+  await host.flushMemtable();
   const attempts = async () => {
     const before = clock.waits.length;
     await expect.poll(() => clock.waits.length, { interval: 5 }).toBeGreaterThan(before + 3);

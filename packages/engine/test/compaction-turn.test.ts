@@ -32,11 +32,11 @@ async function waitedMs(
   const host = await startHost({ clock, compute, compactionTurn, compactionBytesPerSecond: BYTES_PER_SECOND });
   for (let i = 0; i < files; i++) {
     insert(host, rowsFrom(i * ROWS, ROWS, "root.sg.d", noise()));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   const compact = host.engine.files().map(({ index }) => index);
   for (let i = 0; i < times; i++) host.append({ compact });
-  await host.closeFile();
+  await host.flushMemtable();
   await meanwhile?.(host);
   await expect.poll(() => host.engine.pendingCompactions, { interval: 5 }).toBe(0);
   expect(host.engine.files()).toHaveLength(1);

@@ -22,7 +22,7 @@ async function withFiles(count: number, options: HostOptions = {}): Promise<Host
   const host = await start({ blockRows: 1000, ...options });
   for (let i = 0; i < count; i++) {
     insert(host, rowsFrom(i * 100, 100), rowsFrom(i * 10, 10, OTHER));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   return host;
 }
@@ -60,9 +60,9 @@ describe("a compaction", () => {
         rows: [{ device: DEVICE, time: from, measurements: ["s"], values: [{ kind: "integer", value }] }],
       });
     times(5n, 1000n);
-    await host.closeFile();
+    await host.flushMemtable();
     times(5n, 2000n);
-    await host.closeFile();
+    await host.flushMemtable();
     await host.compact(indexes(host).slice(0, 3));
     expect((await rows(host))[5]).toEqual([5n, 2000]);
     await host.compact(indexes(host));
@@ -73,7 +73,7 @@ describe("a compaction", () => {
     const host = await withFiles(3);
     host.apply({ kind: "deleteData", patterns: [DEVICE], from: 50n, to: 249n });
     host.apply({ kind: "deleteSeries", patterns: [OTHER] });
-    await host.closeFile();
+    await host.flushMemtable();
     await host.compact(indexes(host));
     expect(host.engine.files()).toMatchObject([{ points: 100 }]);
     expect(await deletionsIn(host)).toBe(0);
@@ -170,7 +170,7 @@ describe("a compaction", () => {
     flipByte(path, regionsOf(path).blocks[0] + 5);
     const found = new Promise((resolve) => host.engine.onDamage(resolve));
     host.append({ compact: indexes(host) });
-    await host.closeFile();
+    await host.flushMemtable();
     expect(await found).toMatchObject({ name });
     expect(host.engine.pendingCompactions).toBe(1);
     // Reads fail only where they need the damaged part.
@@ -187,7 +187,7 @@ describe("a compaction", () => {
     const host = await withFiles(2, compaction.options);
     const { name = "" } = host.engine.files()[0] ?? {};
     host.append({ compact: indexes(host) });
-    await host.closeFile();
+    await host.flushMemtable();
     await compaction.meanwhile(async () => {
       await host.engine.replaceFile(name, join(whole.filesDirectory, name));
       expect(host.engine.pendingCompactions).toBe(1);
@@ -215,7 +215,7 @@ describe("a compaction", () => {
     const compaction = new PausedCompaction();
     const source = await withFiles(3, compaction.options);
     source.append({ compact: indexes(source) });
-    await source.closeFile();
+    await source.flushMemtable();
     const place = directory();
     const manifest = await compaction.meanwhile(() => source.engine.exportSnapshot(place));
     const copy = await start({ blockRows: 1000 });
@@ -260,10 +260,10 @@ describe("a deletion that a later one covers", () => {
     for (let round = 1; round <= 6; round++) {
       deleteUpTo(BigInt(round), host);
       if (round % 2 === 0) deleteUpTo(BigInt(round), host);
-      if (round % 3 > 0) await host.closeFile();
+      if (round % 3 > 0) await host.flushMemtable();
     }
     host.apply({ kind: "deleteData", patterns: [`${DEVICE}.s`], from: 3n, to: 8n });
-    await host.closeFile();
+    await host.flushMemtable();
     expect(await deletionsIn(host)).toBe(3);
     expect(await rows(host)).toEqual(expectedRows(9, 91));
     expect(await rows(host, OTHER)).toEqual(expectedRows(7, 3));
@@ -282,12 +282,12 @@ describe("a deletion that a later one covers", () => {
     for (const one of both) one.append({ compact: indexes(one) });
     deleteUpTo(6n, ...both);
     // The compaction becomes pending with this checkpoint, and is still pending at the next two.
-    for (const one of both) await one.closeFile();
+    for (const one of both) await one.flushMemtable();
     await whole.engine.compacted();
     expect(await deletionsIn(host)).toBe(4);
     for (const to of [7n, 8n]) {
       deleteUpTo(to, ...both);
-      for (const one of both) await one.closeFile();
+      for (const one of both) await one.flushMemtable();
       expect(await deletionsIn(host)).toBe(4);
     }
     const files = whole.engine.files();
@@ -296,7 +296,7 @@ describe("a deletion that a later one covers", () => {
     await host.engine.compacted();
     expect(host.engine.files()).toEqual(files);
     deleteUpTo(9n, host);
-    await host.closeFile();
+    await host.flushMemtable();
     expect(await deletionsIn(host)).toBe(2);
     expect(await rows(host)).toEqual(expectedRows(10, 190));
   });

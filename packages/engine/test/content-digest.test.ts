@@ -50,7 +50,7 @@ it("is that of its log position, though the replica goes on while it is made", a
   for (const host of hosts) {
     for (let i = 0; i < 3; i++) {
       insert(host, rowsFrom(100 * i, 10));
-      await host.closeFile();
+      await host.flushMemtable();
     }
     host.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 5n });
     host.append("compare");
@@ -71,7 +71,7 @@ it("says which kind of thing differs", async () => {
   const [good, bad] = [await start(), await start()];
   for (const host of [good, bad]) {
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   const differing = async () => {
     for (const host of [good, bad]) host.append("compare");
@@ -91,7 +91,7 @@ it("is the same for a replica that got its state from another one", async () => 
   const hosts = [await start(), await start()] as const;
   const at = directory();
   insert(hosts[0], rowsFrom(0, 10));
-  await hosts[0].closeFile();
+  await hosts[0].flushMemtable();
   const manifest = await hosts[0].engine.exportSnapshot(at);
   await hosts[1].stop();
   await hosts[1].install(at, manifest);
@@ -104,7 +104,7 @@ it("ends with the storage, also while it waits for files to be merged", async ()
   const host = await start({ compactionTurn: 1000, compactionBytesPerSecond: 1 });
   for (let i = 0; i < 2; i++) {
     insert(host, rowsFrom(100 * i, 10));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   host.append({ compact: host.engine.files().map(({ index }) => index) });
   host.append("compare");

@@ -60,7 +60,7 @@ it("replicas forget the same deletions, whether they merge files before the next
   const onBoth = async (change: (replica: Host) => void) => {
     for (const replica of [quick, slow]) {
       change(replica);
-      await replica.closeFile();
+      await replica.flushMemtable();
     }
   };
   for (let i = 0; i < 3; i++) await onBoth((replica) => insert(replica, rowsFrom(0, 50)));
@@ -85,20 +85,20 @@ it("a replica forgets covered deletions that release 0.2.0 has kept", async () =
   };
   const host = await start({ wrapKv });
   insert(host, rowsFrom(0, 50));
-  await host.closeFile();
+  await host.flushMemtable();
   host.apply(REMOVE);
-  await host.closeFile();
+  await host.flushMemtable();
   const kept: KvChange[] = [];
   for await (const [key, value] of (stores[0] as Kv).entries(new Keys(utf8Bytes("group/16/")).range(KeyTag.deletion)))
     kept.push({ op: "put", key, value });
   expect(kept).toHaveLength(1);
   host.apply(REMOVE);
-  await host.closeFile();
+  await host.flushMemtable();
   const records = await host.records();
   await stores[0]?.write(kept, { sync: true });
   await host.restart();
   expect(await host.records()).not.toEqual(records);
-  await host.closeFile();
+  await host.flushMemtable();
   const others = await start();
   others.follow(host);
   await others.restart();

@@ -25,7 +25,7 @@ async function filled(options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 40, ...options });
   for (let i = 0; i < 3; i++) {
     insert(host, rowsFrom(i * 100, 100), rowsFrom(i * 30, 30, "root.sg.e"));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   return host;
 }
@@ -141,7 +141,7 @@ describe("a file of the manifest", () => {
     expect(host.engine.damagedFiles().map(({ name }) => name)).toEqual([basename(path)]);
     expect(await readAll(host, basename(path))).toBe(8);
     insert(host, rowsFrom(1000, 10), rowsFrom(0, 10, "root.sg.new"));
-    await host.closeFile();
+    await host.flushMemtable();
     expect(host.engine.files().length).toBe(4);
     await expect(rows(host, "root.sg.new")).rejects.toEqual(CORRUPT);
     await expect(host.engine.exportSnapshot(directory())).rejects.toMatchObject({
@@ -171,17 +171,17 @@ describe("a file of the manifest", () => {
   it("that cannot be read keeps the deletions that may affect it", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 300));
-    await host.closeFile();
+    await host.flushMemtable();
     const [path, copy] = [pathOf(host, 0), keptCopy(host, 0)];
     host.apply({ kind: "deleteData", patterns: ["root.sg.d"], from: 10n, to: 19n });
     await host.stop();
     truncateSync(path, 10);
     await host.open();
-    for (let i = 0; i < 2; i++) await host.closeFile();
+    for (let i = 0; i < 2; i++) await host.flushMemtable();
     await host.engine.replaceFile(basename(path), copy);
     const left = [...expectedRows(0, 10), ...expectedRows(20, 280)];
     expect(await rows(host)).toEqual(left);
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(await rows(host)).toEqual(left);
   });
@@ -208,7 +208,7 @@ it("treats a sector that cannot be read like any other damage", async () => {
   ]) {
     const host = await start({ disk });
     insert(host, rowsFrom(0, 300), rowsFrom(0, 90, "root.sg.e"));
-    await host.closeFile();
+    await host.flushMemtable();
     fails = true;
     await find(host);
     fails = false;
@@ -285,7 +285,7 @@ describe("verifying", () => {
     const host = await start({ clock });
     const noise = range(0, 60_000).map((i) => Math.sin(i));
     for (let at = 0; at < noise.length; at += 1000) insert(host, rowsFrom(at, 1000));
-    await host.closeFile();
+    await host.flushMemtable();
     const bytes = host.engine.files().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     const before = clock.monotonicMs();
     await host.engine.verify(signal, { bytesPerSecond: bytes / 20 });

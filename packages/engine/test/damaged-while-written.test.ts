@@ -21,7 +21,7 @@ it("writes a data file again that the disk has damaged before anybody opened it"
   });
   const host = await startHost({ disk });
   insert(host, rowsFrom(0, 200));
-  await host.closeFile();
+  await host.flushMemtable();
   expect(damages).toBeLessThan(0);
   expect(host.engine.damagedFiles()).toEqual([]);
   expect(await rows(host)).toEqual(expectedRows(0, 200));

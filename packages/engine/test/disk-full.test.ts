@@ -74,7 +74,7 @@ describe.each(CALLS)("a close for which the disk is full at %s", (call) => {
     for (const one of [whole, host]) {
       insert(one, rowsFrom(0, 100));
       one.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 4n });
-      await one.closeFile();
+      await one.flushMemtable();
       insert(one, rowsFrom(50, 100));
     }
     ports.full.add(call);
@@ -88,7 +88,7 @@ describe.each(CALLS)("a close for which the disk is full at %s", (call) => {
     host.append("close");
     host.append("close");
     await host.engine.settled();
-    await whole.closeFile();
+    await whole.flushMemtable();
     expect(clock.waits).toEqual([1000, 2000, 4000, 5000, 5000]);
     expect(waiting).toEqual([true, true, true, true, true]);
     expect(host.engine.isDiskFull).toBe(false);

@@ -20,9 +20,9 @@ describe("what a group knows of its feeds", () => {
   it("moves a feed on only when its copy has the very border at which the range ends", () => {
     const table = new FeedTable([], []);
     const close = (index: number, border: number, ...some: FeedNews[]) =>
-      table.close(index, { border, news: some, closedMs: 0, gone: [] }, 5);
+      table.flush(index, { border, news: some, flushedMs: 0, gone: [] }, 5);
     close(10, 111, news(1));
-    const end = { index: 10, name: 111, nextSeriesId: 5, closedMs: 0 };
+    const end = { index: 10, name: 111, nextSeriesId: 5, flushedMs: 0 };
     expect(table.list).toEqual([
       { id: 1, done: undefined, end, missedDeletions: 0, lost: undefined, note: new Uint8Array(0) },
     ]);
@@ -40,7 +40,7 @@ describe("what a group knows of its feeds", () => {
   it("names what a copy has lost until somebody knows that, and then only what it loses later", () => {
     const table = new FeedTable([], [], 10);
     const close = (index: number, ...some: FeedNews[]) =>
-      table.close(index, { border: index, news: some, closedMs: 0, gone: [] }, 5);
+      table.flush(index, { border: index, news: some, flushedMs: 0, gone: [] }, 5);
     close(10, news(1), news(2));
     const lose = (index: number, from: bigint) => {
       table.lose([1, 2], { from, to: from + 5n });
@@ -49,9 +49,9 @@ describe("what a group knows of its feeds", () => {
     lose(11, 100n);
     const [first, second] = table.list;
     expect(first).toMatchObject({ lost: { from: 100n, to: 105n }, missedDeletions: 11 });
-    const update = { border: 0, news: [{ ...news(1), acknowledgesLosses: true }], closedMs: 0, gone: [] };
+    const update = { border: 0, news: [{ ...news(1), acknowledgesLosses: true }], flushedMs: 0, gone: [] };
     expect(decodeFeedUpdate(encodeFeedUpdate(update))).toEqual(update);
-    table.close(12, update, 5);
+    table.flush(12, update, 5);
     expect(table.list).toEqual([{ ...first, lost: undefined, missedDeletions: 0 }, second]);
     lose(13, 300n);
     expect(table.list).toMatchObject([
@@ -63,8 +63,8 @@ describe("what a group knows of its feeds", () => {
   it("lets a new feed begin where the range of another one ends", () => {
     const table = new FeedTable([], []);
     const first = { index: 10, name: 7 };
-    table.close(10, { border: 7, news: [news(1)], closedMs: 0, gone: [] }, 5);
-    table.close(20, { border: 8, news: [news(2, first), news(3, { index: 10, name: 9 })], closedMs: 0, gone: [] }, 6);
+    table.flush(10, { border: 7, news: [news(1)], flushedMs: 0, gone: [] }, 5);
+    table.flush(20, { border: 8, news: [news(2, first), news(3, { index: 10, name: 9 })], flushedMs: 0, gone: [] }, 6);
     expect(table.list).toMatchObject([
       { id: 1, done: undefined, end: first },
       { id: 2, done: { ...first, nextSeriesId: 5 }, end: { index: 20, name: 8 } },
@@ -74,11 +74,11 @@ describe("what a group knows of its feeds", () => {
 
   it("gives one border to all feeds that wait for one", () => {
     const table = new FeedTable([], []);
-    table.close(10, { border: 0, news: [news(1), news(2)], closedMs: 0, gone: [] }, 1);
+    table.flush(10, { border: 0, news: [news(1), news(2)], flushedMs: 0, gone: [] }, 1);
     expect(table.newestBorder).toBe(0);
-    table.close(11, { border: 7, news: [], closedMs: 0, gone: [] }, 1);
+    table.flush(11, { border: 7, news: [], flushedMs: 0, gone: [] }, 1);
     expect(table.list.map(({ end }) => end?.index)).toEqual([11, 11]);
-    table.close(12, { border: 8, news: [], closedMs: 0, gone: [1, 2] }, 1);
+    table.flush(12, { border: 8, news: [], flushedMs: 0, gone: [1, 2] }, 1);
     expect(table.list).toEqual([]);
     expect(table.newestBorder).toBe(0);
   });
@@ -86,27 +86,27 @@ describe("what a group knows of its feeds", () => {
   it("keeps a deletion until every feed has it", () => {
     const table = new FeedTable([], []);
     expect(table.keepsDeletions).toBe(false);
-    table.close(10, { border: 7, news: [news(1), news(2)], closedMs: 0, gone: [] }, 1);
+    table.flush(10, { border: 7, news: [news(1), news(2)], flushedMs: 0, gone: [] }, 1);
     expect(table.keepsDeletions).toBe(true);
     table.keep(15, NOTE);
     const first = { index: 10, name: 7 };
-    table.close(20, { border: 8, news: [news(1, first), news(2, first)], closedMs: 0, gone: [] }, 1);
+    table.flush(20, { border: 8, news: [news(1, first), news(2, first)], flushedMs: 0, gone: [] }, 1);
     expect(table.capture().kept).toEqual([{ index: 15, encoded: NOTE }]);
-    table.close(30, { border: 9, news: [news(1, { index: 20, name: 8 })], closedMs: 0, gone: [] }, 1);
+    table.flush(30, { border: 9, news: [news(1, { index: 20, name: 8 })], flushedMs: 0, gone: [] }, 1);
     expect(table.capture().forgotten).toEqual([]);
-    table.close(40, { border: 0, news: [news(2, { index: 20, name: 8 })], closedMs: 0, gone: [] }, 1);
+    table.flush(40, { border: 0, news: [news(2, { index: 20, name: 8 })], flushedMs: 0, gone: [] }, 1);
     expect(table.capture().forgotten).toEqual([{ index: 15, bytes: 2 }]);
   });
 
   it("forgets the oldest deletions above its limit, and notes it for the feeds that lack them", () => {
     const table = new FeedTable([], [], 3);
-    table.close(10, { border: 7, news: [news(1)], closedMs: 0, gone: [] }, 1);
+    table.flush(10, { border: 7, news: [news(1)], flushedMs: 0, gone: [] }, 1);
     for (const index of [11, 12, 13]) table.keep(index, NOTE);
     expect(table.list[0]?.missedDeletions).toBe(12);
     expect(table.capture()).toMatchObject({ kept: [{ index: 13 }], forgotten: [] });
 
     const large = new FeedTable([], [], 320);
-    large.close(10, { border: 7, news: [news(1)], closedMs: 0, gone: [] }, 1);
+    large.flush(10, { border: 7, news: [news(1)], flushedMs: 0, gone: [] }, 1);
     const missed = Array.from({ length: 180 }, (_, i) => {
       large.keep(11 + i, NOTE);
       return large.list[0]?.missedDeletions;
@@ -117,7 +117,7 @@ describe("what a group knows of its feeds", () => {
 
   it("notes the times that a copy will never have", () => {
     const table = new FeedTable([], []);
-    table.close(10, { border: 7, news: [news(1), news(2)], closedMs: 0, gone: [] }, 1);
+    table.flush(10, { border: 7, news: [news(1), news(2)], flushedMs: 0, gone: [] }, 1);
     const lost = () => table.list.map((feed) => feed.lost);
     table.lose([1, 3], { from: 5n, to: 9n });
     table.lose([1], { from: 6n, to: 8n });
@@ -134,7 +134,7 @@ describe("what a group knows of its feeds", () => {
 
   it("keeps all that one entry deletes", () => {
     const table = new FeedTable([], []);
-    table.close(10, { border: 7, news: [news(1)], closedMs: 0, gone: [] }, 1);
+    table.flush(10, { border: 7, news: [news(1)], flushedMs: 0, gone: [] }, 1);
     const one = {
       dropsSeries: false,
       from: 1n,
@@ -147,13 +147,13 @@ describe("what a group knows of its feeds", () => {
     const [kept, ...more] = table.capture().kept;
     expect(more).toEqual([]);
     expect(decodeKeptDeletions(11, kept?.encoded ?? NOTE)).toEqual([one, other].map((all) => ({ index: 11, ...all })));
-    table.close(20, { border: 8, news: [news(1, { index: 10, name: 7 })], closedMs: 0, gone: [] }, 1);
-    table.close(30, { border: 9, news: [news(1, { index: 20, name: 8 })], closedMs: 0, gone: [] }, 1);
+    table.flush(20, { border: 8, news: [news(1, { index: 10, name: 7 })], flushedMs: 0, gone: [] }, 1);
+    table.flush(30, { border: 9, news: [news(1, { index: 20, name: 8 })], flushedMs: 0, gone: [] }, 1);
     expect(table.capture().forgotten).toEqual([{ index: 11, bytes: kept?.encoded.length }]);
   });
 
   it("reads the news that it wrote, and refuses others", () => {
-    const update = { border: 7, news: [news(1, { index: 9, name: 8 }, NOTE), news(2)], closedMs: 0, gone: [3] };
+    const update = { border: 7, news: [news(1, { index: 9, name: 8 }, NOTE), news(2)], flushedMs: 0, gone: [3] };
     const bytes = encodeFeedUpdate(update);
     expect(decodeFeedUpdate(bytes)).toEqual(update);
     expect(() => decodeFeedUpdate(bytes.subarray(1))).toThrowError(/unknown version/);

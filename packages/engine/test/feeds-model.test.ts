@@ -60,7 +60,7 @@ class World {
   async round({ isInterrupted = false } = {}): Promise<void> {
     const { random, copy, replicas } = this;
     const news = [{ id: FEED, has: copy.has, note: undefined }];
-    this.append({ close: { border: 1 + random.below(1e9), news, closedMs: 0, gone: [] } });
+    this.append({ close: { border: 1 + random.below(1e9), news, flushedMs: 0, gone: [] } });
     const replica = random.pick(replicas);
     await replica.engine.settled();
     const end = replica.engine.feeds()[0]?.end;

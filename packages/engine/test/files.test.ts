@@ -18,7 +18,7 @@ describe("closing a memtable", () => {
     const host = await start();
     const told: number[] = [];
     host.engine.onCheckpoint((index) => told.push(index));
-    await host.closeFile();
+    await host.flushMemtable();
     expect(host.engine).toMatchObject({ checkpointIndex: 1, memtableBytes: 0, oldestIndexInMemory: 0 });
     expect(host.engine.files()).toEqual([]);
     insert(host, rowsFrom(0, 100));
@@ -41,7 +41,7 @@ describe("closing a memtable", () => {
     const noisy = block(DEVICE, range(0, 500).map(BigInt), ["s", DataType.DOUBLE, noise]);
     const blocks = [noisy, rowsFrom(500, 500), ...range(0, 50).map((i) => rowsFrom(1000 + i * 10, 10))];
     for (const one of blocks) insert(host, one);
-    await host.closeFile();
+    await host.flushMemtable();
     const file = readFileSync(join(host.filesDirectory, host.engine.files()[0]?.name ?? ""));
     expect(file.includes(Buffer.from(noisy.block.subarray(-1000)))).toBe(true);
     const pieces = await collect(
@@ -55,7 +55,7 @@ describe("closing a memtable", () => {
     const host = await start();
     expect(host.engine.checkpointState).toEqual(new Uint8Array(0));
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
     expect(host.engine.checkpointState).toEqual(hostStateAt(2));
     await host.restart();
     expect(host.engine.checkpointState).toEqual(hostStateAt(2));
@@ -66,7 +66,7 @@ describe("closing a memtable", () => {
     await host.open();
     expect(host.engine).toMatchObject({ checkpointIndex: 2, checkpointState: new Uint8Array(0) });
     expect(await rows(host)).toEqual(expectedRows(0, 10));
-    expect(() => host.engine.closeFile(3, new Uint8Array(70_000), { encoderVersion: 2, digestVersion: 1 })).toThrow(
+    expect(() => host.engine.flushMemtable(3, new Uint8Array(70_000), { encoderVersion: 2, digestVersion: 1 })).toThrow(
       expect.objectContaining({ code: "INTERNAL" }),
     );
   });
@@ -87,13 +87,13 @@ describe("reads", () => {
   it("see the state at their call, whatever is applied and closed while they run", async () => {
     const host = await start({ maxBatchRows: 10 });
     insert(host, rowsFrom(0, 30));
-    await host.closeFile();
+    await host.flushMemtable();
     insert(host, rowsFrom(30, 30));
     const before = [scan(host), scan(host)] as const;
     await before[1].next();
     host.apply({ kind: "deleteData", patterns: ["root.**"], ...ALWAYS });
     insert(host, rowsFrom(60, 30));
-    await host.closeFile();
+    await host.flushMemtable();
     expect(rowsOf(await collect(before[0]))).toEqual(expectedRows(0, 60));
     expect(rowsOf(await collect(before[1]))).toEqual(expectedRows(10, 50));
     expect(await rows(host)).toEqual(expectedRows(60, 30));
@@ -102,7 +102,7 @@ describe("reads", () => {
   it("leave out blocks that are not needed, unless another one overlaps them", async () => {
     const host = await start();
     for (const from of [0, 1000, 2000]) insert(host, rowsFrom(from, 1000));
-    await host.closeFile();
+    await host.flushMemtable();
     insert(
       host,
       rowsFrom(1500, 1, DEVICE, () => 9999),
@@ -122,7 +122,7 @@ describe("reads", () => {
   it("give statistics only for spans that no other version, deletion or edge of the range touches", async () => {
     const host = await start();
     for (const from of [0, 1000, 2000, 3000]) insert(host, rowsFrom(from, 1000));
-    await host.closeFile();
+    await host.flushMemtable();
     insert(host, rowsFrom(1500, 1));
     host.apply({ kind: "deleteData", patterns: ["root.**"], from: 2100n, to: 2200n });
     const asked: bigint[] = [];
@@ -139,7 +139,7 @@ describe("reads", () => {
   it("give the statistics of a whole range at once when no point has to be read", async () => {
     const host = await start();
     for (const from of [0, 1000]) insert(host, rowsFrom(from, 1000));
-    await host.closeFile();
+    await host.flushMemtable();
     const counts = async (range: TimeRange) =>
       (await host.engine.statistics({ device: DEVICE, measurements: ["s"], range })).map((parts) =>
         parts?.map(({ statistics }) => statistics.count),
@@ -164,7 +164,7 @@ describe("reads", () => {
   it("are refused after the engine was closed", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
     const late = scan(host);
     await host.stop();
     await expect(collect(late)).rejects.toMatchObject({ code: "SHUTTING_DOWN" });
@@ -174,7 +174,7 @@ describe("reads", () => {
 it("an engine may be closed twice, as by a node that stops during the installation of a snapshot", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 10));
-  await host.closeFile();
+  await host.flushMemtable();
   const { engine } = host;
   await Promise.all([engine.close(), engine.close()]);
   await engine.close();
@@ -189,7 +189,7 @@ describe("a crash", () => {
       host.apply({ kind: "deleteData", patterns: [DEVICE], from: 10n, to: 19n });
     };
     load(whole);
-    await whole.closeFile();
+    await whole.flushMemtable();
     const files = whole.engine.files();
     expect(files.length).toBe(1);
     const kept = await rows(whole);
@@ -223,7 +223,7 @@ describe("a crash", () => {
   it("leaves no file that is missing in the manifest", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
     const names = readdirSync(host.filesDirectory);
     await host.stop();
     for (const name of ["16-0000000000000099.tsfile", "16-0000000000000100.tsfile.tmp"])

@@ -35,7 +35,7 @@ describe("rows that another cluster sends", () => {
     const host = await start();
     expect(send(host, [TEN])).toEqual({ ok: true, affected: 10 });
     host.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 4n });
-    for (const prepare of [() => undefined, () => host.restart(), () => host.closeFile(), () => host.restart()]) {
+    for (const prepare of [() => undefined, () => host.restart(), () => host.flushMemtable(), () => host.restart()]) {
       await prepare();
       expect(send(host, [TEN])).toEqual({ ok: true, affected: 0 });
       expect(await rows(host)).toEqual(expectedRows(5, 5));
@@ -45,7 +45,7 @@ describe("rows that another cluster sends", () => {
   it("stay expired here when they come again, also after their file is gone", async () => {
     const host = await start();
     send(host, [TEN]);
-    await host.closeFile();
+    await host.flushMemtable();
     const expiry = { kind: "expireData", devices: [DEVICE], from: 0n, to: 4n, lackedBy: [] } as const;
     expect(host.append(encodeCommand(undefined, expiry))).toMatchObject({ ok: true });
     const compact = () => host.compact(host.engine.files().map(({ index }) => index));
@@ -89,7 +89,7 @@ describe("rows that another cluster sends", () => {
     expect(send(host, [TEN])).toEqual({ ok: true, affected: 10 });
     const newer: Border = { index: 160, name: 2 };
     expect(send(host, [rowsAt(1, rowsFrom(0, 3))], { group: 4, border: newer, splits })).toMatchObject({ ok: true });
-    for (const prepare of [() => undefined, () => host.restart(), () => host.closeFile(), () => host.restart()]) {
+    for (const prepare of [() => undefined, () => host.restart(), () => host.flushMemtable(), () => host.restart()]) {
       await prepare();
       expect(send(host, [rowsAt(2, rowsFrom(0, 10))])).toMatchObject({ ok: false, code: "SOURCE_SPLIT" });
     }
@@ -112,7 +112,7 @@ describe("rows that another cluster sends", () => {
     expect(send(host, [whole])).toEqual({ ok: true, affected: 10 });
     host.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 4n });
     expect(send(host, [whole, later(3)], after(3))).toEqual({ ok: true, affected: 1 });
-    for (const [i, prepare] of [() => undefined, () => host.closeFile(), () => host.restart()].entries()) {
+    for (const [i, prepare] of [() => undefined, () => host.flushMemtable(), () => host.restart()].entries()) {
       await prepare();
       expect(send(host, [whole, later(4 + i)], after(4))).toEqual({ ok: true, affected: 1 });
     }
@@ -131,7 +131,7 @@ describe("rows that another cluster sends", () => {
   it("are deleted for good, also by several deletions of one device at once", async () => {
     const host = await start();
     send(host, [TEN]);
-    await host.closeFile();
+    await host.flushMemtable();
     const deletion = (minor: number, from: bigint, to: bigint): ImportItem => {
       const place = { major: 0, minor };
       return { kind: "deletion", place, device: DEVICE, measurements: ["s"], dropsSeries: false, from, to };
@@ -139,7 +139,7 @@ describe("rows that another cluster sends", () => {
     const border = { index: 200, name: 2 };
     send(host, [deletion(1, 0n, 1n), deletion(2, 5n, 5n), deletion(3, 0n, 2n)], { border });
     const left = [3, 4, 6, 7, 8, 9].map((time) => [BigInt(time), time]);
-    for (const prepare of [() => undefined, () => host.closeFile(), () => host.restart()]) {
+    for (const prepare of [() => undefined, () => host.flushMemtable(), () => host.restart()]) {
       await prepare();
       expect(await rows(host)).toEqual(left);
     }
@@ -227,7 +227,7 @@ describe("ranges of one source", () => {
     expect(send(host, [TEN])).toEqual({ ok: true, affected: 10 });
     expect(begin(host, undefined, FIRST)).toEqual(TAKEN);
     expect(send(host, [TEN])).toEqual({ ok: true, affected: 0 });
-    await host.closeFile();
+    await host.flushMemtable();
     const copy = await start();
     const directory = `${host.directory}/snapshot`;
     const manifest = await host.engine.exportSnapshot(directory);
@@ -262,10 +262,10 @@ describe("ranges of one source", () => {
   it("are forgotten with their feed, also after a restart", async () => {
     const host = await start();
     for (const group of [3, 4]) begin(host, undefined, FIRST, group);
-    await host.closeFile();
+    await host.flushMemtable();
     expect(host.engine.sources()).toEqual([9]);
     expect(begin(host, SECOND, THIRD)).toMatchObject(REFUSED);
-    host.append({ close: { border: 0, closedMs: 0, news: [], gone: [9] } });
+    host.append({ close: { border: 0, flushedMs: 0, news: [], gone: [9] } });
     await host.engine.settled();
     for (const prepare of [() => undefined, () => host.restart()]) {
       await prepare();
@@ -273,7 +273,7 @@ describe("ranges of one source", () => {
     }
     expect(begin(host, SECOND, THIRD)).toEqual(TAKEN);
     expect(begin(host, FIRST, SECOND, 4)).toEqual(TAKEN);
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(begin(host, FIRST, SECOND)).toMatchObject(REFUSED);
   });
@@ -281,7 +281,7 @@ describe("ranges of one source", () => {
   it("are known to all parts of a group that splits", async () => {
     const host = await start();
     begin(host, undefined, FIRST);
-    await host.closeFile();
+    await host.flushMemtable();
     const { checkpointIndex: epoch } = host.engine;
     const parts = await host.split([
       { group: GROUP, slots: [[0, 5000]] },

@@ -27,7 +27,7 @@ async function snapshotOf(host: Host): Promise<Snapshot> {
 async function fill(host: Host, files: number, ownFrom = files): Promise<void> {
   for (let i = 0; i < files; i++) {
     insert(host, rowsFrom(i * 10 + (i < ownFrom ? 0 : 1000), 10));
-    await host.closeFile();
+    await host.flushMemtable();
   }
 }
 

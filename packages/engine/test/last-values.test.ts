@@ -23,7 +23,7 @@ it("the last value is right immediately after any change", async () => {
   const host = await start();
   write(host, 10, 1);
   await expectLast(host, 10, 1);
-  await host.closeFile();
+  await host.flushMemtable();
   await expectLast(host, 10, 1);
   write(host, 5, 2); // late
   await expectLast(host, 10, 1);
@@ -31,13 +31,13 @@ it("the last value is right immediately after any change", async () => {
   await expectLast(host, 10, 3);
   write(host, 20, 4);
   await expectLast(host, 20, 4);
-  await host.closeFile();
+  await host.flushMemtable();
   await expectLast(host, 20, 4);
   remove(host, 20, 20);
   await expectLast(host, 10, 3);
   write(host, 15, 5);
   await expectLast(host, 15, 5);
-  await host.closeFile();
+  await host.flushMemtable();
   remove(host, 12, 100);
   await expectLast(host, 10, 3);
   await host.compact(host.engine.files().map(({ index }) => index));

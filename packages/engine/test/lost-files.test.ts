@@ -26,7 +26,7 @@ async function filled(options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 40, ...options });
   for (let i = 0; i < 3; i++) {
     insert(host, rowsFrom(i * 100, 100), rowsFrom(i * 30, 30, OTHER));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   return host;
 }
@@ -87,7 +87,7 @@ describe.each(["header", "blocks", "index", "directory", "trailer"] as const)(
       await host.engine.verify(signal);
       expect(host.engine.damagedFiles()).toHaveLength(1);
       const report = await acceptLoss([host]);
-      await host.closeFile();
+      await host.flushMemtable();
       await expectWhole(host);
       expect(report.losses).toHaveLength(region === "blocks" || region === "index" ? 1 : 0);
       const lostAll = (device: string) =>
@@ -117,7 +117,7 @@ it("keeps the rows of all other files when one is gone", async () => {
   await host.restart();
   const report = await acceptLoss([host]);
   expect(report).toMatchObject({ points: 130, wholePoints: 0, losses: [], file: undefined });
-  await host.closeFile();
+  await host.flushMemtable();
   await expectWhole(host);
   expect(host.engine.files()).toHaveLength(2);
   expect(await rows(host)).toEqual([...expectedRows(0, 100), ...expectedRows(200, 100)]);
@@ -130,7 +130,7 @@ it("keeps what can be proven of a file that was cut", async () => {
   await host.restart();
   const report = await acceptLoss([host]);
   expect(report.wholePoints).toBeGreaterThan(0);
-  await host.closeFile();
+  await host.flushMemtable();
   await expectWhole(host);
   const count = (await rows(host)).length + (await rows(host, OTHER)).length;
   expect(count).toBe(390 - report.points + report.wholePoints);
@@ -146,13 +146,13 @@ it("leaves replicas identical, and one that lacks the new file gets it", async (
   const { name = "", index = 0, digest = "" } = { ...first.engine.files()[1] };
   const report = await acceptLoss([first]);
   replaceFile(second, index, digest, report);
-  for (const host of hosts) await host.closeFile();
+  for (const host of hosts) await host.flushMemtable();
   const [made] = first.engine.files().filter((file) => file.index === index);
   expect(made?.name).not.toBe(name);
   expect(second.engine.damagedFiles()).toMatchObject([{ name: made?.name, digest: report.file?.digest }]);
   await second.engine.replaceFile(made?.name ?? "", join(first.filesDirectory, made?.name ?? ""));
   await expectWhole(second);
-  for (const host of hosts) await host.closeFile();
+  for (const host of hosts) await host.flushMemtable();
   expect(await second.records()).toEqual(await first.records());
   expect(second.engine.stateDigests).toEqual(first.engine.stateDigests);
 });
@@ -162,7 +162,7 @@ it("goes along with snapshots and splits", async () => {
   flipByte(pathOf(host), 60);
   await host.engine.verify(signal);
   const report = await acceptLoss([host]);
-  await host.closeFile();
+  await host.flushMemtable();
   const at = join(directory(), "snapshot");
   const manifest = checkManifest(JSON.parse(JSON.stringify(await host.engine.exportSnapshot(at))), GROUP);
   const other = await filled();
@@ -187,7 +187,7 @@ it("goes into the ranges of copies outside", async () => {
   const host = await start({ blockRows: 40 });
   insert(host, rowsFrom(0, 200));
   const news = [{ id: 1, has: undefined, note: undefined }];
-  host.append({ close: { border: 9, news, closedMs: 0, gone: [] } });
+  host.append({ close: { border: 9, news, flushedMs: 0, gone: [] } });
   const end = { index: host.log.length, name: 9 };
   await host.engine.settled();
   flipByte(pathOf(host, 0), 60);
@@ -195,7 +195,7 @@ it("goes into the ranges of copies outside", async () => {
   const at = join(directory(), "range");
   await expect(host.engine.exportRange(1, end, at)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   const { wholePoints } = await acceptLoss([host], 0);
-  await host.closeFile();
+  await host.flushMemtable();
   await host.engine.exportRange(1, end, at);
   const reader = await RangeReader.open({
     ...{ disk: unsyncedDisk(), clock: systemClock, group: GROUP, directory: at },
@@ -213,10 +213,10 @@ it("ends a merge that waited for the file, and later ones take the new file", as
   flipByte(pathOf(host), 60);
   await host.engine.verify(signal);
   host.append({ compact: files });
-  await host.closeFile();
+  await host.flushMemtable();
   expect(host.engine.pendingCompactions).toBe(1);
   const report = await acceptLoss([host]);
-  await host.closeFile();
+  await host.flushMemtable();
   await host.engine.compacted();
   expect(host.engine.files()).toHaveLength(3);
   await expectLeft(host, report);
@@ -242,12 +242,12 @@ it("ends a merge that reads a good copy while the file is replaced", async () =>
   const files = merging.engine.files().map(({ index }) => index);
   waitingFor = pathOf(merging, 2);
   merging.append({ compact: files });
-  await merging.closeFile();
+  await merging.flushMemtable();
   flipByte(pathOf(damaged, 2), 60);
   await damaged.engine.verify(signal);
   const { index = 0, digest = "" } = { ...damaged.engine.files()[2] };
   replaceFile(merging, index, digest, await acceptLoss([damaged], 2));
-  await merging.closeFile();
+  await merging.flushMemtable();
   isReplaced.resolve();
   await merging.engine.compacted();
   expect(merging.engine.files()).toHaveLength(3);
@@ -260,13 +260,13 @@ it("tells a replica apart that had merged a good copy before", async () => {
   await damaged.engine.verify(signal);
   for (const host of [damaged, merged]) {
     host.append({ compact: files });
-    await host.closeFile();
+    await host.flushMemtable();
   }
   await merged.engine.compacted();
   const { index = 0, digest = "" } = { ...damaged.engine.files()[1] };
   const report = await acceptLoss([damaged]);
   replaceFile(merged, index, digest, report);
-  for (const host of [damaged, merged]) await host.closeFile();
+  for (const host of [damaged, merged]) await host.flushMemtable();
   const [ofDamaged, ofMerged] = [damaged, merged].map((host) => host.engine.stateDigests.at(-1));
   expect(ofMerged?.index).toBe(ofDamaged?.index);
   expect(ofMerged?.digest).not.toBe(ofDamaged?.digest);
@@ -279,10 +279,10 @@ it("does not bring back what was deleted, and says where older values show again
     host,
     rowsFrom(0, 100, DEVICE, () => -1),
   );
-  await host.closeFile();
+  await host.flushMemtable();
   host.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 49n });
   insert(host, rowsFrom(0, 100));
-  await host.closeFile();
+  await host.flushMemtable();
   const { blocks } = regionsOf(pathOf(host));
   for (let at = blocks[0]; at < blocks[1]; at += 8) flipByte(pathOf(host), at);
   await host.engine.verify(signal);
@@ -290,7 +290,7 @@ it("does not bring back what was deleted, and says where older values show again
   expect(report.losses).toEqual([
     { device: DEVICE, rows: { measurements: ["s"], from: 0n, to: 99n, points: 100 }, showsOlder: true },
   ]);
-  await host.closeFile();
+  await host.flushMemtable();
   await expectWhole(host);
   expect(await rows(host)).toEqual(range(50, 50).map((time) => [BigInt(time), -1]));
 });
@@ -307,14 +307,14 @@ it("takes another copy's columns, and loses single columns", async () => {
       ["t", DataType.INT64, times.map((one) => one * one)],
     ),
   );
-  await host.closeFile();
+  await host.flushMemtable();
   flipByte(pathOf(host, 0), regionsOf(pathOf(host, 0)).blocks[1] - 1);
   await host.engine.verify(signal);
   const report = await acceptLoss([host], 0);
   expect(report.losses).toMatchObject([
     { rows: { measurements: ["t"], from: 0n, to: 39n, points: 40 }, showsOlder: false },
   ]);
-  await host.closeFile();
+  await host.flushMemtable();
   expect((await rows(host)).length).toBe(40);
 });
 
@@ -328,12 +328,12 @@ it("survives a crash at any moment", async () => {
     await host.stop();
     const ports = new CrashingPorts(changes, { losesNames: true });
     // Only the removal of old files may fail unnoticed.
-    await Promise.allSettled([host.open(ports).then(() => host.closeFile())]);
+    await Promise.allSettled([host.open(ports).then(() => host.flushMemtable())]);
     await Promise.allSettled([host.stop()]);
     isWhole = ports.made.length < changes;
     ports.crash();
     await host.open();
-    if (host.log.at(-1) !== "close") await host.closeFile();
+    if (host.log.at(-1) !== "close") await host.flushMemtable();
     await host.engine.settled();
     await expectLeft(host, report);
     await expectWhole(host);

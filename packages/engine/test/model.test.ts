@@ -46,7 +46,7 @@ describe.each(seeds(amount(2, 6)))("an engine under random commands, seed %i", (
           for (const device of model.devices()) await compareDevice(host.engine, model, device, random);
         }
       }
-      for (const one of [host, replica]) await one.closeFile();
+      for (const one of [host, replica]) await one.flushMemtable();
       for (const one of [host, replica]) await one.engine.compacted();
       expect(host.engine.memtableBytes).toBe(0);
       noteFiles();

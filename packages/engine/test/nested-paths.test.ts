@@ -45,7 +45,7 @@ describe("a series below or above another", () => {
     expect(all(host)).toEqual(paths);
     await host.restart();
     expect(all(host)).toEqual(paths);
-    await host.closeFile();
+    await host.flushMemtable();
     await host.restart();
     expect(all(host)).toEqual(paths);
   });

@@ -94,10 +94,10 @@ it.each(seeds(amount(1, 50)))("keeps properties through restarts, snapshots and 
     steady.apply(command);
     expect(outcome.ok ? "ok" : outcome.code, `step ${step}, ${command.kind}`).toBe(model.apply(command));
     compare(host.engine.schema, model);
-    if (random.chance(3)) await Promise.all([host.closeFile(), steady.closeFile()]);
+    if (random.chance(3)) await Promise.all([host.flushMemtable(), steady.flushMemtable()]);
     if (random.chance(2)) await host.restart();
   }
-  await Promise.all([host.closeFile(), steady.closeFile()]);
+  await Promise.all([host.flushMemtable(), steady.flushMemtable()]);
   expect(host.engine.stateDigests.at(-1)).toEqual(steady.engine.stateDigests.at(-1));
   expect(await host.records()).toEqual(await steady.records());
 

@@ -42,7 +42,7 @@ it("takes 64 KiB of tags and attributes for a series, and changes nothing for on
   expect(() => host.apply(create({ ...full, settings: new Map([["c", ""]]) }))).toThrow("65537 bytes");
   expect(host.apply(create(full)).ok).toBe(true);
   expect(host.apply(upsert("c", ""))).toMatchObject({ code: "PROPERTY_INVALID" });
-  await host.closeFile();
+  await host.flushMemtable();
   await host.restart();
   expect(host.engine.schema.find(DEVICE, "s")).toMatchObject(full);
 });
@@ -63,7 +63,7 @@ it("tells replicas whose tags differ by both digests", async () => {
   const hosts = [await start(), await start()];
   for (const [i, host] of hosts.entries()) {
     host.apply(create());
-    await host.closeFile();
+    await host.flushMemtable();
     host.apply(upsert("hall", String(i)));
     host.append("compare");
     await host.engine.settled();

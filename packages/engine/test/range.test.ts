@@ -15,7 +15,7 @@ const FEED = 7;
 
 /** Closes a file with a border, and tells the group what the copy has. */
 async function close(host: Host, name: number, has?: Border): Promise<Border> {
-  host.append({ close: { border: name, news: [{ id: FEED, has, note: undefined }], closedMs: 0, gone: [] } });
+  host.append({ close: { border: name, news: [{ id: FEED, has, note: undefined }], flushedMs: 0, gone: [] } });
   await host.engine.settled();
   return { index: host.log.length, name };
 }
@@ -78,7 +78,7 @@ it("reports the same progress after a restart as without one", async () => {
   // Each file has other devices, and one device takes most of the last file.
   for (const device of ["root.a", "root.b", "root.c"]) {
     insert(host, noise(0, 512, device), noise(0, 512, `${device}2`));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   for (let at = 0; at < 8; at++) insert(host, noise(at * 512, 512, "root.d"));
   const end = await close(host, 1);

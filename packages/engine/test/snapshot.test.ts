@@ -29,17 +29,17 @@ describe("a snapshot", () => {
   it("has the state of the last checkpoint as links and one more file, and no later entry", async () => {
     const source = await start();
     insert(source, rowsFrom(0, 100));
-    await source.closeFile();
+    await source.flushMemtable();
     insert(source, rowsFrom(50, 100));
     source.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 5n });
-    await source.closeFile();
+    await source.flushMemtable();
     insert(source, rowsFrom(500, 5));
     const { at, manifest } = await snapshotOf(source);
     expect(readdirSync(at).sort()).toEqual(manifest.files.map(({ name }) => name).sort());
     expect(manifest).toMatchObject({ format: 1, group: 16, index: 5 });
     expect(manifest.groupState).toBe(Buffer.from(hostStateAt(5)).toString("hex"));
     const files = source.engine.files();
-    await source.closeFile();
+    await source.flushMemtable();
     for (const { name } of files) rmSync(join(source.filesDirectory, name));
     const target = await start();
     await target.stop();
@@ -71,7 +71,7 @@ describe("a snapshot", () => {
     const host = await start({ disk, wrapKv });
     for (let i = 0; i < 2; i++) {
       insert(host, rowsFrom(i * 10, 10));
-      await host.closeFile();
+      await host.flushMemtable();
     }
     source = host;
     const { at, manifest } = await snapshotOf(host);
@@ -93,14 +93,14 @@ describe("a snapshot", () => {
     const at = directory();
     await expect(host.engine.exportSnapshot(at)).rejects.toMatchObject({ code: "NO_CHECKPOINT" });
     expect(readdirSync(at)).toEqual([]);
-    await host.closeFile();
+    await host.flushMemtable();
     expect((await host.engine.exportSnapshot(at)).index).toBe(2);
   });
 
   it("does not touch other files in its directory", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
     for (const name of ["state", host.engine.files()[0]?.name ?? ""]) {
       const at = directory();
       writeFileSync(join(at, name), "mine");
@@ -113,7 +113,7 @@ describe("a snapshot", () => {
     const host = await start();
     for (let i = 0; i < 3; i++) {
       insert(host, rowsFrom(i * 10, 10));
-      await host.closeFile();
+      await host.flushMemtable();
     }
     await host.stop();
     let outcomes = "";
@@ -140,7 +140,7 @@ describe("a snapshot", () => {
       const host = await start();
       for (let i = 0; i < 2; i++) {
         insert(host, rowsFrom(i * 10, 10));
-        await host.closeFile();
+        await host.flushMemtable();
       }
       const files = host.engine.files();
       let outcomes = "";
@@ -182,7 +182,7 @@ describe("a snapshot", () => {
           { kind: "deleteData", patterns: ["root.none"], from: 0n, to: 1n },
           { session, sequence, acknowledged: 0, retry: false },
         );
-    await source.closeFile();
+    await source.flushMemtable();
     const { at, manifest } = await snapshotOf(source);
     expect(manifest.files[0]?.sizeBytes).toBeGreaterThan(1_500_000);
     const target = await start();
@@ -197,7 +197,7 @@ describe("a snapshot", () => {
   it("ends early when the engine is closed", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
     const at = directory();
     const exported = host.engine.exportSnapshot(at).then(
       () => "made",
@@ -244,14 +244,14 @@ describe.each(seeds(amount(1, 3)))("snapshots under random commands, seed %i", (
       if (random.chance(30)) await new Promise((resolve) => setImmediate(resolve));
       // When the first checkpoint is written depends on the disk. These steps have one in any case.
       const isDue = step % 40 === 39;
-      if (isDue && source.engine.checkpointIndex === 0) await source.closeFile();
+      if (isDue && source.engine.checkpointIndex === 0) await source.flushMemtable();
       if (isDue || (random.chance(7) && source.engine.checkpointIndex > 0 && exports.length < 4)) {
         const exported = snapshotOf(source);
         exported.catch(() => undefined);
         exports.push(exported);
       }
     }
-    await source.closeFile();
+    await source.flushMemtable();
     expect(exports.length).toBeGreaterThan(3);
     const target = await start(options);
     for (const exported of exports) {

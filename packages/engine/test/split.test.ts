@@ -33,7 +33,7 @@ async function clean(part: Engine): Promise<void> {
   let index = part.appliedIndex;
   for (const file of part.filesToClean())
     part.compact(++index, encodeCompaction({ inputs: [file], encoderVersion: 2 }));
-  part.closeFile(++index, hostStateAt(index), { encoderVersion: 2, digestVersion: 1 });
+  part.flushMemtable(++index, hostStateAt(index), { encoderVersion: 2, digestVersion: 1 });
   await part.settled();
   await part.compacted();
 }
@@ -46,9 +46,9 @@ describe.each(seeds(amount(1, 10)))("a split under random data, seed %i", (seed)
     for (let step = 0; step < 150; step++) {
       const command = randomCommand(random, model);
       if (host.apply(command).ok) model.apply(command);
-      if (random.chance(8)) await host.closeFile();
+      if (random.chance(8)) await host.flushMemtable();
     }
-    await host.closeFile();
+    await host.flushMemtable();
     const index = host.engine.appliedIndex;
     const parts = await host.split(PARTS);
     const compare = async () => {
@@ -72,7 +72,7 @@ describe.each(seeds(amount(1, 10)))("a split under random data, seed %i", (seed)
 it("counts the files that have to be cleaned also while the storage closes, for the status of the node", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 20));
-  await host.closeFile();
+  await host.flushMemtable();
   for (const part of await host.split(PARTS)) {
     const closed = part.close();
     expect(part.filesToClean()).toHaveLength(1);
@@ -86,7 +86,7 @@ it("keeps the requests in all parts, and refuses commands for the group as it wa
   const request = { session: 1, sequence: 1, acknowledged: 0, retry: false };
   const command = { kind: "insertBlocks", blocks: [rowsFrom(0, 3)] } as const;
   host.apply(command, request);
-  await host.closeFile();
+  await host.flushMemtable();
   const parts = await host.split(PARTS);
   for (const part of parts) {
     expect(part.isNew(request)).toBe(false);
@@ -102,11 +102,11 @@ it("keeps the requests in all parts, and refuses commands for the group as it wa
 it("makes no part of slots that the group has lost in an earlier split", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 20));
-  await host.closeFile();
+  await host.flushMemtable();
   const own = PARTS.slice(0, 1);
   for (const part of await host.split(own)) await part.close();
   await host.open();
-  await host.closeFile();
+  await host.flushMemtable();
   const epoch = host.engine.appliedIndex;
   const parts = await host.split(PARTS);
   expect(parts.map((part) => [part.epoch, part.checkpointIndex])).toEqual([
@@ -120,7 +120,7 @@ it("makes no part of slots that the group has lost in an earlier split", async (
 it("leaves the whole group or all its parts after a crash at any moment", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 20));
-  await host.closeFile();
+  await host.flushMemtable();
   let outcomes = "";
   for (let changes = 0; !outcomes.endsWith("."); changes++) {
     const ports = new CrashingPorts(changes, { losesNames: true });
@@ -143,7 +143,7 @@ it("leaves the whole group or all its parts after a crash at any moment", async 
 it("a file that is missing does not keep a group from splitting: its parts get it from other replicas", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 20));
-  await host.closeFile();
+  await host.flushMemtable();
   const [file] = host.engine.files();
   rmSync(join(host.filesDirectory, file?.name ?? ""));
   const parts = await host.split(PARTS);

@@ -60,14 +60,14 @@ it("differs from the first checkpoint on whose state differs, and for ever", asy
   const [good, bad] = [await start(), await start()];
   for (const host of [good, bad]) {
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   expect(newest(bad)).toBe(newest(good));
   good.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 5n });
   bad.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 4n });
   for (let i = 0; i < 3; i++) {
     for (const host of [good, bad]) {
-      await host.closeFile();
+      await host.flushMemtable();
       insert(host, rowsFrom(100 * i, 10));
     }
     expect(newest(bad)).not.toBe(newest(good));
@@ -78,7 +78,7 @@ it("is made only when the log asks for it, and begins anew after that", async ()
   const hosts = [await start({ digestVersionAt: (index) => (index < 5 ? 0 : 1) }), await start()];
   for (const host of hosts) {
     insert(host, rowsFrom(0, 10));
-    await host.closeFile();
+    await host.flushMemtable();
   }
   expect(hosts[0]?.engine.stateDigests).toEqual([]);
   expect(hosts[1]?.engine.stateDigests).toHaveLength(1);
@@ -88,7 +88,7 @@ const news = (id: number) => ({ id, has: undefined, note: undefined });
 
 async function closeBoth(hosts: readonly Host[], update: Partial<FeedUpdate>): Promise<void> {
   for (const host of hosts) {
-    host.append({ close: { border: 0, closedMs: 1, news: [], gone: [], ...update } });
+    host.append({ close: { border: 0, flushedMs: 1, news: [], gone: [], ...update } });
     await host.engine.settled();
   }
   expect(newest(hosts[1] as Host)).toBe(newest(hosts[0] as Host));

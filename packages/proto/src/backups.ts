@@ -4,7 +4,7 @@ import type { Precision, SlotStrategy } from "@ringtide/common";
 export type BackupCommand =
   /** `BackupPlan`. The first one of a run is named in the audit. */
   | { readonly do: "plan" }
-  /** `ClosedGroup`: the group closes its newest rows into a file, if it has any. */
+  /** `FlushedGroup`: the group closes its newest rows into a file, if it has any. */
   | { readonly do: "close"; readonly group: number }
   /** `LinkedGroup`: this node links the files of its replica, once they reach the log index. */
   | (OfLinks & { readonly do: "link"; readonly epoch: number; readonly index: number })
@@ -66,7 +66,7 @@ export interface BackupPlan {
   readonly meta: string;
 }
 
-export interface ClosedGroup {
+export interface FlushedGroup {
   /** Files up to this log index have all that was acknowledged before the call. */
   readonly index: number;
 }

@@ -54,7 +54,7 @@ export class TermRuns {
   }
 
   /** Forgets the entries before `index`. The log must have an entry at `index`. */
-  cutBefore(index: number): void {
+  truncatePrefix(index: number): void {
     const run = this.#runOf(index);
     this.#from.splice(0, run);
     this.#term.splice(0, run);
@@ -235,12 +235,12 @@ export class MemoryLog implements LogView {
   }
 
   /** Entries before `index` are gone from the disk. Forgets their terms too. */
-  cutBefore(index: number): void {
+  truncatePrefix(index: number): void {
     if (index <= this.#firstIndex) return;
     assert(index <= this.lastIndex + 1, `log cut before ${index}, behind its end ${this.lastIndex}`);
     const drop = Math.max(0, index - this.#memoryFirstIndex);
     this.#dropHead(drop, this.#bytes - this.bytesOf(this.#memoryFirstIndex, this.#memoryFirstIndex + drop));
-    this.#terms.cutBefore(index - 1);
+    this.#terms.truncatePrefix(index - 1);
     this.#firstIndex = index;
   }
 

@@ -300,10 +300,10 @@ export class RaftCore {
   }
 
   /** Entries before `firstIndex` are about to be cut from the durable log. All of them must be applied. */
-  logCut(firstIndex: number): void {
+  prefixTruncated(firstIndex: number): void {
     const { log, applied } = this.#changing;
     assert(firstIndex <= applied + 1, `log cut before ${firstIndex}, applied is ${applied}`);
-    log.cutBefore(firstIndex);
+    log.truncatePrefix(firstIndex);
   }
 
   /**

@@ -10,7 +10,7 @@ export const EntryKind = {
   /** A command of the state machine. */
   PHYSICAL_PLAN: 1,
   /** Close the memtable of a data group into files. */
-  CLOSE_FILE: 2,
+  FLUSH: 2,
   /** The members of the group: a joint or a final configuration. */
   CONFIG_CHANGE: 3,
   /** The members of the cluster, in the meta group. */

@@ -47,7 +47,7 @@ describe("the log in memory", () => {
             log.trim(applied, trimLimits);
           } else if (kind === "cut") {
             first = Math.max(first, applied - at + 1);
-            log.cutBefore(first);
+            log.truncatePrefix(first);
           }
           check(log, terms, first, applied);
         }
@@ -77,7 +77,7 @@ describe("the log in memory", () => {
     expect(log.lastIndexWithTermAtMost(99, 6)).toBe(6);
     expect(log.lastIndexWithTermAtMost(3, 0)).toBe(0);
     log.trim(3, { memoryEntriesMax: 0, memoryEntriesMin: 0, memoryBytesMax: 0 });
-    log.cutBefore(4);
+    log.truncatePrefix(4);
     expect(log.lastIndexWithTermAtMost(6, 0)).toBeUndefined();
   });
 

@@ -81,9 +81,9 @@ describe("the host", () => {
     const status = core.status();
     expect(status.lastIndex).toBe(31);
     expect(status.lastIndex - status.memoryFirstIndex).toBeLessThan(10);
-    core.logCut(20);
+    core.prefixTruncated(20);
     expect(core.status().firstIndex).toBe(20);
-    expect(() => core.logCut(40)).toThrow(/applied is 31/);
+    expect(() => core.prefixTruncated(40)).toThrow(/applied is 31/);
   });
 
   it("gets the same status object until it calls for a change, and that object never changes", () => {

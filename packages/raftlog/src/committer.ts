@@ -11,10 +11,10 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import { Batch } from "./batch.ts";
-import type { CutFile } from "./cut-marks.ts";
 import { FillerPlan } from "./filler.ts";
 import type { HardStateFile, HardStates } from "./hard-state-file.ts";
 import { Segment, type SegmentList } from "./segment.ts";
+import type { TruncationFile } from "./truncation-file.ts";
 
 const SYNC_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -52,7 +52,7 @@ export interface CommitterOptions {
   readonly segmentBytes: number;
   readonly identity: string;
   readonly segments: SegmentList;
-  readonly cutFile: CutFile;
+  readonly truncationFile: TruncationFile;
   readonly hardStateFile: HardStateFile;
   /** The present hard state of all groups. */
   readonly hardStates: () => HardStates;
@@ -248,14 +248,14 @@ export class Committer {
   }
 
   async #commitWithFiles(batch: Batch): Promise<void> {
-    const { cutFile, hardStateFile, hardStates } = this.#options;
+    const { truncationFile, hardStateFile, hardStates } = this.#options;
     const steps = [batch.opensSegment ? this.#openSegment(batch) : this.#write(batch)];
     if (batch.carriesHardState) steps.push(hardStateFile.write(hardStates(), (write) => this.#whenRoom(write)));
     // All steps must end before the files may be closed, even if one fails.
     for (const result of await Promise.allSettled(steps)) if (result.status === "rejected") throw result.reason;
-    this.#noteForCuts(batch);
+    this.#noteForTruncations(batch);
     // Without a new segment or a new group in `cuts`, a later start could not notice their loss.
-    if (batch.opensSegment || batch.beginsGroup) await this.#whenRoom(() => cutFile.write());
+    if (batch.opensSegment || batch.beginsGroup) await this.#whenRoom(() => truncationFile.write());
   }
 
   async #openSegment(batch: Batch): Promise<void> {
@@ -275,15 +275,15 @@ export class Committer {
     });
   }
 
-  #noteForCuts({ segment, end }: Batch): void {
-    const { cutFile } = this.#options;
-    cutFile.durable = end;
-    cutFile.lastSegment = segment.sequence;
+  #noteForTruncations({ segment, end }: Batch): void {
+    const { truncationFile } = this.#options;
+    truncationFile.durable = end;
+    truncationFile.lastSegment = segment.sequence;
   }
 
   #committed(batch: Batch, startedMs: number): void {
     const { clock, metrics } = this.#options;
-    this.#noteForCuts(batch);
+    this.#noteForTruncations(batch);
     this.#durable = batch.end;
     this.#committing = undefined;
     this.#committedMs = clock.monotonicMs();

@@ -1,7 +1,7 @@
 import { assert, failedAssertion, type GroupNumber, groupName } from "@ringtide/common";
 import { type Entry, type HardState, TermRuns } from "@ringtide/raft";
-import type { PositionRange } from "./cut-marks.ts";
 import type { RecoveredGroup } from "./options.ts";
+import type { PositionRange } from "./truncation-file.ts";
 
 const CHUNK = 4096;
 const SMALLEST_CHUNK = 64;
@@ -93,7 +93,7 @@ class EntryIndex {
   }
 
   /** Forgets the entries below `index`. */
-  cut(index: number): void {
+  truncatePrefix(index: number): void {
     assert(
       index >= this.#first && index <= this.#next,
       `cutting at ${index} outside of [${this.#first}, ${this.#next}]`,
@@ -131,12 +131,12 @@ class EntryIndex {
 }
 
 /** Where a group's log begins. Entries below `firstIndex` were cut, and the last of them had `termBefore`. */
-export interface CutMark {
+export interface LogStart {
   readonly firstIndex: number;
   readonly termBefore: number;
 }
 
-export const NO_CUT: CutMark = { firstIndex: 1, termBefore: 0 };
+export const NOT_TRUNCATED: LogStart = { firstIndex: 1, termBefore: 0 };
 export const NO_HARD_STATE: HardState = { term: 0, vote: 0 };
 
 /** The later of two hard states of one group: the one with the higher term, or in the same term the one with a vote. */
@@ -163,10 +163,10 @@ export class GroupLog {
   readonly #terms = new TermRuns();
   #termBefore: number;
 
-  constructor(group: GroupNumber, cut: CutMark) {
+  constructor(group: GroupNumber, start: LogStart) {
     this.group = group;
-    this.#index = new EntryIndex(cut.firstIndex);
-    this.#termBefore = cut.termBefore;
+    this.#index = new EntryIndex(start.firstIndex);
+    this.#termBefore = start.termBefore;
   }
 
   get firstIndex(): number {
@@ -175,7 +175,7 @@ export class GroupLog {
   get lastIndex(): number {
     return this.#index.next - 1;
   }
-  get cutMark(): CutMark {
+  get logStart(): LogStart {
     return { firstIndex: this.firstIndex, termBefore: this.#termBefore };
   }
 
@@ -227,14 +227,14 @@ export class GroupLog {
   }
 
   /** Forgets entries below `index`, which may be lastIndex + 1 at most. */
-  cut(index: number): void {
+  truncatePrefix(index: number): void {
     if (index <= this.firstIndex) return;
     const termBefore = this.term(index - 1);
     assert(termBefore !== undefined, `cutting ${groupName(this.group)} at ${index} behind ${this.lastIndex}`);
     this.#termBefore = termBefore;
     if (index > this.lastIndex) this.#terms.truncateFrom(this.firstIndex);
-    else this.#terms.cutBefore(index);
-    this.#index.cut(index);
+    else this.#terms.truncatePrefix(index);
+    this.#index.truncatePrefix(index);
   }
 
   position(index: number): number {

@@ -3,12 +3,12 @@ import type { Entry } from "@ringtide/raft";
 import type { Batch } from "./batch.ts";
 import { findDamage, type SegmentCheck } from "./check-segments.ts";
 import { Committer, logMetrics } from "./committer.ts";
-import { Cutter } from "./cutter.ts";
-import { GroupLog, NO_CUT } from "./group-log.ts";
+import { GroupLog, NOT_TRUNCATED } from "./group-log.ts";
 import type { AppendBatch, RaftLogOptions, RecoveredGroup } from "./options.ts";
 import { decodeEntry, MAX_BODY_BYTES, recordBytes } from "./record.ts";
 import { type Recovered, recover } from "./recovery.ts";
 import { Reclaimer, type Segment, type SegmentList } from "./segment.ts";
+import { Truncator } from "./truncator.ts";
 
 /** Records of other groups up to this length are read along: that is cheaper than a second read. */
 const READ_ALONG_BYTES = 16 * 1024;
@@ -129,7 +129,7 @@ export class RaftLog {
   readonly #segments: SegmentList;
   readonly #recovered: Recovered;
   readonly #committer: Committer;
-  readonly #cutter: Cutter;
+  readonly #truncator: Truncator;
   readonly #reader: EntryReader;
   readonly #reclaimer: Reclaimer;
   #closed: Promise<void> | undefined;
@@ -142,18 +142,18 @@ export class RaftLog {
       ...options,
       identity: recovered.identity,
       segments: recovered.segments,
-      cutFile: recovered.cutFile,
+      truncationFile: recovered.truncationFile,
       hardStateFile: recovered.hardStateFile,
       hardStates: () => new Map([...this.#groups.values()].map((log) => [log.group, log.hardState])),
       metrics: logMetrics(options.metrics),
     });
     this.#reclaimer = new Reclaimer(options);
-    this.#cutter = new Cutter({
+    this.#truncator = new Truncator({
       ...options,
       segments: recovered.segments,
       groups: recovered.groups,
       committer: this.#committer,
-      cutFile: recovered.cutFile,
+      truncationFile: recovered.truncationFile,
       reclaimer: this.#reclaimer,
       restateHardState: (log) => this.#restate(log),
     });
@@ -191,9 +191,9 @@ export class RaftLog {
 
   /** Writes to `cuts` what it lacks after damage or an upgrade, so that the next start can notice a loss. */
   async #register(): Promise<void> {
-    const { cutFile, restatedFrom, isRegistered } = this.#recovered;
-    if (restatedFrom !== undefined) cutFile.hardStatesFrom = restatedFrom;
-    if (restatedFrom !== undefined || !isRegistered) await cutFile.write();
+    const { truncationFile, restatedFrom, isRegistered } = this.#recovered;
+    if (restatedFrom !== undefined) truncationFile.hardStatesFrom = restatedFrom;
+    if (restatedFrom !== undefined || !isRegistered) await truncationFile.write();
   }
 
   /** All groups that the log knows, by number. */
@@ -229,7 +229,7 @@ export class RaftLog {
     for (const entry of entries) this.#checkSize(group, entry);
     this.#committer.checkOpen();
     const known = this.#groups.get(group);
-    const log = known ?? new GroupLog(group, NO_CUT);
+    const log = known ?? new GroupLog(group, NOT_TRUNCATED);
     log.check(hardState, entries);
     const batch = this.#committer.batch();
     if (known === undefined) this.#begin(log, batch);
@@ -272,15 +272,15 @@ export class RaftLog {
 
   /** Known for every index in [firstIndex − 1, lastIndex], and 0 for index 0 of a log that was never cut. */
   term(group: GroupNumber, index: number): number | undefined {
-    return (this.#groups.get(group) ?? new GroupLog(group, NO_CUT)).term(index);
+    return (this.#groups.get(group) ?? new GroupLog(group, NOT_TRUNCATED)).term(index);
   }
 
   /**
    * Cuts the entries below `belowIndex`, which may be lastIndex + 1 at most. The cut is durable on return. Segments
    * that no group needs are unlinked. After DISK_FULL nothing is broken, and a later cut finishes the work.
    */
-  async cut(group: GroupNumber, belowIndex: number): Promise<void> {
-    await this.#cutter.cut(this.#known(group).group, belowIndex);
+  async truncatePrefix(group: GroupNumber, belowIndex: number): Promise<void> {
+    await this.#truncator.truncatePrefix(this.#known(group).group, belowIndex);
   }
 
   /**
@@ -292,7 +292,7 @@ export class RaftLog {
   async reset(group: GroupNumber, firstIndex: number, termBefore: number): Promise<void> {
     assert(firstIndex >= 1 && termBefore >= 0, `${groupName(group)} reset to ${firstIndex} after term ${termBefore}`);
     this.#committer.checkOpen();
-    await this.#cutter.reset(group, { firstIndex, termBefore });
+    await this.#truncator.reset(group, { firstIndex, termBefore });
   }
 
   /**
@@ -302,13 +302,13 @@ export class RaftLog {
    */
   async forget(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
-    await this.#cutter.forget(group);
+    await this.#truncator.forget(group);
   }
 
   /** The group has caught up with what it had lost, and is no longer `damaged`. Durable on return. */
   async trust(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
-    await this.#cutter.mark(this.#known(group).group, false);
+    await this.#truncator.mark(this.#known(group).group, false);
   }
 
   /**
@@ -317,7 +317,7 @@ export class RaftLog {
    */
   async distrust(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
-    await this.#cutter.mark(this.#known(group).group, true);
+    await this.#truncator.mark(this.#known(group).group, true);
   }
 
   #known(group: GroupNumber): GroupLog {
@@ -381,7 +381,7 @@ export class RaftLog {
 
   async #close(): Promise<void> {
     await this.#committer.close();
-    await this.#cutter.settled();
+    await this.#truncator.settled();
     for (const segment of this.#segments) await segment.drop();
     await this.#reclaimer.close();
     await this.#recovered.hardStateFile.close();

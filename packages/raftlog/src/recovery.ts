@@ -1,11 +1,17 @@
 import { type Disk, type DiskFile, type GroupNumber, groupName, makeDirectory, RingtideError } from "@ringtide/common";
-import { CUTS_NAME, CutFile, type Cuts, readCuts, writeCuts } from "./cut-marks.ts";
 import { type GroupLog, laterHardState, NO_HARD_STATE } from "./group-log.ts";
 import { HardStateFile, type HardStates } from "./hard-state-file.ts";
 import type { RaftLogOptions } from "./options.ts";
 import { Replay } from "./replay.ts";
 import { Segment, SegmentList, segmentName, segmentSequence } from "./segment.ts";
 import { damage, type Hole, openSegmentFiles, SegmentWalk, type Walked } from "./segment-walk.ts";
+import {
+  readTruncations,
+  TRUNCATION_FILE_NAME,
+  TruncationFile,
+  type Truncations,
+  writeTruncations,
+} from "./truncation-file.ts";
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -35,7 +41,7 @@ async function rewrite(file: DiskFile, from: number, to: number): Promise<void> 
 }
 
 interface SideFiles {
-  readonly cuts: Cuts;
+  readonly truncations: Truncations;
   readonly hardStateFile: HardStateFile;
   readonly hardStates: HardStates;
   /** How many of the two slots are valid. */
@@ -48,8 +54,8 @@ interface SideFiles {
  */
 async function openSideFiles(options: RaftLogOptions, hasSegments: boolean): Promise<SideFiles> {
   const { disk, directory, logger, identity = "" } = options;
-  const found = await readCuts(disk, directory);
-  if (found === undefined && hasSegments) throw missingFile(`${directory}/${CUTS_NAME}`);
+  const found = await readTruncations(disk, directory);
+  if (found === undefined && hasSegments) throw missingFile(`${directory}/${TRUNCATION_FILE_NAME}`);
   if (!(await HardStateFile.exists(disk, directory))) {
     if (found !== undefined) throw missingFile(`${directory}/hardstate`);
     await HardStateFile.create(disk, directory);
@@ -57,22 +63,22 @@ async function openSideFiles(options: RaftLogOptions, hasSegments: boolean): Pro
   const { file, states, validSlots } = await HardStateFile.open(disk, directory);
   try {
     if (validSlots < 2) logger.warn("one slot of the hard state is damaged, the other holds", { code: "DISK_CORRUPT" });
-    if (found === undefined && states.size > 0) throw missingFile(`${directory}/${CUTS_NAME}`);
+    if (found === undefined && states.size > 0) throw missingFile(`${directory}/${TRUNCATION_FILE_NAME}`);
     if (found !== undefined && found.identity !== "" && identity !== "" && found.identity !== identity)
       throw new RingtideError(
         "DATA_DIR_FOREIGN",
         `${directory} belongs to node '${found.identity}', not '${identity}'`,
       );
-    const cuts = found ?? newCuts(identity);
-    if (found === undefined) await writeCuts(disk, directory, cuts);
-    return { cuts, hardStateFile: file, hardStates: states, validSlots };
+    const truncations = found ?? newTruncations(identity);
+    if (found === undefined) await writeTruncations(disk, directory, truncations);
+    return { truncations, hardStateFile: file, hardStates: states, validSlots };
   } catch (error) {
     await file.close();
     throw error;
   }
 }
 
-function newCuts(identity: string): Cuts {
+function newTruncations(identity: string): Truncations {
   return {
     identity,
     firstSegment: 1,
@@ -93,7 +99,7 @@ export interface Recovered {
   readonly identity: string;
   readonly segments: SegmentList;
   readonly groups: Map<GroupNumber, GroupLog>;
-  readonly cutFile: CutFile;
+  readonly truncationFile: TruncationFile;
   readonly hardStateFile: HardStateFile;
   /** The hard states of these groups must be written again, because the log or the file lacks them or may lack them. */
   readonly groupsToRestate: readonly GroupNumber[];
@@ -113,7 +119,7 @@ export async function recover(options: RaftLogOptions): Promise<Recovered> {
   const sequences = (await disk.list(directory)).map(segmentSequence).filter((sequence) => sequence !== undefined);
   const side = await openSideFiles(options, sequences.length > 0);
   try {
-    const kept = await unlinkUnneeded(options, side.cuts, sequences);
+    const kept = await unlinkUnneeded(options, side.truncations, sequences);
     checkAnyLeft(directory, side, kept);
     return await recoverSegments(options, side, kept);
   } catch (error) {
@@ -125,7 +131,7 @@ export async function recover(options: RaftLogOptions): Promise<Recovered> {
 /** Unlinks segments that a cut had declared unneeded before a crash. */
 async function unlinkUnneeded(
   { disk, directory }: RaftLogOptions,
-  { firstSegment }: Cuts,
+  { firstSegment }: Truncations,
   sequences: readonly number[],
 ) {
   const unneeded = sequences.filter((sequence) => sequence < firstSegment);
@@ -135,42 +141,48 @@ async function unlinkUnneeded(
 }
 
 /** Single segments may be lost, like parts of one. Without any segment the log is lost. */
-function checkAnyLeft(directory: string, { cuts, hardStates }: SideFiles, kept: readonly number[]): void {
-  const { firstSegment, lastSegment } = cuts;
+function checkAnyLeft(directory: string, { truncations, hardStates }: SideFiles, kept: readonly number[]): void {
+  const { firstSegment, lastSegment } = truncations;
   if (kept.length === 0 && (hardStates.size > 0 || firstSegment > 1 || lastSegment > 0))
     throw missingFile(`${directory}/${segmentName(firstSegment)}`);
 }
 
 async function recoverSegments(options: RaftLogOptions, side: SideFiles, kept: readonly number[]): Promise<Recovered> {
   const { disk, directory } = options;
-  const { cuts, hardStates, hardStateFile, validSlots } = side;
-  const replay = new Replay(cuts, hardStates.keys());
+  const { truncations, hardStates, hardStateFile, validSlots } = side;
+  const replay = new Replay(truncations, hardStates.keys());
   const walked = await replaySegments(options, side, replay, kept);
   try {
     const affected = replay.finish(walked.end);
     warnOfDamage(options, walked, affected);
     const isMissing = affected.length > 0 && walked.holes.length === 0;
-    const needsRestating = isMissing || walked.holes.some(({ to }) => to > cuts.hardStatesFrom);
+    const needsRestating = isMissing || walked.holes.some(({ to }) => to > truncations.hardStatesFrom);
     if (needsRestating && validSlots < 2) throw votesLost(directory, walked);
     const tail = walked.segments.at(-1);
     if (tail !== undefined) await secureTail(disk, directory, tail, replay.durableUpTo);
-    const segments = segmentsOf(directory, cuts, kept, walked);
-    const cutFile = new CutFile({ disk, directory, cuts, first: segments.first, groups: replay.groups });
-    cutFile.durable = walked.end;
+    const segments = segmentsOf(directory, truncations, kept, walked);
+    const truncationFile = new TruncationFile({
+      disk,
+      directory,
+      truncations,
+      first: segments.first,
+      groups: replay.groups,
+    });
+    truncationFile.durable = walked.end;
     // This comes before any other change of the log. From here on, no restart forgets that these groups lost entries.
-    if (affected.length > 0) await cutFile.write();
+    if (affected.length > 0) await truncationFile.write();
     const differing = mergeHardStates(replay.groups, hardStates);
     const withHardState = [...replay.groups.values()].filter(({ hardState }) => hardState.term > 0);
     const groupsToRestate = needsRestating || validSlots < 2 ? withHardState.map(({ group }) => group) : differing;
     return {
-      identity: cuts.identity,
+      identity: truncations.identity,
       segments,
       groups: replay.groups,
-      cutFile,
+      truncationFile,
       hardStateFile,
       groupsToRestate,
       restatedFrom: needsRestating ? walked.end : undefined,
-      isRegistered: isRegistered(cuts, segments, replay),
+      isRegistered: isRegistered(truncations, segments, replay),
       holes: walked.holes,
     };
   } catch (error) {
@@ -179,7 +191,7 @@ async function recoverSegments(options: RaftLogOptions, side: SideFiles, kept: r
   }
 }
 
-function isRegistered({ lastSegment, groups }: Cuts, segments: SegmentList, replay: Replay): boolean {
+function isRegistered({ lastSegment, groups }: Truncations, segments: SegmentList, replay: Replay): boolean {
   return lastSegment === segments.last.sequence && [...replay.groups.keys()].every((group) => groups.has(group));
 }
 
@@ -190,16 +202,16 @@ function votesLost(directory: string, { holes }: Walked): RingtideError {
 
 async function replaySegments(
   { disk, directory, clock, logger }: RaftLogOptions,
-  { cuts, hardStates }: SideFiles,
+  { truncations, hardStates }: SideFiles,
   replay: Replay,
   kept: readonly number[],
 ): Promise<Walked> {
   const startedMs = clock.monotonicMs();
-  const found = await openSegmentFiles(disk, directory, cuts, kept);
-  const isNew = hardStates.size === 0 && cuts.groups.size === 0;
+  const found = await openSegmentFiles(disk, directory, truncations, kept);
+  const isNew = hardStates.size === 0 && truncations.groups.size === 0;
   let walked: Walked;
   try {
-    walked = await new SegmentWalk({ disk, directory, logger, cuts, replay, isNew }, found).run();
+    walked = await new SegmentWalk({ disk, directory, logger, truncations, replay, isNew }, found).run();
   } catch (error) {
     for (const { file } of found) await file.close().catch(() => undefined);
     throw error;
@@ -220,7 +232,7 @@ async function replaySegments(
 /** Lists the segments to continue with. A damaged file is not written to again: the log continues in a new one. */
 function segmentsOf(
   directory: string,
-  { firstSegment, lastSegment }: Cuts,
+  { firstSegment, lastSegment }: Truncations,
   kept: readonly number[],
   { segments, end, canContinueLast }: Walked,
 ): SegmentList {

@@ -1,9 +1,9 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { HardState } from "@ringtide/raft";
-import { type Cuts, coversRange, holdsPosition, withRange } from "./cut-marks.ts";
-import { GroupLog, laterHardState, NO_CUT } from "./group-log.ts";
+import { GroupLog, laterHardState, NOT_TRUNCATED } from "./group-log.ts";
 import { isKnown, type RecordFields, RecordKind, readFields, unknownFormat } from "./record.ts";
 import type { Segment } from "./segment.ts";
+import { coversRange, holdsPosition, type Truncations, withRange } from "./truncation-file.ts";
 
 /** The most ignored ranges that `cuts` keeps for a group. Beyond that, the group's whole log is given up. */
 const MAX_IGNORED = 16;
@@ -26,19 +26,19 @@ interface Replayed {
 export class Replay {
   readonly groups = new Map<GroupNumber, GroupLog>();
   readonly #replayed = new Map<GroupNumber, Replayed>();
-  readonly #cuts: Cuts;
+  readonly #truncations: Truncations;
   /** The start of the first lost stretch. A group that appears after it may have begun in it. */
   #firstHole: number | undefined;
   #durableUpTo = 0;
   #entries = 0;
 
   /** `known`: further groups that may have records in the log. */
-  constructor(cuts: Cuts, known: Iterable<GroupNumber>) {
-    this.#cuts = cuts;
-    for (const [group, cut] of cuts.groups) {
-      const { log } = this.#add(new GroupLog(group, cut));
-      log.damaged = cut.damaged;
-      log.ignored = cut.ignored;
+  constructor(truncations: Truncations, known: Iterable<GroupNumber>) {
+    this.#truncations = truncations;
+    for (const [group, start] of truncations.groups) {
+      const { log } = this.#add(new GroupLog(group, start));
+      log.damaged = start.damaged;
+      log.ignored = start.ignored;
     }
     for (const group of known) this.#group(group);
   }
@@ -72,7 +72,7 @@ export class Replay {
   }
 
   #add(log: GroupLog): Replayed {
-    const mayCount = !this.#cuts.namesAllGroups || this.#cuts.groups.has(log.group);
+    const mayCount = !this.#truncations.namesAllGroups || this.#truncations.groups.has(log.group);
     const added: Replayed = { log, mayCount, lostFrom: this.#firstHole, termBefore: undefined };
     this.groups.set(log.group, log);
     this.#replayed.set(log.group, added);
@@ -80,7 +80,7 @@ export class Replay {
   }
 
   #group(group: GroupNumber): Replayed {
-    return this.#replayed.get(group) ?? this.#add(new GroupLog(group, NO_CUT));
+    return this.#replayed.get(group) ?? this.#add(new GroupLog(group, NOT_TRUNCATED));
   }
 
   #hardState({ group, term, index }: RecordFields, position: number): void {
@@ -120,7 +120,7 @@ export class Replay {
     for (const each of this.#replayed.values()) {
       if (each.lostFrom === undefined) continue;
       const { log } = each;
-      const keeps = continuesCut(each) && log.ignored.length < MAX_IGNORED;
+      const keeps = continuesLogStart(each) && log.ignored.length < MAX_IGNORED;
       if (!keeps) log.truncate(log.firstIndex);
       log.ignored = withRange(log.ignored, { from: keeps ? each.lostFrom : 0, to: end });
       if (!each.mayCount) continue;
@@ -135,7 +135,9 @@ export class Replay {
  * True when the frozen entries continue the entry before the group's first index. That entry may have been replaced
  * between the frozen entries and a later cut. Then the frozen entries belong to another history.
  */
-function continuesCut({ log, termBefore }: Replayed): boolean {
-  const cut = log.cutMark;
-  return log.lastIndex < log.firstIndex || cut.firstIndex === NO_CUT.firstIndex || cut.termBefore === termBefore;
+function continuesLogStart({ log, termBefore }: Replayed): boolean {
+  const start = log.logStart;
+  return (
+    log.lastIndex < log.firstIndex || start.firstIndex === NOT_TRUNCATED.firstIndex || start.termBefore === termBefore
+  );
 }

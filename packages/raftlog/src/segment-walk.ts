@@ -1,5 +1,4 @@
 import { type Disk, type DiskFile, type Logger, RingtideError, utf8Text } from "@ringtide/common";
-import type { Cuts } from "./cut-marks.ts";
 import { isFiller } from "./filler.ts";
 import {
   checksumHolds,
@@ -13,6 +12,7 @@ import {
 } from "./record.ts";
 import type { Replay } from "./replay.ts";
 import { Segment, segmentName } from "./segment.ts";
+import type { Truncations } from "./truncation-file.ts";
 
 /** A DISK_CORRUPT error that names file and offset. */
 export function damage(file: string, offset: number, problem: string, cause?: unknown): RingtideError {
@@ -39,7 +39,7 @@ interface SegmentFile {
 export async function openSegmentFiles(
   disk: Disk,
   directory: string,
-  cuts: Cuts,
+  truncations: Truncations,
   sequences: readonly number[],
 ): Promise<SegmentFile[]> {
   const opened: SegmentFile[] = [];
@@ -49,7 +49,7 @@ export async function openSegmentFiles(
       const file = await disk.open(path, "readWrite");
       opened.push({ sequence, path, file, sizeBytes: 0, base: undefined });
       const sizeBytes = await file.sizeBytes();
-      const base = await readBase(file, Math.min(sizeBytes, FIRST_RECORD_BYTES), path, sequence, cuts.identity);
+      const base = await readBase(file, Math.min(sizeBytes, FIRST_RECORD_BYTES), path, sequence, truncations.identity);
       opened.splice(-1, 1, { sequence, path, file, sizeBytes, base });
     }
     return opened;
@@ -84,7 +84,10 @@ async function readBase(
  * The positions of the segments' first bytes. If a first record is damaged, `cuts` and the neighbours give the expected
  * position, and marks in the segment confirm it. Undefined when nothing gives it.
  */
-function expectedBases(found: readonly SegmentFile[], { firstSegment, firstBase }: Cuts): (number | undefined)[] {
+function expectedBases(
+  found: readonly SegmentFile[],
+  { firstSegment, firstBase }: Truncations,
+): (number | undefined)[] {
   const bases: (number | undefined)[] = [];
   for (const [i, { sequence, base, sizeBytes }] of found.entries()) {
     const before = found[i - 1];
@@ -224,7 +227,7 @@ export interface WalkOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly logger: Logger;
-  readonly cuts: Cuts;
+  readonly truncations: Truncations;
   readonly replay: Replay;
   /** Nothing was acknowledged yet, so the first segment may be torn. */
   readonly isNew: boolean;
@@ -249,31 +252,31 @@ export class SegmentWalk {
   constructor(options: WalkOptions, found: readonly SegmentFile[]) {
     this.#options = options;
     this.#found = found;
-    this.#bases = expectedBases(found, options.cuts);
-    this.#reached = options.cuts.firstBase ?? 0;
+    this.#bases = expectedBases(found, options.truncations);
+    this.#reached = options.truncations.firstBase ?? 0;
   }
 
   async run(): Promise<Walked> {
-    const { cuts, directory } = this.#options;
+    const { truncations, directory } = this.#options;
     const pathOf = (sequence: number) => `${directory}/${segmentName(sequence)}`;
-    let expected = cuts.firstSegment;
+    let expected = truncations.firstSegment;
     for (const [i, file] of this.#found.entries()) {
       if (file.sequence !== expected) this.#openHole ??= { path: pathOf(expected), offset: 0 };
       else if (i === 0) this.#reached = this.#bases[0] ?? 0;
       expected = file.sequence + 1;
       await this.#segment(i, file);
     }
-    if (cuts.lastSegment >= expected) this.#openHole ??= { path: pathOf(expected), offset: 0 };
+    if (truncations.lastSegment >= expected) this.#openHole ??= { path: pathOf(expected), offset: 0 };
     return this.#finish();
   }
 
   #finish(): Walked {
-    const { cuts } = this.#options;
+    const { truncations } = this.#options;
     const last = this.#segments.at(-1);
-    if (last !== undefined && this.#reached < cuts.durable)
+    if (last !== undefined && this.#reached < truncations.durable)
       this.#openHole ??= { path: last.path, offset: this.#reached - last.base };
     const isSound = this.#openHole === undefined && !this.#holes.some((hole) => hole.path === last?.path);
-    const end = isSound ? this.#reached : Math.max(this.#reached, cuts.durable, last?.end ?? 0);
+    const end = isSound ? this.#reached : Math.max(this.#reached, truncations.durable, last?.end ?? 0);
     if (this.#openHole !== undefined) this.#closeHole(Number.POSITIVE_INFINITY);
     return { segments: this.#segments, holes: this.#holes, end, canContinueLast: isSound };
   }
@@ -345,9 +348,10 @@ export class SegmentWalk {
 
   /** True when a crash may have torn the last segment here: nothing says that the log was durable beyond `offset`. */
   async #isTorn(found: SegmentFile, { base }: Segment, offset: number, limit: number): Promise<boolean> {
-    const { cuts, isNew } = this.#options;
-    if (base + offset < cuts.durable) return false;
-    if (offset === 0 && found.sequence <= Math.max(cuts.lastSegment, isNew ? 0 : cuts.firstSegment)) return false;
+    const { truncations, isNew } = this.#options;
+    if (base + offset < truncations.durable) return false;
+    if (offset === 0 && found.sequence <= Math.max(truncations.lastSegment, isNew ? 0 : truncations.firstSegment))
+      return false;
     return (await findMark(found.file, offset, limit, base, base + offset)) === undefined;
   }
 

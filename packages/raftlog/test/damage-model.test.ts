@@ -113,7 +113,7 @@ class World {
     if (this.log.group(group) === undefined) return;
     const below = model.firstIndex + this.#random.below(present(model).length + 2 - model.firstIndex);
     const termBefore = this.log.term(group, below - 1);
-    await this.log.cut(group, below);
+    await this.log.truncatePrefix(group, below);
     if (below > model.firstIndex) Object.assign(model, { firstIndex: below, termBefore });
   }
 

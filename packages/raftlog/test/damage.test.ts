@@ -129,7 +129,7 @@ describe("damage before the end of the log", () => {
     const written = await openLog(directory);
     await written.append(16, { entries: entries(1, 10, 1) });
     await written.append(16, { entries: [entry(6, 2, "replaced "), entry(7, 2, "too ")] });
-    await written.cut(16, 8);
+    await written.truncatePrefix(16, 8);
     await written.close();
     const log = await openLog(await directoryOf(damagedAt(await filesOf(directory), "replaced ")));
     expect(log.group(16)).toMatchObject({ firstIndex: 8, lastIndex: 7, damaged: true });
@@ -141,7 +141,7 @@ describe("damage before the end of the log", () => {
     const written = await openLog(directory);
     for (let i = 1; i <= 20; i++) await written.append(16, { entries: entries(i, i) });
     await written.append(32, { entries: entries(1, 1) });
-    await written.cut(16, 15);
+    await written.truncatePrefix(16, 15);
     await written.close();
     const log = await openLog(await directoryOf(damagedAt(await filesOf(directory), "entry 9 ")));
     expect(damagedGroups(log)).toEqual([]);
@@ -163,7 +163,7 @@ describe("damage before the end of the log", () => {
     expect((await contentOf(again, 16)).slice(4)).toEqual(entries(5, 8, 3));
     await again.trust(16);
     expect(damagedGroups(again)).toEqual([]);
-    await again.cut(16, 8);
+    await again.truncatePrefix(16, 8);
     await again.close();
     const trusted = await openLog(directory);
     expect(damagedGroups(trusted)).toEqual([]);

@@ -71,12 +71,12 @@ describe("a full disk", () => {
     const { disk, clock, failures, log } = await fullLog();
     const append = log.append(16, { entries: entries(4, 6) });
     await clock.pass(10);
-    for (const change of [log.cut(16, 3), log.cut(16, 5), log.reset(16, 9, 1)])
+    for (const change of [log.truncatePrefix(16, 3), log.truncatePrefix(16, 5), log.reset(16, 9, 1)])
       await expect(change).rejects.toMatchObject({ code: "DISK_FULL" });
     disk.budgetBytes = Number.POSITIVE_INFINITY;
     await clock.pass(1000);
     await append;
-    await log.cut(16, 3);
+    await log.truncatePrefix(16, 3);
     expect(await contentOf(log, 16)).toEqual(entries(3, 6));
     await log.reset(16, 9, 1);
     expect(log.group(16)).toMatchObject({ firstIndex: 9, lastIndex: 8 });
@@ -91,10 +91,10 @@ describe("a full disk", () => {
     await log.append(16, { hardState: { term: 2, vote: 1 }, entries: [] });
     const { length } = disk.paths();
     disk.budgetBytes = usedBytes(disk);
-    for (let i = 0; i < 2; i++) await expect(log.cut(16, 20)).rejects.toMatchObject({ code: "DISK_FULL" });
+    for (let i = 0; i < 2; i++) await expect(log.truncatePrefix(16, 20)).rejects.toMatchObject({ code: "DISK_FULL" });
     expect(disk.paths()).toHaveLength(length);
     disk.budgetBytes = Number.POSITIVE_INFINITY;
-    await log.cut(16, 20);
+    await log.truncatePrefix(16, 20);
     expect(disk.paths().length).toBeLessThan(length - 10);
     await log.close();
     expect(await contentOf(await openLog(DIRECTORY, { disk }), 16)).toEqual(entries(20, 20));

@@ -95,7 +95,7 @@ describe("filler", () => {
     const { disk, log } = await smallBatches();
     const earlier = disk.contentOf(FIRST).slice();
     await appendEach(log, 21, 22);
-    await log.cut(GROUP, 2);
+    await log.truncatePrefix(GROUP, 2);
     expect((await restarted(disk, earlier)).damaged).toBe(true);
   });
 

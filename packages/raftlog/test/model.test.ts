@@ -171,7 +171,7 @@ class World {
   async #cut(model: Model, group: GroupNumber, part: number): Promise<void> {
     if (this.log.group(group) === undefined) return;
     const below = model.firstIndex + Math.floor((model.terms.length - model.firstIndex) * part);
-    await this.log.cut(group, below);
+    await this.log.truncatePrefix(group, below);
     for (let index = model.firstIndex; index < below; index++) model.entries.delete(index);
     model.firstIndex = below;
   }

@@ -32,13 +32,13 @@ describe("resetting a group", () => {
       const directory = await freshDirectory();
       const log = await openLog(directory, SMALL);
       await log.append(16, { entries: entries(1, 60, 5) });
-      await log.cut(16, 10);
+      await log.truncatePrefix(16, 10);
       await log.reset(16, firstIndex, 1);
       await log.close();
       const empty = await openLog(directory, SMALL);
       expect(empty.group(16)).toMatchObject({ firstIndex, lastIndex: firstIndex - 1 });
       await empty.append(16, { entries: entries(firstIndex, firstIndex + 3, 2) });
-      await empty.cut(16, firstIndex + 1);
+      await empty.truncatePrefix(16, firstIndex + 1);
       await empty.close();
       const log2 = await openLog(directory, SMALL);
       expect(await contentOf(log2, 16)).toEqual(entries(firstIndex + 1, firstIndex + 3, 2));
@@ -62,7 +62,7 @@ describe("resetting a group", () => {
     for (let i = 1; i <= 40; i++) await log.append(32, { entries: entries(i, i) });
     await log.reset(16, 500, 1);
     const before = log.sizeBytes();
-    await log.cut(32, 38);
+    await log.truncatePrefix(32, 38);
     expect(log.sizeBytes()).toBeLessThan(before / 2);
   });
 

@@ -21,7 +21,9 @@ const countOf = (fields: Fields, name: string) => (fields[name] === 0 ? 0 : numb
 
 const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
   plan,
-  close: async ({ cluster }, fields) => ({ index: await cluster.coordinator.closeNews(numberOf(fields, "group")) }),
+  close: async ({ cluster }, fields) => ({
+    index: await cluster.coordinator.flushIfChanged(numberOf(fields, "group")),
+  }),
   link: ({ cluster }, fields) =>
     cluster.snapshots.backups.link({
       ...linksIn(fields),

@@ -60,7 +60,7 @@ it("loses no row of a device that is half sent when the other feed is given up",
   // Later rows, in files of their own.
   for (let i = 0; i < 14; i++) {
     edge.group.write(device, 6000 + 600 * i, 600);
-    await edge.group.close({ border: 0, news: [], gone: [], closedMs: 0 });
+    await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });
   }
   let count = 0;
   let index = 0;

@@ -49,7 +49,7 @@ it("gets through a device although links go now and then", async () => {
     expect(edge.group.apply({ kind: "expireData", devices: [device], from: 0n, to, lackedBy: [] })).toMatchObject({
       ok: true,
     });
-    await edge.group.close({ border: 0, news: [], gone: [], closedMs: 0 });
+    await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });
     return undefined;
   };
   let rows = 0;

@@ -89,7 +89,7 @@ it("goes on behind a first range that has ended before it asked", async () => {
     edge.intercept = () => undefined;
     // The group knows the feed from a loss, and another copy ends a range.
     edge.group.apply({ kind: "expireData", devices: ["root.sg.other"], from: 0n, to: 0n, lackedBy: [command.feed] });
-    await edge.group.close({ border: 777, news: [], gone: [], closedMs: 0 });
+    await edge.group.close({ border: 777, news: [], gone: [], flushedMs: 0 });
     edge.group.write(DEVICE, 0, 10);
   };
   await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);

@@ -9,7 +9,7 @@ const DEVICES = 24;
 const FILES = 5;
 const ROWS_A_FILE = 96;
 /** The log is cut behind the checkpoint of the meta group, which it makes every 30 s. */
-const LOG_IS_CUT_MS = 70_000;
+const LOG_IS_TRUNCATED_MS = 70_000;
 
 const textOf = (row: number) => `${row} `.repeat(8000);
 
@@ -40,7 +40,7 @@ async function withFiles(): Promise<SimCluster> {
     }
   };
   await cluster.runFor(write(), 300_000);
-  await cluster.run(LOG_IS_CUT_MS);
+  await cluster.run(LOG_IS_TRUNCATED_MS);
   return cluster;
 }
 

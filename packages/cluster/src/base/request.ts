@@ -6,7 +6,7 @@ export const RequestKind = {
   /** Apply a command to the group's state. */
   WRITE: 1,
   /** Close the memtable into a data file. */
-  CLOSE_FILE: 2,
+  FLUSH: 2,
   /** Compact data files. The payload is one byte: 1 for all files, 0 for the files that are due. */
   COMPACT: 6,
   /** Say what a copy outside has, and ask what comes next. The payload is a `FeedQuestion`. */
@@ -14,7 +14,7 @@ export const RequestKind = {
   /** Close the memtable, and have all replicas digest what they have at that log position. */
   COMPARE: 8,
   /** Close the memtable, unless all that was acknowledged is in files. The answer has the log index of those files. */
-  CLOSE_NEWS: 9,
+  FLUSH_IF_CHANGED: 9,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 

@@ -72,7 +72,7 @@ const LONGEST_PAUSE_MS = 640;
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const TABLE_PAUSE_MS = 10;
 /** A backup asks again, and goes on with other groups meanwhile. */
-const CLOSE_NEWS_MS = 10_000;
+const FLUSH_IF_CHANGED_MS = 10_000;
 /** After a change of the meta state, the caller waits this long for its own node to apply the change. */
 const META_LAG_LIMIT_MS = 2000;
 /** A write waits this long at most for this node to catch up with the meta state. */
@@ -294,13 +294,13 @@ export class Coordinator {
 
   /** Asks the leader of a group to close its memtable into a file. */
   async flush(group: GroupNumber): Promise<void> {
-    await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.CLOSE_FILE });
+    await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.FLUSH });
   }
 
   /** Has a group close its newest rows into a file. Returns the log index up to which files have all that was acknowledged. */
-  async closeNews(group: GroupNumber): Promise<number> {
-    const deadline = new Deadline(this.#parts.options.ports.clock, CLOSE_NEWS_MS);
-    const how = { kind: RequestKind.CLOSE_NEWS, isOnce: true, deadline };
+  async flushIfChanged(group: GroupNumber): Promise<number> {
+    const deadline = new Deadline(this.#parts.options.ports.clock, FLUSH_IF_CHANGED_MS);
+    const how = { kind: RequestKind.FLUSH_IF_CHANGED, isOnce: true, deadline };
     return (await this.write(group, undefined, () => new Uint8Array(0), how)).index;
   }
 

@@ -195,12 +195,12 @@ export class DataGroup implements GroupReplica {
 
   async propose(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     switch (request.kind) {
-      case RequestKind.CLOSE_FILE:
-        return this.#closeFile(timeoutMs);
-      case RequestKind.CLOSE_NEWS:
-        return this.#files.closeNews(timeoutMs);
+      case RequestKind.FLUSH:
+        return this.#flushMemtable(timeoutMs);
+      case RequestKind.FLUSH_IF_CHANGED:
+        return this.#files.flushIfChanged(timeoutMs);
       case RequestKind.COMPARE:
-        return this.#files.closeToCompare(timeoutMs);
+        return this.#files.flushToCompare(timeoutMs);
       case RequestKind.COMPACT:
         return this.#compact(request.payload[0] === 1, timeoutMs);
       case RequestKind.NEXT_RANGE:
@@ -312,16 +312,16 @@ export class DataGroup implements GroupReplica {
   }
 
   /** Limits the wait: closing a file may have to wait for room on the disk. */
-  #closeFile(timeoutMs: number): Promise<Applied> {
+  #flushMemtable(timeoutMs: number): Promise<Applied> {
     const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(this.group)}: its file is not closed yet`);
-    return within(this.#files.closeFile(timeoutMs), this.#parts.clock, timeoutMs, late);
+    return within(this.#files.flushMemtable(timeoutMs), this.#parts.clock, timeoutMs, late);
   }
 
   /** Starts to compact the files that are due, or all files. The work goes on in the background. */
   async #compact(all: boolean, timeoutMs: number): Promise<Applied> {
     this.#requireLeader();
-    const applied = await this.#closeFile(timeoutMs);
-    return (await this.#files.compact(all, timeoutMs)) ? this.#closeFile(timeoutMs) : applied;
+    const applied = await this.#flushMemtable(timeoutMs);
+    return (await this.#files.compact(all, timeoutMs)) ? this.#flushMemtable(timeoutMs) : applied;
   }
 
   tick(): void {
@@ -330,7 +330,7 @@ export class DataGroup implements GroupReplica {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs < this.#nextUpkeepMs || this.raft.stopped !== undefined) return;
     this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
-    this.#cutLog();
+    this.#truncatePrefix();
     if (this.#isDamaged) this.#noteDamage();
     this.#parts.leadership.tick();
     if (this.raft.status().role !== "leader" || this.#machine.isSplitting) return;
@@ -339,12 +339,14 @@ export class DataGroup implements GroupReplica {
     this.#splitProposer.tick();
   }
 
-  #cutLog(): void {
+  #truncatePrefix(): void {
     const { log, snapshots } = this.#parts;
     const { checkpointIndex } = this.storage;
     const pinnedIndex = snapshots.pinnedIndex(this.group);
     const logBytes = log.sizeBytes();
-    this.raft.cutLog(firstIndexToKeep(this.raft.status(), checkpointIndex, pinnedIndex, logBytes, this.#retention));
+    this.raft.truncatePrefix(
+      firstIndexToKeep(this.raft.status(), checkpointIndex, pinnedIndex, logBytes, this.#retention),
+    );
   }
 
   #makeSnapshot(): ReplicaSnapshot {

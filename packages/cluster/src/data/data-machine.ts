@@ -5,7 +5,7 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import type { StateMachine } from "../group/applier.ts";
 import type { GroupShares } from "../group/group-host.ts";
 import { encodeGroupState } from "../group/group-state.ts";
-import { decodeClose } from "./close-entry.ts";
+import { decodeFlush } from "./flush-entry.ts";
 import { decodeSplit, type SplitEntry } from "./split-entry.ts";
 import { pendingSplit } from "./splitting.ts";
 
@@ -37,10 +37,10 @@ export class DataMachine implements StateMachine {
 
   /**
    * True while memory is used up and a file is being closed, which frees some. When no file is being closed, entries
-   * must go on being applied, up to the next CLOSE_FILE.
+   * must go on being applied, up to the next FLUSH.
    */
   get isFull(): boolean {
-    return this.#storage.isClosing && this.#storage.memtableBytes > this.#shares.memtableLimitBytes;
+    return this.#storage.isFlushing && this.#storage.memtableBytes > this.#shares.memtableLimitBytes;
   }
 
   /** The last applied entry is this split, which the replica has to carry out before it applies others. */
@@ -63,11 +63,11 @@ export class DataMachine implements StateMachine {
     switch (entry.kind) {
       case EntryKind.PHYSICAL_PLAN:
         return this.#storage.apply(entry.index, entry.payload);
-      case EntryKind.CLOSE_FILE:
-        this.#storage.closeFile(
+      case EntryKind.FLUSH:
+        this.#storage.flushMemtable(
           entry.index,
           encodeGroupState({ term: entry.term, configuration: this.#configuration }),
-          decodeClose(entry.index, entry.payload, this.#newestEncoder),
+          decodeFlush(entry.index, entry.payload, this.#newestEncoder),
         );
         return { ok: true, affected: 0 };
       case EntryKind.COMPACT:
@@ -100,7 +100,7 @@ export class DataMachine implements StateMachine {
       return;
     }
     const state = encodeGroupState({ term, configuration: this.#configuration, split: payload });
-    this.#storage.closeFile(index, state, split);
+    this.#storage.flushMemtable(index, state, split);
     this.#split = split;
   }
 }

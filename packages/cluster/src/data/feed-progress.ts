@@ -67,9 +67,9 @@ export class FeedProgress {
   #statusOf({ id, settings }: Pick<CopyFeed, "id" | "settings">, feed: Feed | undefined): FeedStatus {
     const { done, end, lost, note } = feed ?? {};
     const isComplete = this.#isComplete({ done, end });
-    const completeMs = Math.max(done?.closedMs ?? 0, this.#completeMs.get(id) ?? 0);
+    const completeMs = Math.max(done?.flushedMs ?? 0, this.#completeMs.get(id) ?? 0);
     const silentMs = this.#parts.silentMs(id);
-    const waitingMs = isComplete ? undefined : this.#waitingMs(completeMs || end?.closedMs, settings, silentMs);
+    const waitingMs = isComplete ? undefined : this.#waitingMs(completeMs || end?.flushedMs, settings, silentMs);
     const noted = note === undefined || note.length === 0 ? undefined : this.#notedIn(note);
     return {
       feed: id,

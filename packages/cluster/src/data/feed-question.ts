@@ -20,7 +20,7 @@ export type RangeState = "idle" | "range" | "elsewhere";
 const STATES: readonly RangeState[] = ["idle", "range", "elsewhere"];
 
 export function encodeFeedQuestion({ node, everyMs, border, news }: FeedQuestion): Uint8Array {
-  const update = encodeFeedUpdate({ border, closedMs: 0, news: [news], gone: [] });
+  const update = encodeFeedUpdate({ border, flushedMs: 0, news: [news], gone: [] });
   return new ByteWriter(update.length + 32).u53(node).u53(everyMs).bytes(update).finish();
 }
 

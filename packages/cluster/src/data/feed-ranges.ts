@@ -12,7 +12,7 @@ import type { FileUpkeep } from "./file-upkeep.ts";
 interface FeedRangesParts {
   readonly self: NodeId;
   readonly storage: () => ReplicaStorage;
-  readonly files: Pick<FileUpkeep, "closeFor">;
+  readonly files: Pick<FileUpkeep, "flushFor">;
   /** Throws while this replica does not lead. */
   readonly requireLeader: () => Pick<RaftStatus, "leaderReady">;
   readonly agreed: {
@@ -67,7 +67,7 @@ export class FeedRanges {
     const alive = new Set([...(await knownFeeds()), ...agreed.sources.keys()]);
     this.#turns.retain(alive);
     const gone = known.filter((id) => !alive.has(id));
-    if (gone.length > 0) await files.closeFor({ border: 0, closedMs: 0, news: [], gone }, writeTimeoutMs);
+    if (gone.length > 0) await files.flushFor({ border: 0, flushedMs: 0, news: [], gone }, writeTimeoutMs);
   }
 
   /**
@@ -102,9 +102,9 @@ export class FeedRanges {
     const note = isHere && !isNoted ? news.note : undefined;
     // An idle group stays quiet: what the copy has is logged once.
     if (!isNew && !isDone && note === undefined) return answerOf(state, storage.appliedIndex);
-    const closedMs = this.#parts.clock.wallMs();
-    const update = { border: isNew ? border : 0, closedMs, news: [{ ...news, note }], gone: [] };
-    const { index } = await this.#parts.files.closeFor(update, timeoutMs);
+    const flushedMs = this.#parts.clock.wallMs();
+    const update = { border: isNew ? border : 0, flushedMs, news: [{ ...news, note }], gone: [] };
+    const { index } = await this.#parts.files.flushFor(update, timeoutMs);
     return answerOf(state, index);
   }
 
@@ -114,8 +114,8 @@ export class FeedRanges {
     const state = known?.end !== undefined || storage.hasNewsAfter(known?.done) ? "range" : "idle";
     if (known === undefined || note === undefined || equalBytes(note, known.note))
       return answerOf(state, storage.appliedIndex);
-    const update = { border: 0, closedMs: 0, news: [{ id, has: undefined, note }], gone: [] };
-    return answerOf(state, (await this.#parts.files.closeFor(update, timeoutMs)).index);
+    const update = { border: 0, flushedMs: 0, news: [{ id, has: undefined, note }], gone: [] };
+    return answerOf(state, (await this.#parts.files.flushFor(update, timeoutMs)).index);
   }
 
   async #acknowledgeLosses(news: FeedNews, timeoutMs: number): Promise<Applied> {
@@ -124,8 +124,8 @@ export class FeedRanges {
     const feed = storage.feeds().find(({ id }) => id === news.id);
     if (feed === undefined || (feed.lost === undefined && feed.missedDeletions === 0))
       return answerOf("idle", storage.appliedIndex);
-    const update = { border: 0, closedMs: 0, news: [news], gone: [] };
-    return answerOf("idle", (await this.#parts.files.closeFor(update, timeoutMs)).index);
+    const update = { border: 0, flushedMs: 0, news: [news], gone: [] };
+    return answerOf("idle", (await this.#parts.files.flushFor(update, timeoutMs)).index);
   }
 
   #isPaused(id: number): boolean {

@@ -12,10 +12,10 @@ import {
 } from "@ringtide/common";
 import {
   bordersOf,
-  type CloseOrder,
   type Expired,
   encodeCompaction,
   type FeedUpdate,
+  type FlushOrder,
   type ReplicaStorage,
 } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
@@ -29,9 +29,9 @@ import { confirmHere } from "../group/read-rounds.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
 import { Cleaning } from "./cleaning.ts";
-import { agreedDigestVersion, encodeClose } from "./close-entry.ts";
 import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
 import { type CompactionPolicy, filesToCompact, runsOfAll, stretchesOf } from "./files-to-compact.ts";
+import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
 
 /** Says when the leader closes the memtable, compacts files, and deletes expired points. */
 export interface FilePolicy extends CompactionPolicy {
@@ -84,14 +84,14 @@ const PLENTY = 4;
  */
 export class FileUpkeep {
   readonly #parts: FileUpkeepParts;
-  readonly #closeLimit: LogCloseLimit;
+  readonly #flushLimit: LogFlushLimit;
   readonly #expiry: ExpiryTask;
   readonly #cleaning: Cleaning;
-  #closeProposed = false;
+  #flushProposed = false;
   #nextComparisonMs = 0;
   /** How many wait for a comparison. The next file that is closed anyway brings it. */
   #waitingToCompare = 0;
-  /** The last CLOSE_FILE at which replicas are compared. */
+  /** The last FLUSH at which replicas are compared. */
   #lastComparison: Promise<Applied> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
   /** Index of a file that consists mostly of deleted points. */
@@ -104,7 +104,7 @@ export class FileUpkeep {
     const { group } = raft;
     this.#parts = parts;
     this.#cleaning = new Cleaning(parts);
-    this.#closeLimit = new LogCloseLimit({ logCloseBytes: policy.logCloseBytes, diskWatch, peers, clock });
+    this.#flushLimit = new LogFlushLimit({ logCloseBytes: policy.logCloseBytes, diskWatch, peers, clock });
     this.#expiry = new ExpiryTask({
       group,
       clock,
@@ -129,19 +129,19 @@ export class FileUpkeep {
     if (!this.#parts.raft.status().leaderReady) return;
     this.#expiry.tick();
     this.#findGarbage();
-    this.#closeWhenFull();
+    this.#flushWhenFull();
   }
 
   /**
    * Closes a full memtable, and the memtable of a group that holds too much of the node's log. This includes a group
    * without rows: its few entries would keep all later segments of the log, which hold entries of other groups.
    */
-  #closeWhenFull(): void {
+  #flushWhenFull(): void {
     const { raft, shares, log, logger, diskWatch, writeTimeoutMs } = this.#parts;
     const storage = this.#parts.storage();
-    if (this.#closeProposed || storage.isClosing) return;
+    if (this.#flushProposed || storage.isFlushing) return;
     const logBytes = log.bytesFrom(raft.group, storage.checkpointIndex + 1);
-    const limitBytes = this.#closeLimit.bytes(raft.status().peers);
+    const limitBytes = this.#flushLimit.bytes(raft.status().peers);
     const isFull = storage.memtableBytes >= shares.memtableCloseBytes || logBytes >= limitBytes;
     // A compaction takes effect with the next file close. It is no reason to close a small file when rows are in
     // memory, except after a split. On a nearly full disk, only compactions that free room are started: those of one
@@ -150,23 +150,23 @@ export class FileUpkeep {
     const runs = mayCompact ? this.#dueRuns() : [];
     const isDue = runs.length > 0 && (diskWatch.level === 0 || runs.every((files) => files.length === 1));
     // An earlier leader may have proposed a compaction and not the close with which it begins.
-    if (!isFull && !isDue && !storage.needsClose) return;
-    this.#closeProposed = true;
-    this.#closeLimit.closing();
+    if (!isFull && !isDue && !storage.needsFlush) return;
+    this.#flushProposed = true;
+    this.#flushLimit.flushing();
     const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged
       // A comparison would have to wait for a merge that begins with this file, and for one before it.
       .then(() =>
         this.#waitingToCompare > 0 && !isDue && this.#pendingComparison === undefined
-          ? this.#closeComparing(writeTimeoutMs)
-          : this.#close(writeTimeoutMs),
+          ? this.#flushComparing(writeTimeoutMs)
+          : this.#flush(writeTimeoutMs),
       )
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         logger.warn("could not close a file", { code, group: groupName(raft.group), reason: message });
       })
       .finally(() => {
-        this.#closeProposed = false;
+        this.#flushProposed = false;
       });
   }
 
@@ -199,8 +199,8 @@ export class FileUpkeep {
   }
 
   /** Closes the memtable through the log. Resolves when this node's file is durable. */
-  async closeFile(timeoutMs: number): Promise<Applied> {
-    const applied = await this.#close(timeoutMs);
+  async flushMemtable(timeoutMs: number): Promise<Applied> {
+    const applied = await this.#flush(timeoutMs);
     await this.#parts.storage().settled();
     return applied;
   }
@@ -209,25 +209,25 @@ export class FileUpkeep {
    * Closes the memtable for a backup, unless files have all that was acknowledged. Only a leader that a majority has confirmed
    * can know that. Resolves when the close is in the log.
    */
-  async closeNews(timeoutMs: number): Promise<Applied> {
+  async flushIfChanged(timeoutMs: number): Promise<Applied> {
     const { raft, clock, storage } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     await confirmHere(raft, clock, timeoutMs, new AbortController().signal);
     const { oldestIndexInMemory, checkpointIndex } = storage();
     if (oldestIndexInMemory === 0 && checkpointIndex > 0) return { index: checkpointIndex, affected: 0 };
-    return this.#close(deadline.leftMs);
+    return this.#flush(deadline.leftMs);
   }
 
   /** Closes the memtable for feeds. Resolves when that is in the log. All members must know what feeds are. */
-  closeFor(feeds: FeedUpdate, timeoutMs: number): Promise<Applied> {
-    return this.#close(timeoutMs, { feeds });
+  flushFor(feeds: FeedUpdate, timeoutMs: number): Promise<Applied> {
+    return this.#flush(timeoutMs, { feeds });
   }
 
   /**
    * Closes the memtable, and has all replicas digest what they have at that log position. Resolves when that is in the log.
    * Merges go on: the digests are of the files that the log has made up to there, whenever a replica merges them.
    */
-  async closeToCompare(timeoutMs: number): Promise<Applied> {
+  async flushToCompare(timeoutMs: number): Promise<Applied> {
     const { agreed, storage, raft, clock } = this.#parts;
     if (!knows(agreed, "contentDigests"))
       throw new RingtideError("UNSUPPORTED", "replicas can be compared during writes once all nodes have this version");
@@ -243,7 +243,7 @@ export class FileUpkeep {
     if (this.#lastComparison !== undefined && this.#lastComparison !== before) return this.#lastComparison;
     const pending = this.#pendingComparison;
     if (pending !== undefined && raft.status().role === "leader") return { index: pending, affected: 0 };
-    return this.#closeComparing(timeoutMs);
+    return this.#flushComparing(timeoutMs);
   }
 
   /** The log index at which this replica is still digesting what it has. */
@@ -251,21 +251,21 @@ export class FileUpkeep {
     return this.#parts.storage().contentDigests.find(({ content }) => content === undefined)?.index;
   }
 
-  #closeComparing(timeoutMs: number): Promise<Applied> {
+  #flushComparing(timeoutMs: number): Promise<Applied> {
     this.#nextComparisonMs = this.#parts.clock.monotonicMs() + COMPARE_INTERVAL_MS;
-    this.#lastComparison = this.#close(timeoutMs, { contentVersion: 1 });
+    this.#lastComparison = this.#flush(timeoutMs, { contentVersion: 1 });
     return this.#lastComparison;
   }
 
-  #close(timeoutMs: number, news: Pick<CloseOrder, "feeds" | "contentVersion"> = {}): Promise<Applied> {
+  #flush(timeoutMs: number, news: Pick<FlushOrder, "feeds" | "contentVersion"> = {}): Promise<Applied> {
     const { agreed } = this.#parts;
     const { encoderVersion } = agreed;
-    const payload = encodeClose({ encoderVersion, digestVersion: agreedDigestVersion(agreed), ...news });
-    return this.#propose(EntryKind.CLOSE_FILE, payload, timeoutMs);
+    const payload = encodeFlush({ encoderVersion, digestVersion: agreedDigestVersion(agreed), ...news });
+    return this.#propose(EntryKind.FLUSH, payload, timeoutMs);
   }
 
   /**
-   * Starts to compact the files that are due, or all files. The work begins after the next CLOSE_FILE has its
+   * Starts to compact the files that are due, or all files. The work begins after the next FLUSH has its
    * checkpoint. Returns false when there is nothing to compact. With `all`, it first waits for compactions that are
    * under way, because they may not know the latest deletions: OVERLOADED when they take too long.
    */
@@ -285,8 +285,8 @@ export class FileUpkeep {
     if (deadline.isOver) throw late();
     if (storage.pendingCompactions > 0) {
       if (!all) return false;
-      // A pending compaction begins only after a CLOSE_FILE.
-      const done = this.closeFile(deadline.leftMs).then(() => storage.compacted());
+      // A pending compaction begins only after a FLUSH.
+      const done = this.flushMemtable(deadline.leftMs).then(() => storage.compacted());
       await within(done, clock, deadline.leftMs, late);
     }
     const { policy, agreed } = this.#parts;
@@ -331,7 +331,7 @@ export class FileUpkeep {
   }
 }
 
-interface LogCloseLimitParts {
+interface LogFlushLimitParts {
   readonly logCloseBytes: number;
   readonly diskWatch: Pick<DiskWatch, "level">;
   readonly peers: Pick<Peers, "diskLevelOf">;
@@ -341,7 +341,7 @@ interface LogCloseLimitParts {
 /**
  * Applies when a disk is nearly full. Closing the memtable then allows cutting the log, which is worth a small file.
  */
-const LOW_DISK_LOG_CLOSE_BYTES = 1024 * 1024;
+const LOW_DISK_LOG_FLUSH_BYTES = 1024 * 1024;
 /**
  * When only a follower's disk is nearly full, small files are closed at most this often, because the leader goes on
  * taking rows. In between, the group has to hold `logCloseBytes` / FOR_FOLLOWER_SHARE of the log.
@@ -352,27 +352,27 @@ const FOR_FOLLOWER_SHARE = 8;
 /**
  * How much of the node's log a group may hold before its leader closes the memtable. A follower with a nearly full disk
  * cannot close its memtable itself, so its heartbeats ask the leader to do it. The leader has to react early: once the
- * disk is so full that the follower refuses commands, it also refuses the CLOSE_FILE after them.
+ * disk is so full that the follower refuses commands, it also refuses the FLUSH after them.
  */
-export class LogCloseLimit {
-  readonly #parts: LogCloseLimitParts;
-  #closedAtMs = Number.NEGATIVE_INFINITY;
+export class LogFlushLimit {
+  readonly #parts: LogFlushLimitParts;
+  #flushedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: LogCloseLimitParts) {
+  constructor(parts: LogFlushLimitParts) {
     this.#parts = parts;
   }
 
   bytes(followers: readonly Pick<PeerStatus, "id" | "recentActive">[]): number {
     const { logCloseBytes, diskWatch, peers, clock } = this.#parts;
-    if (diskWatch.level > 0) return LOW_DISK_LOG_CLOSE_BYTES;
+    if (diskWatch.level > 0) return LOW_DISK_LOG_FLUSH_BYTES;
     // The last heartbeat of a node that is away says nothing about its disk now.
     if (!followers.some(({ id, recentActive }) => recentActive && peers.diskLevelOf(id) > 0)) return logCloseBytes;
-    const isDue = clock.monotonicMs() - this.#closedAtMs >= FOR_FOLLOWER_INTERVAL_MS;
-    return isDue ? LOW_DISK_LOG_CLOSE_BYTES : logCloseBytes / FOR_FOLLOWER_SHARE;
+    const isDue = clock.monotonicMs() - this.#flushedAtMs >= FOR_FOLLOWER_INTERVAL_MS;
+    return isDue ? LOW_DISK_LOG_FLUSH_BYTES : logCloseBytes / FOR_FOLLOWER_SHARE;
   }
 
   /** Called whenever the memtable is being closed. */
-  closing(): void {
-    this.#closedAtMs = this.#parts.clock.monotonicMs();
+  flushing(): void {
+    this.#flushedAtMs = this.#parts.clock.monotonicMs();
   }
 }

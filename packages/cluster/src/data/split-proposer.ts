@@ -4,14 +4,14 @@ import { EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import { Unchanged } from "../base/unchanged.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
-import { agreedDigestVersion } from "./close-entry.ts";
 import type { FileUpkeep } from "./file-upkeep.ts";
+import { agreedDigestVersion } from "./flush-entry.ts";
 import { encodeSplit } from "./split-entry.ts";
 
 interface SplitProposerParts {
   readonly raft: RaftGroup;
   readonly storage: () => ReplicaStorage;
-  readonly files: Pick<FileUpkeep, "closeFile">;
+  readonly files: Pick<FileUpkeep, "flushMemtable">;
   readonly agreed: {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;
@@ -78,7 +78,7 @@ export class SplitProposer {
     const { raft, storage, files, agreed, writeTimeoutMs } = this.#parts;
     // Writes wait for the file that the split closes, so most of it is written before. The parts would inherit compactions
     // too, and those begin only when a file is closed.
-    await files.closeFile(writeTimeoutMs);
+    await files.flushMemtable(writeTimeoutMs);
     await storage().compacted({ mayUseReserve: true });
     if (!this.#isStable() || storage().pendingCompactions > 0) return;
     // Only now: meanwhile the group may have split by an earlier attempt, and the plan may name other parts or none.

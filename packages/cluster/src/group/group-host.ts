@@ -78,7 +78,7 @@ const MIN_LOG_BYTES = 1024 * 1024;
 /** One part in so many of the disk's reserve is for settling what was under way. */
 const REFUSAL_GRACE_SHARE = 5;
 /** Closing smaller files would cost more than the memory is worth. */
-const MIN_CLOSE_BYTES = 1024 * 1024;
+const MIN_FLUSH_BYTES = 1024 * 1024;
 
 /** What a node has for all its data groups together. */
 export type GroupBudgets = Pick<
@@ -120,12 +120,12 @@ export function currentShares(budgets: GroupBudgets, groups: () => number): Grou
 /** `groups` is the number of data groups of which the node has a replica. */
 export function groupShares(budgets: GroupBudgets, groups: number): GroupShares {
   const memtableBytes = budgets.memtableBudgetBytes / groups;
-  const closeBytes = Math.min(budgets.memtableCloseBytes, Math.max(memtableBytes / 2, MIN_CLOSE_BYTES));
+  const flushBytes = Math.min(budgets.memtableCloseBytes, Math.max(memtableBytes / 2, MIN_FLUSH_BYTES));
   return {
     inflightBytes: Math.ceil((budgets.maxEntryBytes * 2) / groups),
     logMemoryBytes: Math.max(memtableBytes * LOG_SHARE, MIN_LOG_BYTES),
-    memtableCloseBytes: closeBytes,
-    memtableLimitBytes: Math.max(closeBytes * 2, memtableBytes),
+    memtableCloseBytes: flushBytes,
+    memtableLimitBytes: Math.max(flushBytes * 2, memtableBytes),
     refusalGraceBytes: budgets.diskReserveBytes / REFUSAL_GRACE_SHARE / groups,
   };
 }

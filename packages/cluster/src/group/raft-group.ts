@@ -33,7 +33,7 @@ export class RaftGroup {
   readonly #appends: AppendQueue;
   #stopped: RingtideError | undefined;
   readonly #serving = new Serving();
-  #cutBelow = 0;
+  #truncatedBelow = 0;
   readonly #trust: LogTrust;
   readonly #reconciliation: Reconciliation;
   readonly #admission: EntryAdmission;
@@ -238,12 +238,12 @@ export class RaftGroup {
    * Removes entries before `firstIndex` from the log, when no replica needs them any more. Idempotent. The core forgets
    * them first, so that it does not ask for entries that are being removed.
    */
-  cutLog(firstIndex: number): void {
-    if (firstIndex <= Math.max(this.#cutBelow, 1) || !this.#runs) return;
-    this.#cutBelow = firstIndex;
-    this.#core.logCut(firstIndex);
-    this.#options.log.cut(this.group, firstIndex).catch((error: unknown) => {
-      if (hasCode(error, "DISK_FULL")) this.#cutBelow = 0;
+  truncatePrefix(firstIndex: number): void {
+    if (firstIndex <= Math.max(this.#truncatedBelow, 1) || !this.#runs) return;
+    this.#truncatedBelow = firstIndex;
+    this.#core.prefixTruncated(firstIndex);
+    this.#options.log.truncatePrefix(this.group, firstIndex).catch((error: unknown) => {
+      if (hasCode(error, "DISK_FULL")) this.#truncatedBelow = 0;
       else this.fail(error);
     });
   }
@@ -398,7 +398,7 @@ export class RaftGroup {
     this.#core = core;
     this.#trust.replaced(mayVote);
     this.#serving.restart();
-    this.#cutBelow = 0;
+    this.#truncatedBelow = 0;
     this.#applier.reset(applied);
     this.#suspended = false;
     this.#schedule();

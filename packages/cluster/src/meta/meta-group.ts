@@ -109,11 +109,11 @@ export class MetaGroup implements GroupReplica {
         if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
       }
-      case RequestKind.CLOSE_FILE:
+      case RequestKind.FLUSH:
       case RequestKind.COMPACT:
       case RequestKind.NEXT_RANGE:
       case RequestKind.COMPARE:
-      case RequestKind.CLOSE_NEWS:
+      case RequestKind.FLUSH_IF_CHANGED:
         throw new RingtideError("FRAME_MALFORMED", `the meta group has no files: it takes no request of kind ${kind}`);
     }
   }
@@ -160,7 +160,9 @@ export class MetaGroup implements GroupReplica {
     const { checkpointIndex } = this.#store;
     const pinnedIndex = snapshots.pinnedIndex(META_GROUP);
     const logBytes = log.sizeBytes();
-    this.raft.cutLog(firstIndexToKeep(this.raft.status(), checkpointIndex, pinnedIndex, logBytes, this.#retention));
+    this.raft.truncatePrefix(
+      firstIndexToKeep(this.raft.status(), checkpointIndex, pinnedIndex, logBytes, this.#retention),
+    );
   }
 
   async close(): Promise<void> {

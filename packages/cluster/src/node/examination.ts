@@ -92,7 +92,7 @@ export class Examination {
       names.delete(name);
     }
     // A file that was just written has its name before the list has it.
-    const isBusy = storage.isClosing || storage.pendingCompactions > 0;
+    const isBusy = storage.isFlushing || storage.pendingCompactions > 0;
     return { wrong, orphaned: isBusy ? [] : Array.from(names) };
   }
 }

@@ -58,10 +58,10 @@ export class NodeStatuses {
       replicas: replicas.all().map((replica) => {
         const { group } = replica.raft;
         const incoming = snapshots.incoming(group);
-        const { stateDigests = [], isClosing = false, pendingCompactions = 0 } = replica.storage ?? {};
+        const { stateDigests = [], isFlushing = false, pendingCompactions = 0 } = replica.storage ?? {};
         return {
           ...replica.status(),
-          ...(isClosing && { isClosing }),
+          ...(isFlushing && { isClosing: true }),
           ...(pendingCompactions > 0 && { compactions: pendingCompactions }),
           ...(stateDigests.length > 0 && { stateDigests }),
           ...(this.#doubts.gaveUncompared(group) && { gaveUncompared: true }),

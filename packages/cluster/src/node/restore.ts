@@ -156,9 +156,9 @@ export class RestoredDirectory {
       if (patterns.length > 0)
         storage.apply(index + 1, encodeCommand(undefined, { kind: "deleteSeries", patterns }, storage.epoch));
       const configuration = { voters: members, votersOutgoing: [], learners: [] };
-      const feeds = { border: 0, closedMs: 0, news: [], gone: storage.feeds().map(({ id }) => id) };
+      const feeds = { border: 0, flushedMs: 0, news: [], gone: storage.feeds().map(({ id }) => id) };
       const order = { encoderVersion: meta.encoderVersion, digestVersion: NEWEST_DIGEST_VERSION, feeds };
-      storage.closeFile(index + 2, encodeGroupState({ term: TERM, configuration }), order);
+      storage.flushMemtable(index + 2, encodeGroupState({ term: TERM, configuration }), order);
       await storage.settled();
     } finally {
       await storage.close();

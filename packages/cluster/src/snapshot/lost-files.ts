@@ -237,7 +237,7 @@ export class LostFiles {
     const payload = encodeCommand(undefined, command, storage.epoch);
     const none = { session: 0, sequence: 0 };
     await replica.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, ...none, payload }, REPLACE_TIMEOUT_MS);
-    const close = { group, kind: RequestKind.CLOSE_FILE, ...none, payload: new Uint8Array(0) };
+    const close = { group, kind: RequestKind.FLUSH, ...none, payload: new Uint8Array(0) };
     await replica.propose(close, REPLACE_TIMEOUT_MS);
   }
 

@@ -52,7 +52,7 @@ it("says how long rows wait that no program asks for, also of a group that none 
   const progress = makeProgress();
   expect(waitingAfter(progress, 0, HOUR_MS / 2), "a new leader cannot know yet").toBeUndefined();
   expect(waitingAfter(progress, HOUR_MS / 2, 2 * HOUR_MS)).toBe(2 * HOUR_MS);
-  const end = { index: 5, name: 1, nextSeriesId: 1, closedMs: BEGAN_MS + HOUR_MS };
+  const end = { index: 5, name: 1, nextSeriesId: 1, flushedMs: BEGAN_MS + HOUR_MS };
   feeds = [feedWith({ end })];
   expect(waitingAfter(progress, 2 * HOUR_MS, 3 * HOUR_MS)).toBe(2 * HOUR_MS);
   silentMs = 10_000;
@@ -63,8 +63,8 @@ it("says how long rows wait that no program asks for, also of a group that none 
 });
 
 it("counts on after a change of the leader", () => {
-  const closedMs = BEGAN_MS;
-  feeds = [feedWith({ done: { index: 5, name: 1, nextSeriesId: 1, closedMs } })];
+  const flushedMs = BEGAN_MS;
+  feeds = [feedWith({ done: { index: 5, name: 1, nextSeriesId: 1, flushedMs } })];
   const progress = makeProgress();
   expect(waitingAfter(progress, 9 * DAY_MS, 9 * DAY_MS + HOUR_MS / 2)).toBeUndefined();
   expect(waitingAfter(progress, 9 * DAY_MS + HOUR_MS / 2, 9 * DAY_MS + HOUR_MS)).toBe(9 * DAY_MS + HOUR_MS);

@@ -16,7 +16,7 @@ function make() {
     },
     storage: () => ({ epoch: 0 }),
     files: {
-      closeFile: () => {
+      flushMemtable: () => {
         begun.count++;
         return new Promise(() => undefined);
       },

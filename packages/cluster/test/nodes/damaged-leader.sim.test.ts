@@ -42,8 +42,8 @@ async function count(nodes: VirtualNodes, id: number, consistency: Consistency, 
 
 /** Three nodes with the same data file. Returns its path in their data directories. */
 async function withFile(nodes: VirtualNodes, count = 3): Promise<string> {
-  const closesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
-  await formSmall(nodes, count, { ...SHORT, ...closesLate, runFragment: countRows });
+  const flushesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
+  await formSmall(nodes, count, { ...SHORT, ...flushesLate, runFragment: countRows });
   for (let time = 0; time < ROWS; time++) await writeLarge(nodes.node(1), time);
   await nodes.node(1).cluster.coordinator.flush(GROUP);
   const ids = range(count).map((i) => i + 1);

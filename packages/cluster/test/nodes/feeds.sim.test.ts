@@ -164,7 +164,7 @@ it("has one program copy a group, that beside the leader first, and none while t
   expect(await next(second)).toBe("elsewhere");
   const { storage } = replicaOf(world.node(leader), GROUP);
   expect(storage.feeds()).toMatchObject([{ done: end, end: undefined }]);
-  expect(storage.feeds()[0]?.done?.closedMs).toBeGreaterThan(0);
+  expect(storage.feeds()[0]?.done?.flushedMs).toBeGreaterThan(0);
   expect([await next(first), await next(leader), await next(first)]).toEqual(["idle", "idle", "elsewhere"]);
 
   await during(world.write(10, 1));

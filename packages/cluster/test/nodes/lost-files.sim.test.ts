@@ -10,8 +10,8 @@ const { signal } = new AbortController();
 
 /** Nodes with the same data file, in which each device has one block. */
 async function withFile(nodes: VirtualNodes, count: number, how: Start = {}) {
-  const closesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
-  await formSmall(nodes, count, { ...SHORT, ...closesLate }, how);
+  const flushesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
+  await formSmall(nodes, count, { ...SHORT, ...flushesLate }, how);
   for (let time = 0; time < ROWS; time++) {
     const values = [{ kind: "decimal", value: Math.sin(time) }] as const;
     const rows = DEVICES.map((device) => ({ device, time: BigInt(time), measurements: ["s"], values }));

@@ -9,8 +9,8 @@ const ROWS = 100;
 
 /** Three nodes with the same data file of 16 blocks. */
 async function withFile(nodes: VirtualNodes) {
-  const closesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
-  await formSmall(nodes, 3, { ...SHORT, ...closesLate });
+  const flushesLate = { memtableCloseBytes: 10_000_000, logCloseBytes: 10_000_000 };
+  await formSmall(nodes, 3, { ...SHORT, ...flushesLate });
   for (let time = 0; time < ROWS; time++) await writeLarge(nodes.node(1), time);
   await nodes.node(1).cluster.coordinator.flush(GROUP);
   await nodes.until("all have the file", () => [1, 2, 3].every((id) => nodes.replica(id).storage.files().length === 1));

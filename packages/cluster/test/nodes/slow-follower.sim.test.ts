@@ -7,7 +7,7 @@ import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 /** Number of data groups of which a node has replicas. */
 const GROUPS = 3;
-const CLOSE_BYTES = 20_000;
+const FLUSH_BYTES = 20_000;
 const LIMIT_BYTES = 60_000;
 const MAX_ENTRY_BYTES = 4096;
 const TEXT_BYTES = 1000;
@@ -32,7 +32,7 @@ async function fillFollower(nodes: VirtualNodes) {
         return inner.open(file, mode);
       },
     });
-  const small = { runFragment: readLast, memtableCloseBytes: CLOSE_BYTES, maxEntryBytes: MAX_ENTRY_BYTES };
+  const small = { runFragment: readLast, memtableCloseBytes: FLUSH_BYTES, maxEntryBytes: MAX_ENTRY_BYTES };
   const slow = { disk, changes: { memtableBudgetBytes: LIMIT_BYTES * GROUPS } };
   await nodes.form(3, small, (id) => (id === 3 ? slow : {}));
   await nodes.untilNode1Leads();

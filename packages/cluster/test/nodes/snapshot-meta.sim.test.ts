@@ -6,7 +6,7 @@ import { formSmall, SHORT } from "../support/small-logs.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 /** Waits until all running nodes have cut the log: any of them may lead when another comes back. */
-function metaLogIsCut(nodes: VirtualNodes): Promise<void> {
+function metaLogIsTruncated(nodes: VirtualNodes): Promise<void> {
   const isCut = ({ cluster }: ClusterNode) => (cluster.replica(META_GROUP)?.raft.status().firstIndex ?? 0) > 200;
   return nodes.until("the meta log is cut without the stopped node", () => nodes.all.every(isCut));
 }
@@ -19,7 +19,7 @@ it("recovers the meta group by a snapshot", () =>
     for (const path of paths)
       await nodes.node(1).cluster.coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path });
     const { metaState } = nodes.node(1).cluster;
-    await metaLogIsCut(nodes);
+    await metaLogIsTruncated(nodes);
     const back = await nodes.start(3);
     await nodes.until(
       "its meta state is the others'",
@@ -42,7 +42,7 @@ it("keeps its meta state when a snapshot cannot be installed, and installs the n
       await nodes
         .node(1)
         .cluster.coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path: `root.sg${i}` });
-    await metaLogIsCut(nodes);
+    await metaLogIsTruncated(nodes);
     let reads = 0;
     const disk = (inner: Disk) =>
       wrapDisk(inner, {

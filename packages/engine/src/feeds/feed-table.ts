@@ -18,7 +18,7 @@ interface NewKept {
   readonly encoded: Uint8Array;
 }
 
-/** The changes of feeds since the last CLOSE_FILE, for the store. */
+/** The changes of feeds since the last FLUSH, for the store. */
 export interface FeedChanges {
   /** By id. Undefined for a feed that is gone. */
   readonly feeds: ReadonlyMap<number, Feed | undefined>;
@@ -61,8 +61,8 @@ export class FeedTable {
     return this.list.flatMap(({ done, end }) => [done, end].flatMap((border) => border?.nextSeriesId ?? []));
   }
 
-  /** Applies what the CLOSE_FILE at `index` says of feeds. The next new series gets `nextSeriesId`. */
-  close(index: number, { border, closedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
+  /** Applies what the FLUSH at `index` says of feeds. The next new series gets `nextSeriesId`. */
+  flush(index: number, { border, flushedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
     for (const id of gone) if (this.#feeds.delete(id)) this.#changedFeeds.set(id, undefined);
     for (const { id, has, note, acknowledgesLosses } of news) {
       const known = this.#feeds.get(id) ?? newFeed(id, knownBorder(this.list, has));
@@ -71,7 +71,7 @@ export class FeedTable {
       const losses = acknowledgesLosses === true ? { missedDeletions: 0, lost: undefined } : {};
       this.#put({ ...known, ...place, ...losses, note: note ?? known.note });
     }
-    const end: KnownBorder = { index, name: border, nextSeriesId, closedMs };
+    const end: KnownBorder = { index, name: border, nextSeriesId, flushedMs };
     if (border !== 0) for (const feed of this.list) if (feed.end === undefined) this.#put({ ...feed, end });
     const needed = this.#neededAfter();
     this.#forgetWhile(({ index: at }) => at <= needed);

@@ -15,7 +15,7 @@ export interface KnownBorder extends Border {
   /** The id that the next new series got. So later series are known by their ids, and so are later changes of series. */
   readonly nextSeriesId: number;
   /** What the leader's wall clock showed, in milliseconds since 1970. */
-  readonly closedMs: number;
+  readonly flushedMs: number;
 }
 
 /** Both ends are inclusive. */
@@ -40,7 +40,7 @@ export interface Feed {
   readonly note: Uint8Array;
 }
 
-/** What a CLOSE_FILE says of one feed. */
+/** What a FLUSH says of one feed. */
 export interface FeedNews {
   readonly id: number;
   /** The newest border that the copy has. Undefined: none, or it has not changed. */
@@ -51,12 +51,12 @@ export interface FeedNews {
   readonly acknowledgesLosses?: boolean;
 }
 
-/** What a CLOSE_FILE brings for feeds. */
+/** What a FLUSH brings for feeds. */
 export interface FeedUpdate {
-  /** The name of the border that this CLOSE_FILE is. 0: it is none. */
+  /** The name of the border that this FLUSH is. 0: it is none. */
   readonly border: number;
   /** See KnownBorder. */
-  readonly closedMs: number;
+  readonly flushedMs: number;
   readonly news: readonly FeedNews[];
   /** Feeds that are given up: copies of these rows, or of those that another cluster sends here. */
   readonly gone: readonly number[];
@@ -69,9 +69,9 @@ const HAS_NOTE = 1;
 const ACKNOWLEDGES_LOSSES = 2;
 const HAS_LOST = 1;
 
-export function encodeFeedUpdate({ border, closedMs, news, gone }: FeedUpdate): Uint8Array {
+export function encodeFeedUpdate({ border, flushedMs, news, gone }: FeedUpdate): Uint8Array {
   const writer = new ByteWriter(64 + news.length * 64);
-  writer.u8(VERSION).u53(border).u53(closedMs).u32(news.length);
+  writer.u8(VERSION).u53(border).u53(flushedMs).u32(news.length);
   for (const { id, has, note, acknowledgesLosses = false } of news) {
     writeBorder(writer.u53(id), has).u8(
       (note === undefined ? 0 : HAS_NOTE) | (acknowledgesLosses ? ACKNOWLEDGES_LOSSES : 0),
@@ -86,7 +86,7 @@ export function encodeFeedUpdate({ border, closedMs, news, gone }: FeedUpdate): 
 /** FRAME_MALFORMED when the bytes are no update of feeds. */
 export function decodeFeedUpdate(bytes: Uint8Array): FeedUpdate {
   const reader = open(bytes, "news of feeds");
-  const [border, closedMs] = [reader.u53(), reader.u53()];
+  const [border, flushedMs] = [reader.u53(), reader.u53()];
   const news = Array.from({ length: reader.count(25) }, (): FeedNews => {
     const [id, has] = [reader.u53(), readBorder(reader)];
     const flags = reader.u8();
@@ -96,7 +96,7 @@ export function decodeFeedUpdate(bytes: Uint8Array): FeedUpdate {
   });
   const gone = Array.from({ length: reader.count(8) }, () => reader.u53());
   reader.end();
-  return { border, closedMs, news, gone };
+  return { border, flushedMs, news, gone };
 }
 
 /** The record of a feed in the key-value store. Its id is in the key. */
@@ -105,7 +105,7 @@ export function encodeFeed({ done, end, missedDeletions, lost, note }: Feed): Ui
   for (const border of [done, end])
     writeBorder(writer, border)
       .u53(border?.nextSeriesId ?? 0)
-      .u53(border?.closedMs ?? 0);
+      .u53(border?.flushedMs ?? 0);
   writer.u53(missedDeletions).u8(lost === undefined ? 0 : HAS_LOST);
   if (lost !== undefined) writer.i64(lost.from).i64(lost.to);
   return writer.bytes(note).finish();
@@ -140,8 +140,8 @@ function readBorder(reader: ByteReader): Border | undefined {
 
 function readKnownBorder(reader: ByteReader): KnownBorder | undefined {
   const border = readBorder(reader);
-  const [nextSeriesId, closedMs] = [reader.u53(), reader.u53()];
-  return border === undefined ? undefined : { ...border, nextSeriesId, closedMs };
+  const [nextSeriesId, flushedMs] = [reader.u53(), reader.u53()];
+  return border === undefined ? undefined : { ...border, nextSeriesId, flushedMs };
 }
 
 export function isSameBorder(a: Border | undefined, b: Border | undefined): boolean {

@@ -18,7 +18,7 @@ const NAME = /^\d{1,10}-(\d{16})(?:-\d{1,10}-(\d{16}))?\.tsfile$/;
 const SPARE_NAME = /^([-\d]+\.tsfile)\.[0-9a-f]{16}\.spare$/;
 
 /**
- * The name of the data file that a CLOSE_FILE or COMPACT at `index` of a group's log makes. It is the same on every
+ * The name of the data file that a FLUSH or COMPACT at `index` of a group's log makes. It is the same on every
  * replica. Names sort by index.
  */
 export function fileName(group: number, index: number): string {

@@ -247,7 +247,7 @@ export interface SealedDevice {
 const BLOCK_OVERHEAD_BYTES = 1536;
 
 /**
- * The writes since the last CLOSE_FILE, by device. The next CLOSE_FILE freezes the memtable, which is then read until
+ * The writes since the last FLUSH, by device. The next FLUSH freezes the memtable, which is then read until
  * its file is durable.
  */
 export class Memtable {

@@ -204,7 +204,7 @@ export interface FileReplacement extends Pick<ReplaceFileCommand, "file" | "by">
   readonly index: number;
 }
 
-/** What a CLOSE_FILE takes over: all changes since the previous one, as they were at that moment. */
+/** What a FLUSH takes over: all changes since the previous one, as they were at that moment. */
 export interface Captured {
   readonly memtable: Memtable;
   /** The encoder version for this file's new blocks, and for later ones. */
@@ -228,7 +228,7 @@ export class ReplicaState {
   readonly feeds: FeedTable;
   readonly origins: Origins;
   #memtable: Memtable;
-  /** Paths of devices whose schema changed since the last CLOSE_FILE, by id. */
+  /** Paths of devices whose schema changed since the last FLUSH, by id. */
   #changedDevices = new Map<number, string>();
   #addedDeletions: Deletion[] = [];
   #compactions: Compaction[] = [];
@@ -250,9 +250,9 @@ export class ReplicaState {
     return this.#memtable;
   }
 
-  /** Applies what the CLOSE_FILE at `index` says of feeds, here and in the clusters that send their rows. */
-  closeFeeds(index: number, update: FeedUpdate): void {
-    this.feeds.close(index, update, this.schema.nextIds.series);
+  /** Applies what the FLUSH at `index` says of feeds, here and in the clusters that send their rows. */
+  flushFeeds(index: number, update: FeedUpdate): void {
+    this.feeds.flush(index, update, this.schema.nextIds.series);
     for (const feed of update.gone) this.origins.forget(feed);
   }
 
@@ -303,7 +303,7 @@ export class ReplicaState {
     this.#addedDeletions.push(deletion);
   }
 
-  /** The compactions since the last CLOSE_FILE. */
+  /** The compactions since the last FLUSH. */
   get compactions(): readonly Compaction[] {
     return this.#compactions;
   }
@@ -315,7 +315,7 @@ export class ReplicaState {
     this.#compactions.push(compaction);
   }
 
-  /** The replacements of damaged files since the last CLOSE_FILE. */
+  /** The replacements of damaged files since the last FLUSH. */
   get replacements(): readonly FileReplacement[] {
     return this.#replacements;
   }

@@ -143,7 +143,7 @@ export interface ReaderOptions {
   readonly state: ReplicaState;
   readonly files: () => readonly DataFile[];
   /** The memtables that are being closed, oldest first. The open memtable is not among them. */
-  readonly closing: () => readonly Memtable[];
+  readonly flushing: () => readonly Memtable[];
   readonly lastValues: LastValues;
   readonly limits: ReadLimits;
   readonly clock: Clock;
@@ -195,11 +195,11 @@ export class Reader {
 
   /** The state that a read of the device sees from now on. Memory has the newest versions, files have older ones. */
   #snapshot({ id }: Device): DeviceSnapshot {
-    const { state, files, closing } = this.#options;
+    const { state, files, flushing } = this.#options;
     return {
       deviceId: id,
       files: files(),
-      inMemory: [...closing(), state.memtable].flatMap((memtable) => memtable.sourcesOf(id)),
+      inMemory: [...flushing(), state.memtable].flatMap((memtable) => memtable.sourcesOf(id)),
       deletions: state.deletions.of(id),
     };
   }

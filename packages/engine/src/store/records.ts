@@ -125,7 +125,7 @@ export interface Checkpoint {
   readonly encoderVersion: EncoderVersion;
   readonly nextDeviceId: number;
   readonly nextSeriesId: number;
-  /** See `nextStateDigest`. Undefined when the CLOSE_FILE did not ask for it. */
+  /** See `nextStateDigest`. Undefined when the FLUSH did not ask for it. */
   readonly stateDigest: string | undefined;
 }
 

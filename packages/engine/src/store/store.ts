@@ -130,7 +130,7 @@ function putU32(into: Uint8Array, at: number, number: number): number {
 /** What the key-value store has of a group: the state at its checkpoint. */
 export interface StoredState {
   readonly checkpoint: Checkpoint;
-  /** What the host passed to `closeFile` for the checkpoint. Empty when an early version wrote the checkpoint. */
+  /** What the host passed to `flushMemtable` for the checkpoint. Empty when an early version wrote the checkpoint. */
   readonly groupState: Uint8Array;
   readonly devices: readonly StoredDevice[];
   /** Oldest first. */

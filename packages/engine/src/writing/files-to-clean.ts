@@ -14,12 +14,12 @@ export class FilesToClean {
   }
 
   /** Their log indexes. Closed files cannot tell any more, and count unless they were clean before. */
-  among(files: readonly DataFile[], areClosed: boolean): readonly number[] {
+  among(files: readonly DataFile[], areFlushed: boolean): readonly number[] {
     const { epoch, slots } = this.#ownership ?? { epoch: 0, slots: undefined };
     return files
       .filter((file) => {
         if (file.record.index > epoch || this.#clean.has(file)) return false;
-        if (areClosed || hasForeignData(file, slots)) return true;
+        if (areFlushed || hasForeignData(file, slots)) return true;
         this.#clean.add(file);
         return false;
       })

@@ -44,7 +44,7 @@ export class Copy {
       // Answers get lost, and then the same is sent again.
       if (this.#random.chance(10)) this.#import(end, cut, chunk);
       if (this.#random.chance(5)) await this.host.restart();
-      if (this.#random.chance(5)) await this.host.closeFile();
+      if (this.#random.chance(5)) await this.host.flushMemtable();
       at += chunk.length;
       this.#noted = { end, cut, place: (chunk.at(-1) as ImportItem).place };
     }

@@ -63,7 +63,7 @@ export interface HostOptions extends HostPorts {
 }
 
 /**
- * An entry of the log: a payload, a CLOSE_FILE, perhaps one that asks for a digest of the content or has news of feeds, or
+ * An entry of the log: a payload, a FLUSH, perhaps one that asks for a digest of the content or has news of feeds, or
  * a COMPACT of files by index. Entry i has log index i + 1.
  */
 export type LogEntry =
@@ -195,9 +195,10 @@ export class Host {
     const encoderVersion = this.#options.encoderVersionAt?.(at + 1) ?? NEWEST_ENCODER_VERSION;
     if (entry === undefined) throw new Error(`entry ${at + 1} is in the log`);
     const order = { encoderVersion, digestVersion: this.#options.digestVersionAt?.(at + 1) ?? 1 };
-    if (entry === "close") this.engine.closeFile(at + 1, hostStateAt(at + 1), order);
-    else if (entry === "compare") this.engine.closeFile(at + 1, hostStateAt(at + 1), { ...order, contentVersion: 1 });
-    else if ("close" in entry) this.engine.closeFile(at + 1, hostStateAt(at + 1), { ...order, feeds: entry.close });
+    if (entry === "close") this.engine.flushMemtable(at + 1, hostStateAt(at + 1), order);
+    else if (entry === "compare")
+      this.engine.flushMemtable(at + 1, hostStateAt(at + 1), { ...order, contentVersion: 1 });
+    else if ("close" in entry) this.engine.flushMemtable(at + 1, hostStateAt(at + 1), { ...order, feeds: entry.close });
     else {
       const { compact: inputs, border = 0 } = entry;
       this.engine.compact(at + 1, encodeCompaction({ inputs, encoderVersion, border }));
@@ -234,7 +235,7 @@ export class Host {
     }
   }
 
-  async closeFile(): Promise<void> {
+  async flushMemtable(): Promise<void> {
     this.append("close");
     await this.engine.settled();
   }
@@ -242,7 +243,7 @@ export class Host {
   /** Compacts files, given by index, into one. */
   async compact(files: readonly number[]): Promise<void> {
     this.append({ compact: files });
-    await this.closeFile();
+    await this.flushMemtable();
     await this.engine.compacted();
   }
 

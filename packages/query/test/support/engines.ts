@@ -66,7 +66,7 @@ export class Engines {
 
   async flush(): Promise<void> {
     for (const engine of this.engines)
-      engine.closeFile(this.#next(engine), new Uint8Array(0), { encoderVersion: 2, digestVersion: 1 });
+      engine.flushMemtable(this.#next(engine), new Uint8Array(0), { encoderVersion: 2, digestVersion: 1 });
     await Promise.all(this.engines.map((engine) => engine.settled()));
   }
 

@@ -87,7 +87,7 @@ export class RandomCluster {
       [6, () => this.#host.supply()],
       [1, () => this.#host.offerSnapshot()],
       [1, () => this.#host.installSnapshot(this.#someNode())],
-      [3, () => this.#cutLog(this.#someNode(), snapshots && random.chance(0.3))],
+      [3, () => this.#truncatePrefix(this.#someNode(), snapshots && random.chance(0.3))],
       [3 * storm, () => this.#restart(this.#someNode())],
       [1, () => this.#network.deliverLate()],
       [0.3 * storm, () => this.#network.heal()],
@@ -284,7 +284,7 @@ export class RandomCluster {
   }
 
   /** `early`: also cuts entries that other replicas still need. */
-  #cutLog(node: SimNode, early: boolean): void {
+  #truncatePrefix(node: SimNode, early: boolean): void {
     const allMatch = node.core?.status().allMatch ?? 0;
     // If disks lose entries, only a snapshot can bring back what was cut elsewhere.
     if (this.#settings.damage && !this.#settings.snapshots) return;

@@ -185,7 +185,7 @@ export class SimNode {
     this.replaced = undefined;
     this.volatileEntries.splice(0, drop);
     this.disk.firstIndex = firstIndex;
-    this.core?.logCut(firstIndex);
+    this.core?.prefixTruncated(firstIndex);
   }
 
   /** The state as applied now. */

@@ -103,7 +103,7 @@ export class Edge {
         const gone = this.feeds.flatMap(({ id, name }) => (name === command.name ? [id] : []));
         this.feeds = this.feeds.filter(({ name }) => name !== command.name);
         for (const group of gone.length > 0 ? this.groups.values() : [])
-          await group.close({ border: 0, news: [], gone, closedMs: 0 });
+          await group.close({ border: 0, news: [], gone, flushedMs: 0 });
         return { changed: true };
       }
       case "next":
@@ -160,7 +160,7 @@ export class Edge {
     const isNew = (end === undefined || isDone) && engine.hasNewsAfter(isDone ? end : done);
     if (isNew || isDone) {
       const news = [{ id, has: isDone ? finished : done, note: undefined }];
-      await this.#groupOf(group).close({ border: isNew ? ++this.#names : 0, news, gone: [], closedMs: Date.now() });
+      await this.#groupOf(group).close({ border: isNew ? ++this.#names : 0, news, gone: [], flushedMs: Date.now() });
     }
     return this.#range(id, group);
   }

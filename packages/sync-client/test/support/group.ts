@@ -76,7 +76,7 @@ export class Group {
 
   /** Gives half of the slots to a new group, which is on the same disk. */
   async split(number: number): Promise<Group> {
-    await this.close({ border: 0, news: [], gone: [], closedMs: 0 });
+    await this.close({ border: 0, news: [], gone: [], flushedMs: 0 });
     await this.engine.close();
     const placeOf = (group: number) => Group.#optionsOf(this.directory, group, this.#kv);
     const half = SLOT_STRATEGY.slotCount / 2;
@@ -100,7 +100,7 @@ export class Group {
 
   async close(update: FeedUpdate): Promise<void> {
     this.closes++;
-    this.engine.closeFile(++this.#index, new Uint8Array(0), {
+    this.engine.flushMemtable(++this.#index, new Uint8Array(0), {
       encoderVersion: NEWEST_ENCODER_VERSION,
       digestVersion: 1,
       feeds: update,

@@ -23,7 +23,7 @@ const ALL: readonly Mutation[] = [
     file: "packages/cluster/src/snapshot/backup-links.ts",
     pattern: "    return linked;\n",
     replacement:
-      "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.cutLog.bind(raft);\n    raft.cutLog = (first) => cut(this.#held.has(held) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
+      "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.truncatePrefix.bind(raft);\n    raft.truncatePrefix = (first) => cut(this.#held.has(held) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
     what: "the log after the linked files stays, as for a replica that catches up",
   },
   {

@@ -21,9 +21,9 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
     pattern: "    replicas.add(await openDataGroup(host, group));\n",
     replacement: `    const opened = await openDataGroup(host, group);
     const { storage } = opened;
-    const closeFile = storage.closeFile.bind(storage);
-    storage.closeFile = (index, groupState, encoderVersion) =>
-      this.#parts.state.drops.length > 0 ? storage.skip(index) : closeFile(index, groupState, encoderVersion);
+    const flushMemtable = storage.flushMemtable.bind(storage);
+    storage.flushMemtable = (index, groupState, encoderVersion) =>
+      this.#parts.state.drops.length > 0 ? storage.skip(index) : flushMemtable(index, groupState, encoderVersion);
     replicas.add(opened);
 `,
     what: "no file is closed while a storage group is being deleted, as far as this node knows: on others it is",

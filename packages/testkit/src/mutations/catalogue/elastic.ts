@@ -4,9 +4,9 @@ import type { Mutation } from "../mutation.ts";
 export const ELASTIC_MUTATIONS: readonly Mutation[] = [
   {
     name: "new-replica-votes-at-once",
-    file: "packages/raftlog/src/cutter.ts",
-    pattern: "this.reset(group, NO_CUT, true)",
-    replacement: "this.reset(group, NO_CUT)",
+    file: "packages/raftlog/src/truncator.ts",
+    pattern: "this.reset(group, NOT_TRUNCATED, true)",
+    replacement: "this.reset(group, NOT_TRUNCATED)",
     what: "a replica that begins on a node votes before it has what an earlier one there may have acknowledged",
   },
   {

@@ -37,7 +37,7 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
     file: `${SRC}/engine.ts`,
     pattern: "    return this.#state.requests.once(request, () =>",
     replacement:
-      '    if (command.kind === "deleteData" && this.#state.memtable.sizeBytes === 0 && this.#closer.queue.length > 0) return { ok: true, affected: 0 };\n    return this.#state.requests.once(request, () =>',
+      '    if (command.kind === "deleteData" && this.#state.memtable.sizeBytes === 0 && this.#flusher.queue.length > 0) return { ok: true, affected: 0 };\n    return this.#state.requests.once(request, () =>',
     what: "a deletion that comes while this node writes a file, and memory is empty, is taken for one of nothing: on other nodes it is not",
   },
   {
@@ -74,14 +74,14 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
 export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "points-unreadable-during-a-flush",
-    file: `${SRC}/writing/closer.ts`,
-    pattern: "const { index, captured } = closing;\n    const startMs",
-    replacement: "const { index, captured } = closing;\n    this.#backlog.done();\n    const startMs",
+    file: `${SRC}/writing/flusher.ts`,
+    pattern: "const { index, captured } = flushing;\n    const startMs",
+    replacement: "const { index, captured } = flushing;\n    this.#backlog.done();\n    const startMs",
     what: "points leave memory before their file can be read",
   },
   {
     name: "flush-sees-later-deletions",
-    file: `${SRC}/writing/closer.ts`,
+    file: `${SRC}/writing/flusher.ts`,
     pattern: "const earlier = deletions.of(id).filter((one) => one.index < index);",
     replacement: "const earlier = deletions.of(id);",
     what: "a file depends on what was applied while it was written: replicas write different bytes",
@@ -95,7 +95,7 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "deletion-not-in-the-checkpoint",
-    file: `${SRC}/writing/closer.ts`,
+    file: `${SRC}/writing/flusher.ts`,
     pattern: "addedDeletions: captured.addedDeletions.filter((one) => !needless.has(one)),",
     replacement: "addedDeletions: [],",
     what: "deletions are forgotten by a restart: deleted points come back",
@@ -123,9 +123,9 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "close-left-out-of-the-log-position",
-    file: `${SRC}/writing/closer.ts`,
-    pattern: "this.#backlog.done();\n    this.#options.onDone(closing, file);",
-    replacement: "this.#options.onDone(closing, undefined);\n    this.#backlog.done();",
+    file: `${SRC}/writing/flusher.ts`,
+    pattern: "this.#backlog.done();\n    this.#options.onDone(flushing, file);",
+    replacement: "this.#options.onDone(flushing, undefined);\n    this.#backlog.done();",
     what: "a file that was written is not read before the next start",
   },
   {
@@ -152,10 +152,10 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "state-digest-depends-on-merges",
-    file: `${SRC}/writing/closer.ts`,
-    pattern: "const change = { ...closing, file: record };",
+    file: `${SRC}/writing/flusher.ts`,
+    pattern: "const change = { ...flushing, file: record };",
     replacement:
-      "const change = { ...closing, file: record, index: closing.index + this.#options.compactions().length };",
+      "const change = { ...flushing, file: record, index: flushing.index + this.#options.compactions().length };",
     what: "the state digest of a replica also says which files it has still to merge: whole replicas seem to differ",
   },
 ];

@@ -34,7 +34,7 @@ export const RAFTLOG_MUTATIONS: readonly Mutation[] = [
   {
     name: "damage-forgotten-by-a-restart",
     file: `${SRC}/replay.ts`,
-    pattern: "      log.damaged = cut.damaged;\n",
+    pattern: "      log.damaged = start.damaged;\n",
     replacement: "",
     what: "a log that lost entries is trusted again after the next restart, before it has caught up",
   },
@@ -47,9 +47,9 @@ export const RAFTLOG_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "log-cut-not-synced-before-the-unlink",
-    file: `${SRC}/cutter.ts`,
-    pattern: "    await cutFile.write();\n    await this.#unlink(segments.takeBefore(firstKept));",
-    replacement: "    await this.#unlink(segments.takeBefore(firstKept));\n    await cutFile.write();",
+    file: `${SRC}/truncator.ts`,
+    pattern: "    await truncationFile.write();\n    await this.#unlink(segments.takeBefore(firstKept));",
+    replacement: "    await this.#unlink(segments.takeBefore(firstKept));\n    await truncationFile.write();",
     what: "segments are removed before the file that says so is written: a crash in between leaves a log with a hole",
   },
 ];

@@ -30,7 +30,7 @@ export const STRANGER_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "vote-forgotten-by-a-new-log",
-    file: "packages/raftlog/src/cutter.ts",
+    file: "packages/raftlog/src/truncator.ts",
     pattern: "    log.hardState = old?.hardState ?? NO_HARD_STATE;\n",
     replacement: "",
     what: "a log that begins anew behind a snapshot has lost term and vote of the one before",

@@ -1,7 +1,7 @@
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import type { DiskLevel } from "../../src/base/proof-of-life.ts";
-import { LogCloseLimit } from "../../src/data/file-upkeep.ts";
+import { LogFlushLimit } from "../../src/data/file-upkeep.ts";
 
 const MIB = 1024 * 1024;
 const peer = (id: number, recentActive = true) => ({ id, recentActive });
@@ -10,7 +10,7 @@ function make() {
   const now = { ms: 1000 };
   const own: { level: DiskLevel } = { level: 0 };
   const levels = new Map<number, DiskLevel>();
-  const limit = new LogCloseLimit({
+  const limit = new LogFlushLimit({
     logCloseBytes: 512 * MIB,
     diskWatch: own,
     peers: { diskLevelOf: (id) => levels.get(id) ?? 0 },
@@ -23,7 +23,7 @@ it("lets a group hold little of the log while the disk here is nearly full", () 
   const { own, limit } = make();
   expect(limit.bytes([peer(2), peer(3)])).toBe(512 * MIB);
   own.level = 1;
-  limit.closing();
+  limit.flushing();
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);
 });
 
@@ -31,7 +31,7 @@ it("reacts at once to a follower whose disk is nearly full, and then at a bounde
   const { now, levels, limit } = make();
   levels.set(3, 1);
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);
-  limit.closing();
+  limit.flushing();
   expect(limit.bytes([peer(2), peer(3)])).toBe(64 * MIB);
   now.ms += 60_000;
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);

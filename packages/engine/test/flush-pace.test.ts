@@ -66,7 +66,7 @@ it("writes a file at once when someone waits for it", async () => {
   const clock = new HastyClock();
   const host = await startHost({ clock });
   fill(host, 8);
-  await host.closeFile();
+  await host.flushMemtable();
   expect(clock.waits).toEqual([]);
 });
 

@@ -33,13 +33,13 @@ function rangesWithin(ranges: readonly PositionRange[], from: number, to: number
     .map((range) => (range.to <= to ? range : { from: range.from, to }));
 }
 
-export const CUTS_NAME = "cuts";
+export const TRUNCATION_FILE_NAME = "cuts";
 const MAGIC = 0x54435752;
 const VERSION = 2;
 const GROUP_BYTES = { 1: 20, 2: 22 } as const;
 
 /** What the file `cuts` says of one group. */
-interface GroupCut {
+interface GroupTruncation {
   /** Entries below `firstIndex` were cut. The last of them had `termBefore`. */
   readonly firstIndex: number;
   readonly termBefore: number;
@@ -50,7 +50,7 @@ interface GroupCut {
 }
 
 /** Where the log begins, where each group's part of it begins, and which parts do not count. */
-export interface Cuts {
+export interface Truncations {
   /** The UUID of the node that the log belongs to; empty when the log was made without one. */
   readonly identity: string;
   /** Earlier segments are not needed and are unlinked. All segments from this one on should exist. */
@@ -63,20 +63,20 @@ export interface Cuts {
   readonly durable: number;
   /** The hard states of all groups were written again at or after this position. */
   readonly hardStatesFrom: number;
-  readonly groups: ReadonlyMap<GroupNumber, GroupCut>;
+  readonly groups: ReadonlyMap<GroupNumber, GroupTruncation>;
   /** True: no entry of a group that is missing here was ever acknowledged. */
   readonly namesAllGroups: boolean;
 }
 
 /** Undefined when the file does not exist. DISK_CORRUPT when it is damaged. */
-export async function readCuts(disk: Disk, directory: string): Promise<Cuts | undefined> {
-  const path = `${directory}/${CUTS_NAME}`;
+export async function readTruncations(disk: Disk, directory: string): Promise<Truncations | undefined> {
+  const path = `${directory}/${TRUNCATION_FILE_NAME}`;
   if ((await disk.stat(path)) === undefined) return undefined;
-  return decodeCuts(await disk.readFile(path), path);
+  return decodeTruncations(await disk.readFile(path), path);
 }
 
 /** Also reads version 1, which had only firstSegment, identity and (group, firstIndex, termBefore). */
-function decodeCuts(bytes: Uint8Array, path: string): Cuts {
+function decodeTruncations(bytes: Uint8Array, path: string): Truncations {
   const end = bytes.length - 4;
   if (end < 6)
     throw new RingtideError("DISK_CORRUPT", `${path} has only ${bytes.length} bytes`, { details: { file: path } });
@@ -94,12 +94,12 @@ function decodeCuts(bytes: Uint8Array, path: string): Cuts {
   const known = () => (version === 1 ? 0 : reader.u53());
   const [lastSegment, durable, hardStatesFrom] = [known(), known(), known()];
   const identity = reader.text();
-  const groups = new Map<GroupNumber, GroupCut>();
+  const groups = new Map<GroupNumber, GroupTruncation>();
   for (let left = reader.count(GROUP_BYTES[version]); left > 0; left--) {
     const group = reader.u32();
-    const cut = { firstIndex: reader.u53(), termBefore: reader.u53() };
-    if (version === 1) groups.set(group, { ...cut, damaged: false, ignored: [] });
-    else groups.set(group, { ...cut, damaged: reader.u8() === 1, ignored: readRanges(reader) });
+    const start = { firstIndex: reader.u53(), termBefore: reader.u53() };
+    if (version === 1) groups.set(group, { ...start, damaged: false, ignored: [] });
+    else groups.set(group, { ...start, damaged: reader.u8() === 1, ignored: readRanges(reader) });
   }
   reader.end();
   return {
@@ -121,16 +121,20 @@ function readRanges(reader: ByteReader): PositionRange[] {
 }
 
 /** The file is durable on return. */
-export async function writeCuts(disk: Disk, directory: string, cuts: Omit<Cuts, "namesAllGroups">): Promise<void> {
+export async function writeTruncations(
+  disk: Disk,
+  directory: string,
+  truncations: Omit<Truncations, "namesAllGroups">,
+): Promise<void> {
   const out = new ByteWriter();
   out
     .u32(MAGIC)
     .u16(VERSION)
-    .u53(cuts.firstSegment)
-    .u53(cuts.firstBase ?? 0);
-  out.u53(cuts.lastSegment).u53(cuts.durable).u53(cuts.hardStatesFrom);
-  out.text(cuts.identity).u32(cuts.groups.size);
-  for (const [group, { firstIndex, termBefore, damaged, ignored }] of cuts.groups) {
+    .u53(truncations.firstSegment)
+    .u53(truncations.firstBase ?? 0);
+  out.u53(truncations.lastSegment).u53(truncations.durable).u53(truncations.hardStatesFrom);
+  out.text(truncations.identity).u32(truncations.groups.size);
+  for (const [group, { firstIndex, termBefore, damaged, ignored }] of truncations.groups) {
     out
       .u32(group)
       .u53(firstIndex)
@@ -139,14 +143,14 @@ export async function writeCuts(disk: Disk, directory: string, cuts: Omit<Cuts, 
       .u8(ignored.length);
     for (const { from, to } of ignored) out.u53(from).u53(to);
   }
-  await disk.replaceFile(`${directory}/${CUTS_NAME}`, out.u32(crc32c(out.view())).finish());
+  await disk.replaceFile(`${directory}/${TRUNCATION_FILE_NAME}`, out.u32(crc32c(out.view())).finish());
 }
 
-export interface CutFileOptions {
+export interface TruncationFileOptions {
   readonly disk: Disk;
   readonly directory: string;
   /** The contents that were read at the start. */
-  readonly cuts: Cuts;
+  readonly truncations: Truncations;
   /** The first segment that exists. */
   readonly first: Segment;
   readonly groups: ReadonlyMap<GroupNumber, GroupLog>;
@@ -156,8 +160,8 @@ export interface CutFileOptions {
  * The file `cuts`. Each write replaces the whole file with what memory has at that moment. Only one write runs at a
  * time.
  */
-export class CutFile {
-  readonly #options: CutFileOptions;
+export class TruncationFile {
+  readonly #options: TruncationFileOptions;
   /** The contents of the next write. A caller changes them before it calls `write`. */
   #firstSegment: number;
   #firstBase: number;
@@ -166,9 +170,9 @@ export class CutFile {
   hardStatesFrom: number;
   #last: Promise<void> = Promise.resolve();
 
-  constructor(options: CutFileOptions) {
+  constructor(options: TruncationFileOptions) {
     this.#options = options;
-    const { firstSegment, firstBase, lastSegment, durable, hardStatesFrom } = options.cuts;
+    const { firstSegment, firstBase, lastSegment, durable, hardStatesFrom } = options.truncations;
     this.#firstSegment = firstSegment;
     this.#firstBase = firstBase ?? (options.first.sequence === firstSegment ? options.first.base : 0);
     this.lastSegment = lastSegment;
@@ -193,11 +197,11 @@ export class CutFile {
   }
 
   #write(): Promise<void> {
-    const { disk, directory, cuts } = this.#options;
+    const { disk, directory, truncations } = this.#options;
     const { lastSegment, durable, hardStatesFrom } = this;
-    const groups = this.#groupCuts();
-    return writeCuts(disk, directory, {
-      identity: cuts.identity,
+    const groups = this.#groupTruncations();
+    return writeTruncations(disk, directory, {
+      identity: truncations.identity,
       firstSegment: this.#firstSegment,
       firstBase: this.#firstBase,
       lastSegment,
@@ -208,11 +212,11 @@ export class CutFile {
   }
 
   /** No range may reach beyond what is durable: after a crash, other records could be written at those positions. */
-  #groupCuts(): ReadonlyMap<GroupNumber, GroupCut> {
+  #groupTruncations(): ReadonlyMap<GroupNumber, GroupTruncation> {
     return new Map(
       [...this.#options.groups.values()].map((log) => {
         const ignored = rangesWithin(log.ignored, this.#firstBase, this.durable);
-        return [log.group, { ...log.cutMark, damaged: log.damaged, ignored }];
+        return [log.group, { ...log.logStart, damaged: log.damaged, ignored }];
       }),
     );
   }

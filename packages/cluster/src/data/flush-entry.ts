@@ -1,9 +1,9 @@
 import { ByteReader, ByteWriter, knows, RingtideError } from "@ringtide/common";
 import {
-  type CloseOrder,
   type DigestVersion,
   decodeFeedUpdate,
   encodeFeedUpdate,
+  type FlushOrder,
   knownDigestVersion,
   NEWEST_DIGEST_VERSION,
 } from "@ringtide/engine";
@@ -14,8 +14,8 @@ export function agreedDigestVersion(agreed: { readonly clusterVersion: number })
   return knows(agreed, "stateDigests") ? NEWEST_DIGEST_VERSION : 0;
 }
 
-/** The payload of a CLOSE_FILE. Nodes of released versions read its first byte, and nothing else. */
-export function encodeClose({ encoderVersion, digestVersion, contentVersion = 0, feeds }: CloseOrder): Uint8Array {
+/** The payload of a FLUSH. Nodes of released versions read its first byte, and nothing else. */
+export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0, feeds }: FlushOrder): Uint8Array {
   const writer = new ByteWriter(64).u8(encoderVersion);
   if (digestVersion === 0 && contentVersion === 0 && feeds === undefined) return writer.finish();
   writer.u8(digestVersion).u8(contentVersion);
@@ -23,7 +23,7 @@ export function encodeClose({ encoderVersion, digestVersion, contentVersion = 0,
 }
 
 /** Old entries have no payload: that means encoder version 1. */
-export function decodeClose(index: number, payload: Uint8Array, newestEncoder: EncoderVersion): CloseOrder {
+export function decodeFlush(index: number, payload: Uint8Array, newestEncoder: EncoderVersion): FlushOrder {
   if (payload.length === 0) return { encoderVersion: 1, digestVersion: 0 };
   const reader = new ByteReader(payload, `entry ${index}`);
   const version = reader.u8();

@@ -17,8 +17,8 @@ describe("cutting", () => {
     const directory = await freshDirectory();
     const log = await openLog(directory);
     await log.append(16, { entries: [...entries(1, 5, 1), ...entries(6, 10, 2)] });
-    await log.cut(16, 6);
-    await log.cut(16, 3);
+    await log.truncatePrefix(16, 6);
+    await log.truncatePrefix(16, 3);
     const expected = { firstIndex: 6, lastIndex: 10, termRuns: [{ fromIndex: 6, term: 2 }] };
     expect(log.group(16)).toMatchObject(expected);
     await log.close();
@@ -26,7 +26,7 @@ describe("cutting", () => {
     expect(again.group(16)).toMatchObject(expected);
     expect([again.term(16, 4), again.term(16, 5), again.term(16, 6)]).toEqual([undefined, 1, 2]);
     expect(await contentOf(again, 16)).toEqual(entries(6, 10, 2));
-    await again.cut(16, 11);
+    await again.truncatePrefix(16, 11);
     await again.close();
     const empty = await openLog(directory);
     expect(empty.group(16)).toMatchObject({ firstIndex: 11, lastIndex: 10, termRuns: [], durableIndex: 10 });
@@ -49,7 +49,7 @@ describe("cutting", () => {
     const before = (await filesOf(directory)).get("cuts");
     hold = true;
     const append = log.append(16, { entries: entries(2, 9) });
-    const cut = log.cut(16, 8);
+    const cut = log.truncatePrefix(16, 8);
     await Promise.race([syncing.promise, append]);
     await letTimePass(30); // a truncation that does not wait for the sync would be written meanwhile
     expect((await filesOf(directory)).get("cuts")).toEqual(before);
@@ -67,7 +67,7 @@ describe("cutting", () => {
     const groups = [16, 32, 48, 64, 80];
     for (const group of groups) await log.append(group, { entries: entries(1, 9) });
     writes = 0;
-    await Promise.all(groups.map((group) => log.cut(group, 5)));
+    await Promise.all(groups.map((group) => log.truncatePrefix(group, 5)));
     expect(writes).toBe(1);
     await log.close();
     const again = await openLog(directory);
@@ -77,8 +77,8 @@ describe("cutting", () => {
   it("is refused beyond the last entry, and entries that were cut cannot be read", async () => {
     const log = await openLog(await freshDirectory());
     await log.append(16, { entries: entries(1, 5) });
-    await expect(log.cut(16, 7)).rejects.toMatchObject({ code: "INTERNAL" });
-    await log.cut(16, 4);
+    await expect(log.truncatePrefix(16, 7)).rejects.toMatchObject({ code: "INTERNAL" });
+    await log.truncatePrefix(16, 4);
     await expect(log.read(16, 3, 5, 1000)).rejects.toMatchObject({ code: "INTERNAL" });
     await expect(log.append(16, { entries: entries(3, 5) })).rejects.toMatchObject({ code: "INTERNAL" });
   });
@@ -88,7 +88,7 @@ describe("cutting", () => {
     const log = await openLog(directory);
     await log.append(16, { entries: entries(1, 20, 1) });
     await log.append(16, { entries: entries(5, 9, 2) });
-    await log.cut(16, 10);
+    await log.truncatePrefix(16, 10);
     await log.close();
     expect((await openLog(directory)).group(16)).toMatchObject({ firstIndex: 10, lastIndex: 9 });
   });
@@ -100,9 +100,9 @@ describe("cutting", () => {
       await Promise.all([16, 32].map((group) => log.append(group, { entries: entries(i, i) })));
     const before = await segmentsIn(directory);
     const sizeBefore = log.sizeBytes();
-    await log.cut(16, 61);
+    await log.truncatePrefix(16, 61);
     expect(await segmentsIn(directory)).toEqual(before);
-    await log.cut(32, 31);
+    await log.truncatePrefix(32, 31);
     const left = await segmentsIn(directory);
     expect(left.length).toBeLessThan(before.length);
     expect(log.sizeBytes()).toBeLessThan(sizeBefore);
@@ -121,7 +121,7 @@ describe("cutting", () => {
     await log.append(48, { hardState: { term: 7, vote: 2 }, entries: [] });
     await log.append(64, { hardState: { term: 3, vote: 0 }, entries: [] });
     for (let i = 1; i <= 60; i++) await log.append(16, { entries: entries(i, i) });
-    await log.cut(16, 61);
+    await log.truncatePrefix(16, 61);
     expect(await segmentsIn(directory)).not.toContain(segmentName(1));
     await log.close();
     const files = new Map(await filesOf(directory));
@@ -137,7 +137,7 @@ describe("cutting", () => {
     const log = await openLog(directory, SMALL);
     for (let i = 1; i <= 60; i++) await log.append(16, { entries: entries(i, i) });
     const before = await filesOf(directory);
-    await log.cut(16, 50);
+    await log.truncatePrefix(16, 50);
     await log.close();
     const after = await filesOf(directory);
     const gone = [...before.keys()].filter((name) => !after.has(name));
@@ -161,7 +161,7 @@ describe("cutting", () => {
       disk: observedDisk({ afterUnlink: (path) => void unlinked.push(path) }),
     });
     for (let i = 1; i <= 60; i++) await log.append(16, { entries: entries(i, i) });
-    const [read] = await Promise.all([log.read(16, 1, 60, 1e6), log.cut(16, 61)]);
+    const [read] = await Promise.all([log.read(16, 1, 60, 1e6), log.truncatePrefix(16, 61)]);
     expect(read).toEqual(entries(1, 60));
     expect(unlinked.length).toBeGreaterThan(3);
   });

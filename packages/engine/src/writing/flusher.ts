@@ -12,7 +12,7 @@ import { needlessDeletions } from "./garbage.ts";
 import { digestWithout, nextStateDigest } from "./state-digest.ts";
 import { type FileDevice, recordOf, type WritingOptions, writeFile } from "./write-file.ts";
 
-interface ClosePaceOptions {
+interface FlushPaceOptions {
   readonly clock: Clock;
   /** Aborted when the storage stops. */
   readonly signal: AbortSignal;
@@ -42,15 +42,15 @@ const LONG_REST = 4;
  * Slows down the writing of a memtable while new rows come, and there is time. All replicas write it at the same moment,
  * and new rows need the same disks and main loops.
  */
-class ClosePace {
-  readonly #options: ClosePaceOptions;
+class FlushPace {
+  readonly #options: FlushPaceOptions;
   readonly #beganMs: number;
   #writtenBytes = 0;
   #newerBytes: number;
   /** When new rows were last seen. */
   #rowsMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ClosePaceOptions) {
+  constructor(options: FlushPaceOptions) {
     this.#options = options;
     this.#beganMs = options.clock.monotonicMs();
     this.#newerBytes = options.newerBytes();
@@ -84,8 +84,8 @@ class ClosePace {
   }
 }
 
-/** A CLOSE_FILE whose file and checkpoint are not written yet. */
-export interface Closing {
+/** A FLUSH whose file and checkpoint are not written yet. */
+export interface PendingFlush {
   readonly index: number;
   readonly captured: Captured;
   /** What the host stores with the checkpoint. */
@@ -96,7 +96,7 @@ export interface Closing {
   readonly oldestIndex: number;
 }
 
-export interface CloserOptions extends WritingOptions {
+export interface FlusherOptions extends WritingOptions {
   readonly files: DataFiles;
   /** The compactions of earlier checkpoints whose new file does not count yet. */
   readonly compactions: () => readonly Compaction[];
@@ -106,7 +106,7 @@ export interface CloserOptions extends WritingOptions {
    * Called when a checkpoint is durable, in the same turn in which its memtable leaves the queue. So a read sees either
    * the memtable or the file.
    */
-  readonly onDone: (closing: Closing, file: DataFile | undefined) => void;
+  readonly onDone: (flushing: PendingFlush, file: DataFile | undefined) => void;
   /** The last checkpoint before the start. */
   readonly stored: Checkpoint;
 }
@@ -123,19 +123,19 @@ const LONGEST_PAUSE_MS = 5000;
  * Writes memtables to files, one after the other, and moves the checkpoint. While the disk is full, it waits for room.
  * After any other failure it does nothing more.
  */
-export class Closer {
-  readonly #options: CloserOptions;
+export class Flusher {
+  readonly #options: FlusherOptions;
   readonly #seconds: Histogram;
-  readonly #backlog: Backlog<Closing>;
+  readonly #backlog: Backlog<PendingFlush>;
   readonly #room: RoomWait;
   readonly #replacer: FileReplacer;
   /** False until the first checkpoint after the start. */
-  #hasClosed = false;
+  #hasFlushed = false;
   /** Those of the last checkpoints. One that has none ends the chain, and is no part of the list. */
   #stateDigests: readonly StateDigest[];
   #stateDigest: string | undefined;
 
-  constructor(options: CloserOptions) {
+  constructor(options: FlusherOptions) {
     this.#options = options;
     const { index, stateDigest } = options.stored;
     this.#stateDigest = stateDigest;
@@ -143,7 +143,7 @@ export class Closer {
     this.#backlog = new Backlog({
       logger: options.logger,
       what: "closing a file",
-      work: (closing, signal) => this.#close(closing, signal),
+      work: (flushing, signal) => this.#flush(flushing, signal),
       onFailure: options.onFailure,
     });
     this.#replacer = new FileReplacer(options);
@@ -156,13 +156,13 @@ export class Closer {
     });
     this.#seconds = options.metrics.histogram({
       name: "ringtide_engine_close_seconds",
-      help: "Time from CLOSE_FILE to its durable checkpoint, waiting for earlier ones left out",
+      help: "Time from FLUSH to its durable checkpoint, waiting for earlier ones left out",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
     });
   }
 
   /** The memtables that are being closed, oldest first. */
-  get queue(): readonly Closing[] {
+  get queue(): readonly PendingFlush[] {
     return this.#backlog.items;
   }
 
@@ -175,8 +175,8 @@ export class Closer {
     return this.#room.isFull;
   }
 
-  add(closing: Closing): void {
-    this.#backlog.add(closing);
+  add(flushing: PendingFlush): void {
+    this.#backlog.add(flushing);
   }
 
   /**
@@ -192,22 +192,22 @@ export class Closer {
     return this.#backlog.stop();
   }
 
-  async #close(closing: Closing, signal: AbortSignal): Promise<void> {
+  async #flush(flushing: PendingFlush, signal: AbortSignal): Promise<void> {
     const { clock, logger, exclusive } = this.#options;
-    const { index, captured } = closing;
+    const { index, captured } = flushing;
     const startMs = clock.monotonicMs();
     const { record, file } = await this.#makeFile(index, captured, signal);
     let removeOld: () => Promise<void>;
     try {
-      const change = { ...closing, file: record };
+      const change = { ...flushing, file: record };
       const stateDigest =
-        closing.digestVersion === 0
+        flushing.digestVersion === 0
           ? undefined
           : await nextStateDigest(this.#stateDigest ?? "", change, new Pacer(clock));
       // The file stays if the checkpoint fails: after a crash the write may turn out to be durable, and it names the
       // file.
       removeOld = await this.#room.repeat(
-        () => exclusive.run(() => this.#checkpoint(closing, record, file, stateDigest)),
+        () => exclusive.run(() => this.#checkpoint(flushing, record, file, stateDigest)),
         signal,
       );
     } catch (error) {
@@ -237,41 +237,41 @@ export class Closer {
 
   /** Returns a function that removes the files that others have replaced. */
   async #checkpoint(
-    closing: Closing,
+    flushing: PendingFlush,
     record: FileRecord | undefined,
     file: DataFile | undefined,
     logDigest: string | undefined,
   ): Promise<() => Promise<void>> {
     const replacer = this.#replacer;
-    const replaced = await replacer.begin(closing.captured.replacements);
+    const replaced = await replacer.begin(flushing.captured.replacements);
     const stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;
     try {
-      await this.#write(closing, record, replaced, stateDigest);
+      await this.#write(flushing, record, replaced, stateDigest);
     } catch (error) {
       await replacer.abort(replaced);
       throw error;
     }
     this.#stateDigest = stateDigest;
     if (stateDigest !== undefined)
-      this.#stateDigests = [...this.#stateDigests, { index: closing.index, digest: stateDigest }].slice(-KEPT_DIGESTS);
-    this.#hasClosed = true;
+      this.#stateDigests = [...this.#stateDigests, { index: flushing.index, digest: stateDigest }].slice(-KEPT_DIGESTS);
+    this.#hasFlushed = true;
     const removeOld = replacer.finish(replaced);
     this.#backlog.done();
-    this.#options.onDone(closing, file);
+    this.#options.onDone(flushing, file);
     return removeOld;
   }
 
   async #write(
-    closing: Closing,
+    flushing: PendingFlush,
     record: FileRecord | undefined,
     { list, records: replacedFiles }: ReplacedFiles,
     stateDigest: string | undefined,
   ): Promise<void> {
     const { store, deletions, clock } = this.#options;
-    const { index, captured, groupState } = closing;
+    const { index, captured, groupState } = flushing;
     const pending = [...this.#options.compactions(), ...captured.compactions].map((one) => one.index);
     // Only a new deletion covers others. But a replica may start with covered ones, from a release that kept them.
-    const devices = this.#hasClosed ? captured.addedDeletions.map((one) => one.deviceId) : deletions.devices();
+    const devices = this.#hasFlushed ? captured.addedDeletions.map((one) => one.deviceId) : deletions.devices();
     const covered = await coveredDeletions(deletions, devices, index, pending, new Pacer(clock));
     const needless = new Set([...needlessDeletions(deletions, list, index), ...covered]);
     const { nextIds, encoderVersion } = captured;
@@ -318,9 +318,9 @@ export class Closer {
     }
   }
 
-  #pace(signal: AbortSignal): ClosePace {
+  #pace(signal: AbortSignal): FlushPace {
     const { clock, openBytes } = this.#options;
-    return new ClosePace({
+    return new FlushPace({
       ...{ clock, signal },
       isAwaited: () => this.#backlog.isAwaited,
       newerBytes: () =>

@@ -1,17 +1,17 @@
 import { assert, type Disk, type GroupNumber, groupName, type Logger } from "@ringtide/common";
 import type { Committer } from "./committer.ts";
-import type { CutFile } from "./cut-marks.ts";
-import { type CutMark, GroupLog, NO_CUT, NO_HARD_STATE } from "./group-log.ts";
+import { GroupLog, type LogStart, NO_HARD_STATE, NOT_TRUNCATED } from "./group-log.ts";
 import type { Reclaimer, Segment, SegmentList } from "./segment.ts";
+import type { TruncationFile } from "./truncation-file.ts";
 
-export interface CutterOptions {
+export interface TruncatorOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly logger: Logger;
   readonly segments: SegmentList;
   readonly groups: Map<GroupNumber, GroupLog>;
   readonly committer: Committer;
-  readonly cutFile: CutFile;
+  readonly truncationFile: TruncationFile;
   readonly reclaimer: Reclaimer;
   /** Appends the group's hard state again, at the end of the log. */
   readonly restateHardState: (log: GroupLog) => Promise<void>;
@@ -19,11 +19,11 @@ export interface CutterOptions {
 
 interface Reset {
   readonly group: GroupNumber;
-  readonly mark: CutMark;
+  readonly mark: LogStart;
   readonly isDistrusted: boolean;
 }
 
-interface Cut {
+interface TruncationRequest {
   readonly group: GroupNumber;
   readonly belowIndex: number;
 }
@@ -67,38 +67,38 @@ class Batches<T> {
  * Changes where the groups' logs begin, and unlinks segments that no group needs. Changes run one at a time, beside the
  * appends. None overtakes another one.
  */
-export class Cutter {
-  readonly #options: CutterOptions;
+export class Truncator {
+  readonly #options: TruncatorOptions;
   #last: Promise<void> = Promise.resolve();
   /**
    * A group's log was cut in memory, but the files could not be changed, for example on a full disk. The next cut of
    * any group finishes that.
    */
   #isUnfinished = false;
-  readonly #cuts = new Batches<Cut>(
+  readonly #truncations = new Batches<TruncationRequest>(
     (work) => this.#inTurn(work),
-    (cuts) => this.#cut(cuts),
+    (truncations) => this.#truncatePrefix(truncations),
   );
   readonly #resets = new Batches<Reset>(
     (work) => this.#inTurn(work),
     (resets) => this.#reset(resets),
   );
 
-  constructor(options: CutterOptions) {
+  constructor(options: TruncatorOptions) {
     this.#options = options;
   }
 
-  async cut(group: GroupNumber, belowIndex: number): Promise<void> {
+  async truncatePrefix(group: GroupNumber, belowIndex: number): Promise<void> {
     requireEntryBefore(this.#options.groups.get(group) as GroupLog, belowIndex);
-    await this.#cuts.add({ group, belowIndex });
+    await this.#truncations.add({ group, belowIndex });
   }
 
-  reset(group: GroupNumber, mark: CutMark, isDistrusted = false): Promise<void> {
+  reset(group: GroupNumber, mark: LogStart, isDistrusted = false): Promise<void> {
     return this.#resets.add({ group, mark, isDistrusted });
   }
 
   forget(group: GroupNumber): Promise<void> {
-    return this.reset(group, NO_CUT, true);
+    return this.reset(group, NOT_TRUNCATED, true);
   }
 
   /** Sets or ends the mark `damaged` of a group. */
@@ -112,7 +112,7 @@ export class Cutter {
   }
 
   #inTurn(change: () => Promise<void>): Promise<void> {
-    this.#cuts.end();
+    this.#truncations.end();
     this.#resets.end();
     const changed = this.#last.then(change);
     // The caller is told of a failure. The next change writes everything again.
@@ -120,30 +120,30 @@ export class Cutter {
     return changed;
   }
 
-  async #cut(cuts: readonly Cut[]): Promise<void> {
-    const { groups, cutFile, segments } = this.#options;
-    for (const { group, belowIndex } of cuts) {
+  async #truncatePrefix(truncations: readonly TruncationRequest[]): Promise<void> {
+    const { groups, truncationFile, segments } = this.#options;
+    for (const { group, belowIndex } of truncations) {
       const log = groups.get(group) as GroupLog;
       if (belowIndex <= log.firstIndex) continue;
-      await this.#cutInMemory(log, belowIndex);
+      await this.#truncateInMemory(log, belowIndex);
       this.#isUnfinished = true;
     }
     if (!this.#isUnfinished) return;
     const firstKept = this.#firstNeeded();
     await this.#restate(firstKept);
-    cutFile.beginWith(firstKept);
-    await cutFile.write();
+    truncationFile.beginWith(firstKept);
+    await truncationFile.write();
     await this.#unlink(segments.takeBefore(firstKept));
     this.#isUnfinished = false;
   }
 
-  async #cutInMemory(log: GroupLog, belowIndex: number): Promise<void> {
+  async #truncateInMemory(log: GroupLog, belowIndex: number): Promise<void> {
     const { committer } = this.#options;
     requireEntryBefore(log, belowIndex);
     // The log must be durable up to the cut. Otherwise a crash could leave a log that ends before it begins.
     await committer.settledTo(log.position(belowIndex - 1) + log.length(belowIndex - 1));
     requireEntryBefore(log, belowIndex);
-    log.cut(belowIndex);
+    log.truncatePrefix(belowIndex);
   }
 
   /**
@@ -200,7 +200,7 @@ export class Cutter {
 
   async #writeOr(takeBack: () => unknown): Promise<void> {
     try {
-      await this.#options.cutFile.write();
+      await this.#options.truncationFile.write();
     } catch (error) {
       takeBack();
       throw error;
