@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { addressOf, destroyCluster, type LocalClusterState, type LocalNode, startCluster } from "@ringtide/cli";
 import { connect, fetchRing, type JobOrder, type JobReport, operate, type VerifyReport } from "@ringtide/client";
-import { mendingBlockBytes } from "@ringtide/tsfile";
+import { repairBlockBytes } from "@ringtide/tsfile";
 import { dataFilesIn, flip } from "../../test/support/damage.ts";
 import { printTable, type Range, range, short } from "../support/figures.ts";
 import { printHeader } from "../support/header.ts";
@@ -196,7 +196,7 @@ async function partial(cluster: Cluster) {
   for (const turn of turns) {
     const path = join(dataDirectory, "groups", dataFilesIn(dataDirectory)[0] ?? "");
     const { size } = statSync(path);
-    const blockBytes = mendingBlockBytes(size);
+    const blockBytes = repairBlockBytes(size);
     const blocks = Math.ceil(size / blockBytes);
     const spread = Array.from({ length: DAMAGED_BLOCKS }, (_, i) => Math.floor((i * blocks) / DAMAGED_BLOCKS));
     let damagedBytes = 0;

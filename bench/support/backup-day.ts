@@ -68,7 +68,7 @@ export async function measureDay(directory: string): Promise<void> {
     store,
     key: undefined,
     compression: zstdCompression,
-    patienceMs: 60_000,
+    retryTimeoutMs: 60_000,
     say: (line: string) => void said.add(line),
     signal,
   };

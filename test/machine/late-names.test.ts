@@ -9,7 +9,7 @@ const READY = "ready: clients on";
 /** Far below the 20 s and more for which resolvers of gRPC keep a failure. */
 const SOON_MS = 10_000;
 /** A node that joins gives up on members that do not answer after 10 s. */
-const BEYOND_PATIENCE_MS = 12_000;
+const BEYOND_RETRY_TIMEOUT_MS = 12_000;
 
 const WITH_OWN_HOSTS =
   'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/nsswitch.conf" /etc/nsswitch.conf && exec "$@"';
@@ -55,7 +55,7 @@ describe.runIf(canTest("host names that resolve late", "namespaces"))("a name th
     publish("b.test");
     const joining = seeds.start(1, { through, script: "add-node.sh" });
     await seeds.says(1, "host name 'a.test' does not resolve yet");
-    await setTimeout(BEYOND_PATIENCE_MS);
+    await setTimeout(BEYOND_RETRY_TIMEOUT_MS);
     expect(joining.child.exitCode).toBeNull();
     publish("a.test");
     seeds.start(0, { through });

@@ -13,10 +13,10 @@ const HEAD = `| damage | when | found by | after | mended by | after | failed qu
 
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
-function cellsOf({ foundBy, foundMs, mendedBy, mendedMs, ...rest }: DamageResult): string {
+function cellsOf({ foundBy, foundMs, repairedBy, mendedMs, ...rest }: DamageResult): string {
   const { queries, failedQueries, failedWrites, lostRows, acknowledgedRows } = rest;
   const counts = [`${failedQueries.length} of ${queries}`, failedWrites, `${lostRows} of ${acknowledgedRows}`];
-  return [foundBy, seconds(foundMs), mendedBy, seconds(mendedMs), ...counts].join(" | ");
+  return [foundBy, seconds(foundMs), repairedBy, seconds(mendedMs), ...counts].join(" | ");
 }
 
 runCommand(async () => {

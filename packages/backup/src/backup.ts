@@ -4,9 +4,9 @@ import type { BackupPlan } from "@ringtide/proto";
 import { Links } from "./links.ts";
 import { type Backup, checkStep, coversAll, FORMAT, type Manifest, metaOf, sizeOf } from "./manifest.ts";
 import { isPassing, Nodes, type NodesOptions } from "./nodes.ts";
-import { MIN_ATTEMPTS, patiently } from "./patient-store.ts";
 import { requireRoom } from "./progress.ts";
 import { type History, newId, Repository, type RepositoryOptions, refused } from "./repository.ts";
+import { MIN_ATTEMPTS, withRetries } from "./retrying-store.ts";
 import { Sending, type SendingOptions } from "./sending.ts";
 import { Uploads } from "./uploads.ts";
 
@@ -35,7 +35,7 @@ export async function makeBackup(options: BackupOptions): Promise<BackupResult> 
   try {
     // A wrong address is said at once.
     const mayPass = (error: RingtideError) => isPassing(error) && !hasCode(error, "NET_UNREACHABLE");
-    const plan = await patiently(options, mayPass, () => nodes.plan());
+    const plan = await withRetries(options, mayPass, () => nodes.plan());
     const repository = await Repository.openOrBegin(options);
     if (options.key === undefined)
       options.say(
@@ -43,7 +43,7 @@ export async function makeBackup(options: BackupOptions): Promise<BackupResult> 
       );
     const result = await new Run(options, repository, nodes, links).run(plan);
     const { beganMs } = result.backup;
-    await patiently(options, isPassing, () =>
+    await withRetries(options, isPassing, () =>
       nodes.any({ do: "note", beganMs, sizeBytes: sizeOf(result.backup) }),
     ).catch((error: unknown) =>
       options.say(`the cluster was not told of the backup: ${asRingtideError(error).message}`),
@@ -112,7 +112,7 @@ class Run {
   }
 
   #plan(): Promise<BackupPlan> {
-    return patiently(this.#options, isPassing, () => this.#nodes.plan());
+    return withRetries(this.#options, isPassing, () => this.#nodes.plan());
   }
 
   /** A tidying could not tell the backups of two clusters apart. One that was restored from the other goes on with them. */
@@ -140,10 +140,10 @@ class Run {
 
   /** Waits before the next round, or gives up. */
   async #pause(): Promise<void> {
-    const { clock, patienceMs, signal } = this.#options;
+    const { clock, retryTimeoutMs, signal } = this.#options;
     const { files } = this.#sending.sent;
     if (files > this.#stillSince.files) this.#stillSince = { atMs: clock.monotonicMs(), files, rounds: 0 };
-    const isOver = clock.monotonicMs() - this.#stillSince.atMs >= patienceMs;
+    const isOver = clock.monotonicMs() - this.#stillSince.atMs >= retryTimeoutMs;
     if (++this.#stillSince.rounds >= MIN_ATTEMPTS && isOver) throw this.#incomplete();
     await sleep(clock, PAUSE_MS, signal);
   }

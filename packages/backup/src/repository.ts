@@ -10,11 +10,11 @@ import {
 } from "@ringtide/common";
 import { type ObjectStore, requireConditions } from "@ringtide/object-store";
 import { type Backup, checkStep, FORMAT, latestFirst, ofNewerRelease, type Step, type Tidying } from "./manifest.ts";
-import { type Patience, PatientStore } from "./patient-store.ts";
+import { RetryingStore, type StoreRetryOptions } from "./retrying-store.ts";
 import { SEAL_BYTES, Seal } from "./seal.ts";
 import { fields, optional, text, whole } from "./shapes.ts";
 
-export interface RepositoryOptions extends Patience {
+export interface RepositoryOptions extends StoreRetryOptions {
   readonly store: ObjectStore;
   /** Undefined: nothing is encrypted. */
   readonly key: Uint8Array | undefined;
@@ -63,10 +63,10 @@ export function refused(message: string): RingtideError {
 /** A place with backups: docs/internals/backup.md says what is in it. */
 export class Repository {
   readonly options: RepositoryOptions;
-  readonly store: PatientStore;
+  readonly store: RetryingStore;
   readonly seal: Seal;
 
-  private constructor(options: RepositoryOptions, store: PatientStore, marker: Marker) {
+  private constructor(options: RepositoryOptions, store: RetryingStore, marker: Marker) {
     this.options = options;
     this.store = store;
     this.seal = new Seal(options, marker.id, options.key);
@@ -79,7 +79,7 @@ export class Repository {
 
   /** BACKUP_REFUSED when the place has no backups, or the key is not theirs. */
   static async open(options: RepositoryOptions): Promise<Repository> {
-    const store = new PatientStore(options.store, options);
+    const store = new RetryingStore(options.store, options);
     const marker = await readMarker(store);
     if (marker === undefined) throw refused(`${store.url} has no backups: ${MARKER} is not there`);
     return new Repository(options, store, marker);
@@ -87,7 +87,7 @@ export class Repository {
 
   /** Like `open`, but begins a repository in an empty place. */
   static async openOrBegin(options: RepositoryOptions): Promise<Repository> {
-    const store = new PatientStore(options.store, options);
+    const store = new RetryingStore(options.store, options);
     if ((await readMarker(store)) !== undefined) {
       const repository = await Repository.open(options);
       await repository.requireConditions();

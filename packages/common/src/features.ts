@@ -49,7 +49,7 @@ export const FEATURES = {
   /** Replicas send last points without their names to a node that has those. */
   lastNames: 3,
   /** A replica that asks its leader for a read says its term, which may spare the leader a round of heartbeats. */
-  witnessedReads: 3,
+  followerConfirmedReads: 3,
   /** FILL at one time knows previousUntilLast, and looks at each device by itself. */
   newFills: 3,
   /** Aggregates that came after `last_value`, and several levels of GROUP BY. */

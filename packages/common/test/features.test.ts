@@ -9,7 +9,7 @@ const RELEASED = {
     numberedSeries calendarDays outerWindows`,
   3: `
     renewedCredentials hiddenSeries ttlBelow splitSlots anyName exactLines computedFilters lastPassing lastNames
-    witnessedReads newFills laterAggregates countedBlocks feeds sources stateDigests contentDigests replacedFiles
+    followerConfirmedReads newFills laterAggregates countedBlocks feeds sources stateDigests contentDigests replacedFiles
     exports backups plainRows mode ttlOfPaths nodeQueries seriesProperties continuousQueries laterTypes templates`,
 };
 

@@ -264,7 +264,7 @@ export interface FileSalvage {
    * must be on the same file system, and still belongs to the caller. DISK_CORRUPT when it is another one than `identity`
    * says.
    */
-  keepSpare(name: string, path: string, identity: Omit<FileIdentity, "name">): Promise<void>;
+  keepSalvaged(name: string, path: string, identity: Omit<FileIdentity, "name">): Promise<void>;
 }
 
 /** The storage of one replica. `Engine` (engine.ts) implements it, and `Engine.open(options)` opens one. */

@@ -33,7 +33,7 @@ export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.t
 export { bordersOf, knownBorder } from "./feeds/feed-table.ts";
 export { aheadNumber, PASSING_GROUPS, WHOLE_DEVICE } from "./feeds/origins.ts";
 export { VISIBLE_ROWS_BYTES, type VisibleRows } from "./feeds/visible-rows.ts";
-export { isDataFileName, positionOf, replacedBySpare, spareName } from "./files/directory.ts";
+export { isDataFileName, positionOf, replacedBySalvaged, salvagedName } from "./files/directory.ts";
 export { IndexCache } from "./files/index-cache.ts";
 export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";

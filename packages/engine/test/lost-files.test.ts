@@ -44,7 +44,7 @@ async function acceptLoss([first, ...others]: readonly [Host, ...Host[]], file =
   expect({ ...report, file: undefined }).toEqual(shown);
   for (const host of [first, ...others]) {
     if (report.file !== undefined)
-      await host.engine.salvager.keepSpare(name, join(made.directory, made.name), report.file);
+      await host.engine.salvager.keepSalvaged(name, join(made.directory, made.name), report.file);
     replaceFile(host, index, digest, report);
   }
   return report;

@@ -10,7 +10,7 @@ interface OfDevice {
 }
 
 /** Says that a portion is whole. Without it, nothing of the portion is used. */
-export interface PortionEnd {
+export interface SlotBatchEnd {
   readonly kind: "end";
   /** The portion has everything of the slots before this one. */
   readonly untilSlot: number;
@@ -27,7 +27,7 @@ export interface PortionEnd {
 export type Entry =
   | (OfDevice & { readonly kind: "rows" } & Pick<DeviceBlock, "block" | "meanings">)
   | (OfDevice & { readonly kind: "deletion"; readonly from: bigint; readonly to: bigint })
-  | PortionEnd;
+  | SlotBatchEnd;
 
 const VERSION = 1;
 const CODES = { rows: 1, deletion: 2, end: 3 } as const;

@@ -18,7 +18,7 @@ import { ownPath, type Statement, textLiteral, withOwnQuotes } from "@ringtide/s
 import { type SeriesTypeName, storedType, typeName } from "@ringtide/tsfile";
 import { CallNotes } from "./call-notes.ts";
 import type { Cursor } from "./cursor.ts";
-import { untilAnswered } from "./patience.ts";
+import { untilAnswered } from "./retries.ts";
 import { Statuses } from "./status.ts";
 import { typeOfCode } from "./tablets.ts";
 

@@ -62,14 +62,15 @@ function adviceFor({ groups }: VerifyReport): string {
   // State digests leave out the files of merges, so nodes do not notice that.
   const isUnnoticed = ({ replicas, difference }: Group) =>
     difference === undefined && replicas.some(({ problems }) => problems.some(({ kind }) => kind === "differing"));
-  let mends = "Nodes mend this by themselves: ask again";
+  let advice = "Nodes mend this by themselves: ask again";
   if (groups.some(({ replicas }) => replicas.some(({ staysOut }) => staysOut)))
-    mends = "What stays out of service needs your help";
-  else if (groups.some(isUnnoticed)) mends = "Nodes mend a differing file once nodetool verify --advanced has found it";
+    advice = "What stays out of service needs your help";
+  else if (groups.some(isUnnoticed))
+    advice = "Nodes mend a differing file once nodetool verify --advanced has found it";
   const lost = groups.flatMap(({ replicas }) => damagedEverywhere(replicas))[0];
-  if (lost === undefined) return mends;
+  if (lost === undefined) return advice;
   const file = printable(lost);
-  return `${mends}. If ${file} stays damaged, no node has all of it: nodetool repair --accept-loss ${file} says what is lost`;
+  return `${advice}. If ${file} stays damaged, no node has all of it: nodetool repair --accept-loss ${file} says what is lost`;
 }
 
 /** Files that are damaged on each replica. Each may have another part of them. */

@@ -25,7 +25,7 @@ export class QueryPacer extends Pacer {
 }
 
 /** A fragment that rests longer gives way to others. Equals the default time-out of queries. */
-const PATIENCE_MS = 60_000;
+const MAX_WAIT_MS = 60_000;
 
 /** A fragment that waits until somebody asks for its next message. */
 export interface RestingFragment {
@@ -57,11 +57,11 @@ export class FragmentMemory {
 
   /**
    * Throws OVERLOADED when the running fragments hold all of the memory, so that no other should begin. Mostly they
-   * hold it for clients that do not read on. Fragments that have rested for PATIENCE_MS are given up first.
+   * hold it for clients that do not read on. Fragments that have rested for MAX_WAIT_MS are given up first.
    */
   requireRoom(nowMs: number): void {
     for (const fragment of this.resting) {
-      if (this.usedBytes < this.maxBytes || nowMs - fragment.sinceMs < PATIENCE_MS) break;
+      if (this.usedBytes < this.maxBytes || nowMs - fragment.sinceMs < MAX_WAIT_MS) break;
       this.resting.delete(fragment);
       fragment.giveUp();
     }

@@ -112,18 +112,15 @@ function tickLeader(state: RaftState, leading: Leading): void {
 }
 
 /** An entry may wait for two syncs of a busy disk, and each of them may take longer than half a window. */
-const PATIENT_WINDOWS = 2;
+const GRACE_WINDOWS = 2;
 
 /**
  * True when the follower answered during the window. If entries waited for it during the whole window and the
- * PATIENT_WINDOWS before, its append stream must also have moved: a follower whose disk hangs still answers heartbeats.
+ * GRACE_WINDOWS before, its append stream must also have moved: a follower whose disk hangs still answers heartbeats.
  */
 function wasActive(peer: Progress): boolean {
   const excused =
-    !peer.behindAtWindowStart ||
-    peer.stuckWindows < PATIENT_WINDOWS ||
-    peer.diskReadPending ||
-    peer.state === "snapshot";
+    !peer.behindAtWindowStart || peer.stuckWindows < GRACE_WINDOWS || peer.diskReadPending || peer.state === "snapshot";
   return peer.answered && (peer.moved || excused);
 }
 

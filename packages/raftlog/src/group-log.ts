@@ -187,28 +187,30 @@ export class GroupLog {
 
   /** Throws unless the hard state and the entries may follow what the group has. */
   check(hardState: HardState | undefined, entries: readonly Entry[]): void {
-    if (this.isResetting) throw this.#misfit("it is being reset");
+    if (this.isResetting) throw this.#invalidAppend("it is being reset");
     if (hardState !== undefined) {
       const { term, vote } = this.hardState;
       const follows = hardState.term > term || (hardState.term === term && (vote === 0 || vote === hardState.vote));
       if (!follows)
-        throw this.#misfit(`hard state going back from (${term}, ${vote}) to (${hardState.term}, ${hardState.vote})`);
+        throw this.#invalidAppend(
+          `hard state going back from (${term}, ${vote}) to (${hardState.term}, ${hardState.vote})`,
+        );
     }
     const first = entries[0];
     if (first === undefined) return;
     if (first.index < this.firstIndex || first.index > this.lastIndex + 1)
-      throw this.#misfit(`${first.index} is outside of [${this.firstIndex}, ${this.lastIndex + 1}]`);
+      throw this.#invalidAppend(`${first.index} is outside of [${this.firstIndex}, ${this.lastIndex + 1}]`);
     let index = first.index;
     let term = this.term(index - 1) ?? 0;
     for (const entry of entries) {
-      if (entry.index !== index) throw this.#misfit(`entry ${entry.index} in the place of ${index}`);
-      if (entry.term < term) throw this.#misfit(`entry ${index} has term ${entry.term} after ${term}`);
+      if (entry.index !== index) throw this.#invalidAppend(`entry ${entry.index} in the place of ${index}`);
+      if (entry.term < term) throw this.#invalidAppend(`entry ${index} has term ${entry.term} after ${term}`);
       index++;
       term = entry.term;
     }
   }
 
-  #misfit(problem: string): Error {
+  #invalidAppend(problem: string): Error {
     return failedAssertion(`append to ${groupName(this.group)}: ${problem}`);
   }
 

@@ -1,5 +1,5 @@
 import type { Http2Session } from "node:http2";
-import { PATIENT_SILENT_INTERVALS } from "./settings.ts";
+import { BLOCKED_SILENT_INTERVALS } from "./settings.ts";
 
 export interface KeepAlive {
   readonly intervalMs: number;
@@ -70,7 +70,7 @@ export function keepAlive(session: Http2Session, { intervalMs, silentIntervals }
   const timer = setInterval(() => {
     if (session.destroyed) return;
     silent = signs.look() ? 0 : silent + 1;
-    const limit = signs.isBlocked ? PATIENT_SILENT_INTERVALS : silentIntervals;
+    const limit = signs.isBlocked ? BLOCKED_SILENT_INTERVALS : silentIntervals;
     // If this process was stopped for a while, data may have arrived that is not read yet. So look again after reading.
     if (silent >= limit) setImmediate(endIfSilent);
     session.ping(() => undefined);

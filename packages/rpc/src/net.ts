@@ -6,10 +6,10 @@ import { type Guests, startListener } from "./listener.ts";
 import { LogLimit } from "./log-limit.ts";
 import { PortOpener, type PortRules } from "./port.ts";
 import {
+  BLOCKED_SILENT_INTERVALS,
   CALLED_SILENT_INTERVALS,
   KEEPALIVE_INTERVAL_MS,
   MAX_STREAMS_IN_ALL,
-  PATIENT_SILENT_INTERVALS,
   PREFACE_TIMEOUT_MS,
 } from "./settings.ts";
 
@@ -45,7 +45,7 @@ export function createNet(options: NetOptions): Net {
   const environment = {
     clock: options.clock,
     prefaceTimeoutMs: options.prefaceTimeoutMs ?? PREFACE_TIMEOUT_MS,
-    keepAlive: { intervalMs, silentIntervals: PATIENT_SILENT_INTERVALS },
+    keepAlive: { intervalMs, silentIntervals: BLOCKED_SILENT_INTERVALS },
   };
   const linkOptions = {
     tls: options.tls,

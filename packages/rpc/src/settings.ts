@@ -46,7 +46,7 @@ export const CALLED_SILENT_INTERVALS = 1;
  * After so many silent intervals, a server gives up a caller. Nothing waits for that, and a caller may be busy for 20
  * s, as in gRPC's A8 ("Client-side Keepalive").
  */
-export const PATIENT_SILENT_INTERVALS = 4;
+export const BLOCKED_SILENT_INTERVALS = 4;
 
 /** After so many streams, a caller replaces its connection. HTTP/2 has numbers for 2^30 streams. */
 export const MAX_STREAMS_IN_ALL = 2 ** 29;

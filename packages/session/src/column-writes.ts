@@ -64,10 +64,10 @@ export async function writeColumns(
 ): Promise<ColumnsWritten> {
   const refused: RefusedValues[] = [];
   const without = (all: readonly SentRows[], series: readonly RefusedSeries[]) => {
-    const misfits = new Misfits(series, castsNumbers);
-    const left = all.flatMap((one) => misfits.takeFrom(one));
-    if (!misfits.wereFound) return all;
-    refused.push(...misfits.refused);
+    const rejectedColumns = new RejectedColumns(series, castsNumbers);
+    const left = all.flatMap((one) => rejectedColumns.takeFrom(one));
+    if (!rejectedColumns.wereFound) return all;
+    refused.push(...rejectedColumns.refused);
     return left.length === 0 ? undefined : left;
   };
   const { result } = await writePartially(
@@ -80,7 +80,7 @@ export async function writeColumns(
 }
 
 /** What a round of a write has refused. */
-class Misfits {
+class RejectedColumns {
   readonly #byPath: ReadonlyMap<string, readonly (RefusedSeries & { readonly parts: Set<number> })[]>;
   readonly #castsNumbers: boolean;
   wereFound = false;

@@ -55,7 +55,7 @@ export type OnDelivered = (chunk: Chunk, answer: SyncAnswer) => void;
 /** How often it is looked whether anything moves. */
 const LOOK_MS = 5000;
 /** The centre may take so long for an answer, beside the time that the link needs. */
-const PATIENCE_MS = 60_000;
+const STALL_TIMEOUT_MS = 60_000;
 /** Slower links are not expected. */
 const SLOWEST_BYTES_PER_SECOND = 1000;
 
@@ -247,7 +247,7 @@ export class Delivery {
     const { clock, signal } = this.#options;
     const queuedBytes = () => this.#stream?.queuedBytes ?? 0;
     const rate = this.bytesPerSecond || SLOWEST_BYTES_PER_SECOND;
-    const patienceMs = PATIENCE_MS + (this.#underWayBytes / rate) * 10_000;
+    const maxWaitMs = STALL_TIMEOUT_MS + (this.#underWayBytes / rate) * 10_000;
     let hasChanged = false;
     const change = this.#change.promise.then(() => {
       hasChanged = true;
@@ -264,7 +264,7 @@ export class Delivery {
       signal.removeEventListener("abort", end);
       signal.throwIfAborted();
       if (queuedBytes() !== queued) [queued, sinceMs] = [queuedBytes(), clock.monotonicMs()];
-      if (!hasChanged && clock.monotonicMs() - sinceMs > patienceMs)
+      if (!hasChanged && clock.monotonicMs() - sinceMs > maxWaitMs)
         throw new RingtideError("NET_TIMEOUT", "the centre takes nothing and does not answer");
     }
   }

@@ -4,13 +4,18 @@ import type { OwnNode } from "./own-node.ts";
 import type { SenderSettings } from "./settings.ts";
 
 type Goal = Pick<SenderSettings, "addresses" | "targetPath">;
-type Centre = Pick<SyncWelcome, "clusterUuid" | "clusterName">;
+type TargetCluster = Pick<SyncWelcome, "clusterUuid" | "clusterName">;
 
 /** More feeds than a cluster may have. */
 const MAX_NAMES = 100;
 
 /** The feed that this cluster has for the centre. Begins one if there is none. */
-export async function feedFor(node: OwnNode, { feeds }: CopySource, centre: Centre, goal: Goal): Promise<CopyFeed> {
+export async function feedFor(
+  node: OwnNode,
+  { feeds }: CopySource,
+  centre: TargetCluster,
+  goal: Goal,
+): Promise<CopyFeed> {
   const known = feedsTo(feeds, centre)[0];
   if (known !== undefined) {
     const { targetPath = "root" } = known.settings;
@@ -30,7 +35,12 @@ export async function feedFor(node: OwnNode, { feeds }: CopySource, centre: Cent
 }
 
 /** Ends the feeds that lead to the centre or to its address, and begins a new one: everything is sent again. */
-export async function beginAnew(node: OwnNode, { feeds }: CopySource, centre: Centre, goal: Goal): Promise<CopyFeed> {
+export async function restartFromScratch(
+  node: OwnNode,
+  { feeds }: CopySource,
+  centre: TargetCluster,
+  goal: Goal,
+): Promise<CopyFeed> {
   const old = new Set([...feedsTo(feeds, centre), ...feedsAt(feeds, goal.addresses)]);
   for (const { name } of old) await node.end(name);
   return beginFeed(
@@ -41,7 +51,7 @@ export async function beginAnew(node: OwnNode, { feeds }: CopySource, centre: Ce
   );
 }
 
-function feedsTo(feeds: readonly CopyFeed[], { clusterUuid }: Centre): readonly CopyFeed[] {
+function feedsTo(feeds: readonly CopyFeed[], { clusterUuid }: TargetCluster): readonly CopyFeed[] {
   return feeds.filter(({ settings }) => settings.kind === "sync" && settings.clusterUuid === clusterUuid);
 }
 
@@ -56,7 +66,7 @@ export function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[
 async function beginFeed(
   node: OwnNode,
   feeds: readonly CopyFeed[],
-  { clusterUuid, clusterName }: Centre,
+  { clusterUuid, clusterName }: TargetCluster,
   { addresses, targetPath }: Goal,
 ): Promise<CopyFeed> {
   const address = addresses.map(addressText).join(",");

@@ -8,13 +8,13 @@ import {
   type SyncSums,
   type SyncWelcome,
 } from "@ringtide/proto";
-import { Centre } from "./centre.ts";
 import type { Connected } from "./delivery.ts";
-import { beginAnew, feedFor } from "./feed-choice.ts";
+import { feedFor, restartFromScratch } from "./feed-choice.ts";
 import type { OwnNode } from "./own-node.ts";
 import { pathHere, pathThere, storageGroupsThere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
+import { TargetCluster } from "./target-cluster.ts";
 
 /** In a greeting: the sender has no feed yet, and only asks who answers. */
 const NO_FEED = 0;
@@ -23,7 +23,7 @@ const NO_FEED = 0;
 export class Meeting {
   readonly #settings: SenderSettings;
   readonly #node: OwnNode;
-  readonly #centre: Centre;
+  readonly #centre: TargetCluster;
   #beginsAnew: boolean;
   #feed = NO_FEED;
   /** Those that the centre knows of. */
@@ -32,7 +32,7 @@ export class Meeting {
   constructor({ net }: SenderPorts, settings: SenderSettings, node: OwnNode) {
     this.#settings = settings;
     this.#node = node;
-    this.#centre = new Centre(net, settings);
+    this.#centre = new TargetCluster(net, settings);
     this.#beginsAnew = settings.fromStart;
   }
 
@@ -42,7 +42,7 @@ export class Meeting {
     const known = source.feeds.find(({ id }) => id === this.#feed);
     if (known !== undefined) return { source, feed: known };
     const welcome = await this.#greet(source, NO_FEED, signal);
-    const choose = this.#beginsAnew ? beginAnew : feedFor;
+    const choose = this.#beginsAnew ? restartFromScratch : feedFor;
     const feed = await choose(this.#node, source, welcome, this.#settings);
     this.#beginsAnew = false;
     this.#feed = feed.id;

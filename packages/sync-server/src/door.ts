@@ -13,7 +13,7 @@ import { Windows } from "./windows.ts";
 const FRAMING_BYTES = 1024 * 1024;
 
 /** A sender learns after this time that its rows cannot be written now. */
-const LONGEST_PATIENCE_MS = 10_000;
+const MAX_RETRY_TIMEOUT_MS = 10_000;
 
 const IOTDB_SENDER =
   "the caller speaks Thrift, as the sync client and the pipes of Apache IoTDB do: this port takes rows of Ringtide clusters only. Have its clients write to rpc_port instead (docs/sync.md)";
@@ -42,7 +42,7 @@ export function syncDoor(net: Net, compression: Compression): Door {
 
 function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
   const { chunkBytes, joinedBytes, sharedBytes, sharedWindowBytes } = limitsOf(host.config);
-  const patienceMs = Math.min(LONGEST_PATIENCE_MS, host.config.writeOperationTimeoutMs);
+  const retryTimeoutMs = Math.min(MAX_RETRY_TIMEOUT_MS, host.config.writeOperationTimeoutMs);
   const memory = new SharedMemory(sharedBytes);
   const windows = new Windows(sharedWindowBytes);
   return {
@@ -61,7 +61,17 @@ function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
     duplex: {
       Send: (stream, caller) => {
         const { clock, calls, serving, logger } = host;
-        const options = { clock, calls, serving, compression, memory, windows, chunkBytes, joinedBytes, patienceMs };
+        const options = {
+          clock,
+          calls,
+          serving,
+          compression,
+          memory,
+          windows,
+          chunkBytes,
+          joinedBytes,
+          retryTimeoutMs,
+        };
         logIn(host, caller).then(
           (principal) => new SendStream(stream, { ...options, logger, principal }),
           (error: unknown) => stream.close(asRingtideError(error)),

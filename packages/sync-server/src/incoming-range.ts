@@ -13,7 +13,7 @@ import {
 import type { SyncBorder, SyncRange } from "@ringtide/proto";
 import { openBlock } from "@ringtide/tsfile";
 import { MAX_DECODED_BYTES } from "./limits.ts";
-import { Misfits } from "./misfits.ts";
+import { RejectedColumns } from "./rejected-columns.ts";
 
 /** Those of a group, and of the groups from which it has split off, with their parts. */
 const MAX_SPLITS = 1000;
@@ -37,7 +37,7 @@ export class IncomingRange {
   readonly targetPath: string;
   /** False for a sender of release 0.3.0. */
   readonly limitsDeletions: boolean;
-  readonly misfits = new Misfits();
+  readonly rejectedColumns = new RejectedColumns();
   /** Why a part could not be taken. Nothing that follows it is taken then: it would pass for what the cluster has. */
   failure: RingtideError | undefined;
   readonly #done: Border | undefined;

@@ -29,7 +29,7 @@ export interface SendStreamOptions {
   /** For the chunks of all streams of the node. */
   readonly memory: SharedMemory;
   readonly windows: Windows;
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
   /** Largest chunk, when decompressed. */
   readonly chunkBytes: number;
   /** What waits is joined up to this size. */

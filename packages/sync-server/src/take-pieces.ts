@@ -24,7 +24,7 @@ interface TakeOptions {
   readonly logger: Logger;
   readonly serving: () => ServingNode;
   /** How long a write is tried again where there is no leader, no memory or no room. The sender tries again after that. */
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
   /** Aborted when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
 }
@@ -34,7 +34,7 @@ interface TakeOptions {
  * What does not fit the series of this cluster is widened or left out.
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
-  range.misfits.forgetIfMany();
+  range.rejectedColumns.forgetIfMany();
   const taken: Taken = { affected: 0, expired: 0, refused: [], conflicts: [], heldBack: [] };
   const all = pieces.flatMap(({ items }) => items);
   if (all.some(isChecked)) await takeChecked(range, all, taken, options);
@@ -69,16 +69,16 @@ async function takeItems(
   options: TakeOptions,
 ): Promise<void> {
   let all = given;
-  const { principal, clock, serving, patienceMs, signal } = options;
+  const { principal, clock, serving, retryTimeoutMs, signal } = options;
   for (let unnamed = 0; ; ) {
     const { cluster, sessions } = serving();
-    const items = range.misfits.fit(all, cluster.metaState.encoderVersion, taken.refused);
+    const items = range.rejectedColumns.fit(all, cluster.metaState.encoderVersion, taken.refused);
     if (items.length === 0) return;
     const { origin, border, cut, splits, targetPath: path } = range;
     const command = { kind: "import", origin, border, cut, splits, items } as const;
     const take = () => sessions.import({ principal, path, command });
     try {
-      const { affected, expired } = await patiently(take, clock, patienceMs, signal);
+      const { affected, expired } = await withRetries(take, clock, retryTimeoutMs, signal);
       taken.affected += affected;
       taken.expired += expired?.rows ?? 0;
       return;
@@ -89,7 +89,7 @@ async function takeItems(
         all = resolved(all, refusal, taken);
         continue;
       }
-      if (range.misfits.learn(refusal, items, cluster.metaState)) continue;
+      if (range.rejectedColumns.learn(refusal, items, cluster.metaState)) continue;
       if (refusal.code !== "TYPE_MISMATCH" || ++unnamed > MAX_UNNAMED_REFUSALS) throw refusal;
     }
   }
@@ -108,15 +108,20 @@ async function takeHalves(
   const halves =
     middle > 0 ? [all.slice(0, middle), all.slice(middle)] : only && divideItem(only)?.map((part) => [part]);
   if (halves === undefined) {
-    if (only !== undefined) range.misfits.leaveOutItem(only, refusal.message, taken.refused);
+    if (only !== undefined) range.rejectedColumns.leaveOutItem(only, refusal.message, taken.refused);
     return;
   }
   for (const half of halves) await takeItems(range, half, taken, options);
 }
 
 /** Repeats what may work later. A repeat has no effect where the first attempt had one. */
-async function patiently<T>(act: () => Promise<T>, clock: Clock, patienceMs: number, signal: AbortSignal): Promise<T> {
-  const untilMs = clock.monotonicMs() + patienceMs;
+async function withRetries<T>(
+  act: () => Promise<T>,
+  clock: Clock,
+  retryTimeoutMs: number,
+  signal: AbortSignal,
+): Promise<T> {
+  const untilMs = clock.monotonicMs() + retryTimeoutMs;
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
     try {
       return await act();

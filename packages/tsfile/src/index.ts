@@ -52,8 +52,8 @@ export {
   digestBlocks,
   digestWholeFile,
   LARGEST_BLOCK_BYTES,
-  mendingBlockBytes,
   NO_BLOCK,
+  repairBlockBytes,
   SMALLEST_BLOCK_BYTES,
 } from "./file/digest-tasks.ts";
 export type { BlockRef } from "./file/file-reader.ts";

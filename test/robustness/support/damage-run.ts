@@ -39,7 +39,7 @@ export interface Damage {
 export interface DamageResult {
   readonly foundBy: string;
   readonly foundMs: number;
-  readonly mendedBy: string;
+  readonly repairedBy: string;
   readonly mendedMs: number;
   readonly queries: number;
   readonly failedQueries: readonly string[];
@@ -57,7 +57,7 @@ const SETTINGS = { ...SMALL_FILES, compaction_files: "1000", scrub_days: "1" };
 const BASE_ROWS = 1000;
 /** The scrub begins a minute after the start of a node, and pauses while the machine is busy. */
 const FIND_MS = 300_000;
-const MEND_MS = 120_000;
+const REPAIR_MS = 120_000;
 const HOME_MS = 120_000;
 /** On a busy machine, it takes long until a majority is back. */
 const RETRY_MS = 120_000;
@@ -74,7 +74,7 @@ async function mended({ findings }: Scene, times = 1): Promise<Event> {
       findings.look();
       return Promise.resolve(findings.mended.length >= times);
     },
-    { limitMs: MEND_MS },
+    { limitMs: REPAIR_MS },
   );
   return findings.mended.at(-1) as Event;
 }
@@ -182,7 +182,7 @@ function olderCopy({ hasStarted, isWithOne }: Copy): Damage["happens"] {
           areThere && groups.every(({ replicas }) => replicas.length === 3 && replicas.every(({ serves }) => serves))
         );
       },
-      { limitMs: MEND_MS },
+      { limitMs: REPAIR_MS },
     );
     return { sinceMs, found, mended: now("`add-node.sh --replace`") };
   };
@@ -287,7 +287,7 @@ async function writeBase(cluster: Cluster, load: Load): Promise<void> {
   const session = await connect({ addresses: cluster.addresses });
   for (const rows of [BASE_ROWS / 2, BASE_ROWS]) {
     const has = () => Promise.resolve(load.writers.every((writer) => writer.acknowledgedRows >= rows));
-    await eventually(`each device has ${rows} rows`, has, { limitMs: MEND_MS });
+    await eventually(`each device has ${rows} rows`, has, { limitMs: REPAIR_MS });
     await session.execute("FLUSH");
   }
   await session.close();
@@ -328,7 +328,7 @@ export async function damageRun(
     return {
       foundBy: found.by,
       foundMs: found.atMs - sinceMs,
-      mendedBy: end.by,
+      repairedBy: end.by,
       mendedMs: end.atMs - sinceMs,
       queries: readers.queries,
       failedQueries: readers.failures,

@@ -43,7 +43,7 @@ const FOUND: Readonly<Record<string, (line: Line, upMs: number | undefined) => s
   "this replica lacks entries that it had acknowledged: it has no vote until it has caught up": () => "its leader",
 };
 
-const MENDED: Readonly<Record<string, (line: Line) => string>> = {
+const REPAIRED: Readonly<Record<string, (line: Line) => string>> = {
   "data file repaired": ({ blocks = 0 }) => (blocks > 0 ? "blocks of other replicas" : "another replica's file"),
   "the key-value store was rebuilt": () => "snapshots of the others",
   "this replica has caught up, and may vote": () => "the log of the leader",
@@ -78,8 +78,8 @@ export class Findings {
         const sinceMs = this.#upSinceMs.get(log.node);
         const by = FOUND[line.message]?.(line, sinceMs === undefined ? undefined : atMs - sinceMs);
         if (by !== undefined) this.found.push({ by, atMs });
-        const mendedBy = MENDED[line.message]?.(line);
-        if (mendedBy !== undefined) this.mended.push({ by: mendedBy, atMs });
+        const repairedBy = REPAIRED[line.message]?.(line);
+        if (repairedBy !== undefined) this.mended.push({ by: repairedBy, atMs });
       }
   }
 

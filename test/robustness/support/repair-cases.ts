@@ -12,7 +12,7 @@ export interface RepairCase {
   readonly first?: string;
 }
 
-const MENDED = { repair: "partial", dies: "mended" } as const;
+const REPAIRED = { repair: "partial", dies: "mended" } as const;
 const GIVER = { repair: "partial", dies: "giver" } as const;
 const FULL = { repair: "full", dies: "mended" } as const;
 /** The next answer is the one to the order. */
@@ -20,15 +20,15 @@ const ORDERED = "job.replace.after";
 
 /** Every row that fits the name of a failpoint counts. */
 const CASES: readonly (readonly [pattern: RegExp, how: RepairCase])[] = [
-  [/^(job|install|repair(?!\.dir))\./, { ...MENDED, isAtEachPass: true }],
-  [/^group\.dir\./, { ...MENDED, behind: "install.rename.after" }],
-  [/^repair\.dir\./, { ...MENDED, first: "repair.write.partial" }],
-  [/^job\.replace\.after/, { ...MENDED, repair: "slow", isAtEachPass: true }],
-  [/^job\./, { ...MENDED, dies: "asked" }],
+  [/^(job|install|repair(?!\.dir))\./, { ...REPAIRED, isAtEachPass: true }],
+  [/^group\.dir\./, { ...REPAIRED, behind: "install.rename.after" }],
+  [/^repair\.dir\./, { ...REPAIRED, first: "repair.write.partial" }],
+  [/^job\.replace\.after/, { ...REPAIRED, repair: "slow", isAtEachPass: true }],
+  [/^job\./, { ...REPAIRED, dies: "asked" }],
   [/^answer\./, GIVER],
   [/^answer\.(blockDigests|filePart)\.(before|partial)/, { ...GIVER, dies: "givers" }],
   [/^answer\.job\./, { ...GIVER, behind: ORDERED }],
-  [/^answer\.job\./, { ...MENDED, behind: ORDERED }],
+  [/^answer\.job\./, { ...REPAIRED, behind: ORDERED }],
   [/^job\./, { ...FULL, isAtEachPass: true }],
   // The other steps of a full repair are those of any snapshot.
   [/^(incoming|kv\.install)\.|^install\.(link|rename)\.after/, FULL],

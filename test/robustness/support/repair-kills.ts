@@ -4,7 +4,7 @@ import { addressOf } from "@ringtide/cli";
 import { connect, type JobReport, operate } from "@ringtide/client";
 import { groupName, META_GROUP } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
-import { mendingBlockBytes } from "@ringtide/tsfile";
+import { repairBlockBytes } from "@ringtide/tsfile";
 import { dataFilesIn, flip } from "../../support/damage.ts";
 import { Script } from "../../support/scripts.ts";
 import { Cluster } from "./cluster.ts";
@@ -15,7 +15,7 @@ import { casesOf, type RepairCase } from "./repair-cases.ts";
 import { lossOf } from "./verify.ts";
 
 /** No merge takes the damaged file away, and no scrub finds it: only the job can have it mended. */
-const ONLY_JOBS_MEND = { compaction_files: "1000", scrub_days: "0" };
+const ONLY_JOBS_REPAIR = { compaction_files: "1000", scrub_days: "0" };
 const FILE_ROWS = 900;
 const LEAST_BLOCKS = 3;
 const SLOW_BYTES_PER_SECOND = 1_000_000;
@@ -30,7 +30,7 @@ const ACKNOWLEDGED = "It goes on if you end this program";
  * at one target after the other.
  */
 export async function killInRepairs(targets: readonly Target[]): Promise<RunResult> {
-  const cluster = await Cluster.start({ program: "failpoints", settings: { ...SETTINGS, ...ONLY_JOBS_MEND } });
+  const cluster = await Cluster.start({ program: "failpoints", settings: { ...SETTINGS, ...ONLY_JOBS_REPAIR } });
   try {
     const filled = await fill(cluster);
     const run = new RepairRun(cluster, filled);
@@ -101,7 +101,7 @@ class RepairRun {
     this.#filled = filled;
     [this.#file = ""] = dataFilesIn(cluster.node(1).spec.dataDirectory);
     this.#bytes = readFileSync(this.#pathAt(cluster.node(1)));
-    if (Math.ceil(this.#bytes.length / mendingBlockBytes(this.#bytes.length)) < LEAST_BLOCKS)
+    if (Math.ceil(this.#bytes.length / repairBlockBytes(this.#bytes.length)) < LEAST_BLOCKS)
       throw new Error(`${this.#file} has only ${this.#bytes.length} bytes`);
   }
 

@@ -61,7 +61,7 @@ export async function repositoryOptions(
   if (keyFile !== undefined && (statSync(keyFile).mode & constants.S_IROTH) !== 0)
     say(`all users of this machine may read the key ${keyFile}: chmod 600 makes it yours alone`);
   const store = await openStore(place, { ...MACHINE, environment: process.env });
-  return { ...MACHINE, store, key, compression: zstdCompression, patienceMs: patienceSeconds * 1000, say, signal };
+  return { ...MACHINE, store, key, compression: zstdCompression, retryTimeoutMs: patienceSeconds * 1000, say, signal };
 }
 
 /** A command line whose mistakes end the program with `exitCode`. */

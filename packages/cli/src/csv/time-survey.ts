@@ -59,7 +59,7 @@ export class TimeSurvey {
   readonly #pattern: TimePattern | undefined;
   readonly #fits = { dmy: 0, mdy: 0, ymd: 0 };
   /** For each order, the first date that fits others only. */
-  readonly #misfits: Partial<Record<DateOrder, Example>> = {};
+  readonly #mismatches: Partial<Record<DateOrder, Example>> = {};
   #twofold: Example | undefined;
   #first: Example | undefined;
   #firstNumber: Example | undefined;
@@ -123,7 +123,7 @@ export class TimeSurvey {
     if (different.size === 0) return undefined;
     if (different.size > 1) this.#twofold ??= { line, text };
     for (const [i, order] of DATE_ORDERS.entries()) {
-      if (readings[i] === undefined) this.#misfits[order] ??= { line, text };
+      if (readings[i] === undefined) this.#mismatches[order] ??= { line, text };
       else this.#fits[order]++;
     }
     return different.values().next().value;
@@ -190,13 +190,13 @@ export class TimeSurvey {
 
   #order(path: string, named: DateOrder | undefined): Pick<TimeForm, "order" | "isOrderKnown"> {
     const { dates } = this.#options;
-    const fitting = DATE_ORDERS.filter((order) => this.#misfits[order] === undefined);
+    const fitting = DATE_ORDERS.filter((order) => this.#mismatches[order] === undefined);
     const flags = fitting.map((order) => `--dates ${order}`).join(" or ");
     if (dates !== undefined && dates !== "spreadsheet") {
-      const misfit = this.#misfits[dates];
+      const mismatch = this.#mismatches[dates];
       // The rows that fit both orders would be stored on wrong days.
-      if (misfit !== undefined && fitting.length > 0 && this.#twofold !== undefined)
-        throw ambiguous(path, `${placeOf(misfit)} contradicts the order ${dates}; all dates fit ${flags}`);
+      if (mismatch !== undefined && fitting.length > 0 && this.#twofold !== undefined)
+        throw ambiguous(path, `${placeOf(mismatch)} contradicts the order ${dates}; all dates fit ${flags}`);
       return { order: dates, isOrderKnown: true };
     }
     if (named !== undefined && fitting.includes(named)) return { order: named, isOrderKnown: true };
@@ -204,7 +204,7 @@ export class TimeSurvey {
       throw ambiguous(path, `${placeOf(this.#twofold)} could be two days, and no row decides: say ${flags}`);
     if (fitting[0] !== undefined) return { order: fitting[0], isOrderKnown: fitting.length === 1 };
     const [best = "dmy", second = "mdy"] = DATE_ORDERS.toSorted((a, b) => this.#fits[b] - this.#fits[a]);
-    const places = [best, second].map((order) => placeOf(this.#misfits[order] as Example)).join(" and ");
+    const places = [best, second].map((order) => placeOf(this.#mismatches[order] as Example)).join(" and ");
     const others = this.#dates - this.#fits[best];
     // Where many rows have each order, no flag can tell which one a date such as 03/04 has.
     const advice =

@@ -23,36 +23,36 @@ export interface Readiness {
 export async function waitReady(
   nodes: readonly LocalNode[],
   cluster: readonly LocalNode[],
-  patienceMs: number,
+  maxWaitMs: number,
 ): Promise<void> {
   for (const node of nodes) {
     const { number, logFile } = node;
-    const problem = await waitWhileCatchingUp(holdingClock, patienceMs, () => {
+    const problem = await waitWhileCatchingUp(holdingClock, maxWaitMs, () => {
       if (isNodeRunning(node)) return readinessOf(node, cluster);
       throw new RingtideError("INTERNAL", `node ${number} ended; the end of ${logFile}:\n${logTail(logFile)}`);
     });
     if (problem !== "")
       throw new RingtideError(
         "NOT_FORMED",
-        `node ${number} is not ready after ${msText(patienceMs)} without progress: ${problem}; see ${logFile}`,
+        `node ${number} is not ready after ${msText(maxWaitMs)} without progress: ${problem}; see ${logFile}`,
       );
   }
 }
 
 /**
- * Looks until a node is ready, or until no further replica has caught up for `patienceMs`, and returns its last
+ * Looks until a node is ready, or until no further replica has caught up for `maxWaitMs`, and returns its last
  * problem. A node gets snapshots one at a time, so the whole wait grows with the number of its groups.
  */
 export async function waitWhileCatchingUp(
   clock: Clock,
-  patienceMs: number,
+  maxWaitMs: number,
   look: () => Promise<Readiness>,
 ): Promise<string> {
   const seen = new Set<string>();
-  let deadline = new Deadline(clock, patienceMs);
+  let deadline = new Deadline(clock, maxWaitMs);
   for (;;) {
     const { problem, caughtUp } = await look();
-    if (caughtUp.some((group) => !seen.has(group))) deadline = new Deadline(clock, patienceMs);
+    if (caughtUp.some((group) => !seen.has(group))) deadline = new Deadline(clock, maxWaitMs);
     for (const group of caughtUp) seen.add(group);
     if (problem === "" || deadline.isOver) return problem;
     await sleep(clock, POLL_MS);

@@ -4,7 +4,7 @@ import { type Credentials, holdingClock, type ToolTls } from "@ringtide/common/n
 import { ownerOf } from "../owner-key.ts";
 
 /** How long the cluster may take to elect a leader. */
-const PATIENCE_MS = 30_000;
+const MAX_WAIT_MS = 30_000;
 const RETRY_MS = 500;
 
 /** A running node, and how to connect to it. */
@@ -15,7 +15,7 @@ interface AskedNode extends Address {
 /** Gives the user root a new password, with the key that a running node keeps in its data directory. */
 export async function setRootPassword(node: AskedNode, dataDirectory: string, password: string): Promise<void> {
   checkPassword(password);
-  const untilMs = holdingClock.monotonicMs() + PATIENCE_MS;
+  const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
   for (;;) {
     try {
       return await alterRoot(node, requireOwner(dataDirectory), password);

@@ -2,7 +2,7 @@ import { asRingtideError, assert, isNode, MAX_PATH_LENGTH, RingtideError, utf8By
 import { MAX_BLOCK_COLUMNS, SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
 import { Tablet } from "../tablet.ts";
 import { isDate, jsTime, type Precision, ticksOf } from "../time.ts";
-import { fitValue, fixedBytes, GatheredColumn, inferredType, misfit } from "./gathered-column.ts";
+import { fitValue, fixedBytes, GatheredColumn, inferredType, mismatchError } from "./gathered-column.ts";
 
 const LEAST_CAPACITY = 4;
 const TIME_BYTES = 8;
@@ -110,7 +110,7 @@ export class DeviceRows {
     if (!isNode(name) || path.length > MAX_PATH_LENGTH)
       return new RingtideError("PATH_INVALID", `${path}: ${JSON.stringify(name)} is no name of a series`);
     const type = this.#facts.typeOf(name) ?? inferredType(value);
-    if (type === undefined) return misfit(path, type, value);
+    if (type === undefined) return mismatchError(path, type, value);
     if (this.#columns.length === MAX_BLOCK_COLUMNS) {
       if (this.rows > 0) return "apart";
       return new RingtideError("TABLET_SHAPE", `a row of ${this.device} has more than ${MAX_BLOCK_COLUMNS} values`);
@@ -131,7 +131,7 @@ export class DeviceRows {
       const couldBegin = own !== undefined && own !== type && fitValue(own, value) !== undefined;
       return couldBegin && this.#facts.typeOf(name) === undefined
         ? "apart"
-        : misfit(`${this.device}.${name}`, type, value);
+        : mismatchError(`${this.device}.${name}`, type, value);
     }
     return typeof value === "string" || value instanceof Uint8Array ? this.#countText(name, value) : undefined;
   }

@@ -82,7 +82,7 @@ function dateIn(value: unknown): number | undefined {
 }
 
 /** The error for a value that does not fit the series at `path`. Without a type, the value fits no series at all. */
-export function misfit(path: string, type: SeriesType | undefined, value: unknown): RingtideError {
+export function mismatchError(path: string, type: SeriesType | undefined, value: unknown): RingtideError {
   if (value instanceof Date)
     return new RingtideError(
       "TYPE_MISMATCH",

@@ -16,7 +16,7 @@ export interface ProofOfLife {
   /** The sender hands its leaderships to others, and takes none. */
   readonly drains: boolean;
   /** The sender's replicas that are not fit, each with the sum of its flaws. Left out: all are fit. */
-  readonly flaws?: ReadonlyMap<GroupNumber, number>;
+  readonly unfitReasons?: ReadonlyMap<GroupNumber, number>;
 }
 
 /**

@@ -1,8 +1,8 @@
 import type { Clock, Deadline, GroupNumber, Logger, NodeId, Timer } from "@ringtide/common";
 import type { NodeStatus } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
-import { askStatus } from "../links/ask-status.ts";
-import type { Transport } from "../links/transport.ts";
+import { askStatus } from "../transport/ask-status.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { Leaders } from "./leaders.ts";
 
 interface AppliedIndexesParts {

@@ -14,13 +14,13 @@ import { encodeMessage, ReadRequest } from "@ringtide/proto";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
-import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
+import { confirmedTerm, type FollowerConfirmation, isConfirmedByFollower } from "./follower-confirmation.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
 import { readConfirmed, withTaken } from "./read-confirmed.ts";
-import { isWitnessed, type Witness, witnessedTerm } from "./witness.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
 
@@ -177,7 +177,7 @@ export class GroupReader {
     const { metaState, replicas } = this.#parts;
     const request = encodeMessage(ReadRequest, {
       ...{ group, epoch, fragment, confirmWithinMs: wholeMs(confirmWithinMs) },
-      witnessedTerm: knows(metaState, "witnessedReads") ? witnessedTerm(replicas.get(group)?.raft) : 0,
+      confirmedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
     const connection = this.#parts.transport.readConnection(node);
     const messages = (ended: AbortSignal) =>
@@ -193,9 +193,13 @@ export class GroupReader {
   }
 
   /** Serves a read for another node; see ReadRequest. */
-  async *serve(asked: LocalFragment, witness: Witness, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *serve(
+    asked: LocalFragment,
+    confirmation: FollowerConfirmation,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
     const isConfirmed =
-      asked.confirmWithinMs > 0 && isWitnessed(this.#parts.replicas.require(asked.group).raft, witness);
+      asked.confirmWithinMs > 0 && isConfirmedByFollower(this.#parts.replicas.require(asked.group).raft, confirmation);
     const messages = isConfirmed ? this.#run(asked, signal) : await this.#readHere(asked, signal);
     try {
       if (asked.confirmWithinMs > 0) yield NOTHING;

@@ -29,7 +29,7 @@ type AfterDamage = Pick<LeaderCallOptions, "deadline" | "signal"> & { readonly d
  * When all replicas are damaged, a read waits this long for the repair of one. New damage is mostly repaired within
  * `NEW_DAMAGE_MS`, also on a busy machine. Damage that stays must not hold up many queries for long.
  */
-const REPAIR_PATIENCE_MS = 5000;
+const REPAIR_WAIT_MS = 5000;
 const NEW_DAMAGE_MS = 20_000;
 /** When no read has met damage for so long, the next damage is new. */
 const FORGET_MS = 60_000;
@@ -135,7 +135,7 @@ export class LeaderCall {
   /** False when no leader without damage comes soon. Another replica may still have the damaged file whole. */
   async #hasFitLeader(group: GroupNumber, options: AfterDamage): Promise<boolean> {
     try {
-      await this.#handedOver(group, { ...options, deadline: options.deadline.part(REPAIR_PATIENCE_MS) });
+      await this.#handedOver(group, { ...options, deadline: options.deadline.part(REPAIR_WAIT_MS) });
       return true;
     } catch (error) {
       if (hasCode(error, "DISK_CORRUPT")) return false;
@@ -161,13 +161,13 @@ export class LeaderCall {
     const known = this.#unfit.get(group);
     const sinceMs = known !== undefined && nowMs - known.lastMs < FORGET_MS ? known.sinceMs : nowMs;
     this.#unfit.set(group, { sinceMs, lastMs: nowMs });
-    const patienceMs = Math.max(REPAIR_PATIENCE_MS, sinceMs + NEW_DAMAGE_MS - nowMs);
-    const patience = deadline.part(Math.min(patienceMs, deadline.leftMs * STRONG_SHARE));
+    const maxWaitMs = Math.max(REPAIR_WAIT_MS, sinceMs + NEW_DAMAGE_MS - nowMs);
+    const waitDeadline = deadline.part(Math.min(maxWaitMs, deadline.leftMs * STRONG_SHARE));
     const pauseMs = RETRY_PAUSE_MS * 2 ** Math.min(damage.length - 1, LONGEST_PAUSE_DOUBLINGS);
     const members = this.#leaders.membersOf(group);
-    while (members.length > 1 && !patience.isOver) {
+    while (members.length > 1 && !waitDeadline.isOver) {
       // Also before the first look: the heartbeat that tells of the damage may be on its way.
-      await sleep(this.#clock, Math.min(pauseMs, patience.leftMs), signal);
+      await sleep(this.#clock, Math.min(pauseMs, waitDeadline.leftMs), signal);
       const fit = members.filter((node) => this.#leaders.isAlive(node) && this.#leaders.isFit(node, group));
       if (fit.length === 0) continue;
       this.#unfit.delete(group);

@@ -60,13 +60,13 @@ export class Leaders {
 
   /** The same members: first those that are up, the fittest in front, then those that are silent. */
   bestFirst(group: GroupNumber, members: readonly NodeId[]): readonly NodeId[] {
-    const flaws = (node: NodeId) => this.#parts.fitness.flawsOf(node, group);
-    const up = members.filter((node) => this.isAlive(node)).sort((a, b) => flaws(a) - flaws(b));
+    const unfitReasons = (node: NodeId) => this.#parts.fitness.unfitReasonsOf(node, group);
+    const up = members.filter((node) => this.isAlive(node)).sort((a, b) => unfitReasons(a) - unfitReasons(b));
     return [...up, ...members.filter((node) => !this.isAlive(node))];
   }
 
   isFit(node: NodeId, group: GroupNumber): boolean {
-    return this.#parts.fitness.flawsOf(node, group) === 0;
+    return this.#parts.fitness.unfitReasonsOf(node, group) === 0;
   }
 
   /** Learns from an error which node leads, or that the known leader does not. */

@@ -11,7 +11,7 @@ import {
 import { decodeMessage, encodeMessage, ReadIndexRequest, ReadIndexResponse } from "@ringtide/proto";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { appliedWithin } from "../group/read-rounds.ts";
-import type { Transport } from "../links/transport.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
 import type { Consistency, OnServed, Served } from "./group-reader.ts";
 import { type LeaderCall, type LeaderCallOptions, MID_SHARE, STRONG_SHARE } from "./leader-call.ts";

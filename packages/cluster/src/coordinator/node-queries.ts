@@ -1,7 +1,7 @@
 import { asRingtideError, knows, type NodeId } from "@ringtide/common";
-import { askJson } from "../links/json-call.ts";
-import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
+import { askJson } from "../transport/json-call.ts";
+import type { Transport } from "../transport/transport.ts";
 
 /** A query that works or waits at the node that its client asked. */
 export interface ListedQuery {

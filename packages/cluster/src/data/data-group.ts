@@ -24,9 +24,9 @@ import {
 import type { CopyFeed } from "@ringtide/proto";
 import type { RaftCore, RaftStatus } from "@ringtide/raft";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
-import { Flaw } from "../base/flaw.ts";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
+import { UnfitReason } from "../base/unfit-reason.ts";
 import { requireWritable } from "../base/writable.ts";
 import { makeOnlyVoter } from "../group/force.ts";
 import type { GroupShares, SnapshotNeeds } from "../group/group-host.ts";
@@ -412,7 +412,7 @@ export class DataGroup implements GroupReplica {
 
   #noteDamage(): void {
     this.#isDamaged = this.storage.damagedFiles().length > 0;
-    this.#parts.fitness.note(this.group, Flaw.DAMAGED, this.#isDamaged);
+    this.#parts.fitness.note(this.group, UnfitReason.DAMAGED, this.#isDamaged);
   }
 
   async close(): Promise<void> {

@@ -16,7 +16,7 @@ type Noted = Pick<FeedStatus, "refused" | "conflicts" | "heldBack">;
 
 const LOOK_INTERVAL_MS = 10_000;
 /** A new leader gives programs this time to ask, before it counts that none has. */
-const PATIENCE_MS = 3_600_000;
+const GRACE_PERIOD_MS = 3_600_000;
 /** A program may note thousands of refused series. */
 const SHOWN_REFUSALS = 3;
 
@@ -99,7 +99,7 @@ export class FeedProgress {
     { since = "" }: Pick<CopySettings, "since">,
     silentMs: number | undefined,
   ): number | undefined {
-    const isNew = this.#parts.clock.monotonicMs() - this.#leadsSinceMs < PATIENCE_MS;
+    const isNew = this.#parts.clock.monotonicMs() - this.#leadsSinceMs < GRACE_PERIOD_MS;
     if (silentMs === undefined && isNew) return undefined;
     // No program has ever asked for a range of this group, perhaps because none runs beside its nodes.
     const fromMs = sinceMs ?? Date.parse(since);

@@ -28,7 +28,7 @@ interface SplitProposerParts {
  * One group splits after the other, so that few writes wait at a time. But a group that cannot split, such as one that
  * has lost its majority, holds up each of the others no longer than this.
  */
-const PATIENCE_MS = 5000;
+const MAX_WAIT_MS = 5000;
 
 /** Splits the group when the plan of the cluster says so. Runs at the group's leader. */
 export class SplitProposer {
@@ -61,7 +61,7 @@ export class SplitProposer {
   #isNext(): boolean {
     const { raft, agreed } = this.#parts;
     const before = agreed.splitsBefore(raft.group);
-    return this.#before.forMs(before) >= before * PATIENCE_MS;
+    return this.#before.forMs(before) >= before * MAX_WAIT_MS;
   }
 
   /** False while members change: the parts would inherit that. */

@@ -44,7 +44,7 @@ export interface JoinOptions {
 const ASK_TIMEOUT_MS = 15_000;
 const PAUSE_MS = 500;
 /** Seeds that cannot be reached, or a cluster without a leader, are waited for this long once all seeds have names. */
-const PATIENCE_MS = 10_000;
+const MAX_WAIT_MS = 10_000;
 
 /**
  * Asks the members of a running cluster to take in this node. Tries one after the other, in random order. Throws the
@@ -56,7 +56,7 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
   const seeds = options.seeds.filter((seed) => addressText(seed) !== own);
   if (seeds.length === 0)
     throw new RingtideError("CONFIG_CONFLICT", "seed_nodes names no other node: list nodes of the running cluster");
-  let deadline = new Deadline(clock, PATIENCE_MS);
+  let deadline = new Deadline(clock, MAX_WAIT_MS);
   const start = randomBelow(random, seeds.length);
   for (let attempt = 0; ; attempt++) {
     const seed = seeds[(start + attempt) % seeds.length] as NodeAddresses;
@@ -67,7 +67,7 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
       const known = asRingtideError(error);
       const { code, message } = known;
       const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
-      if (unresolved.length > 0) deadline = new Deadline(clock, PATIENCE_MS);
+      if (unresolved.length > 0) deadline = new Deadline(clock, MAX_WAIT_MS);
       // A cluster that this node has waited for may have formed just now, and not have agreed on its version yet.
       const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && attempt > 0);
       if (!mayPass || deadline.isOver) throw new RingtideError(code, `${addressText(seed)}: ${message}`);

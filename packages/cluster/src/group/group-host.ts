@@ -5,7 +5,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
-import type { Transport } from "../links/transport.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { GroupState } from "./group-state.ts";
 import type { SnapshotOffer } from "./raft-group-options.ts";
 import type { TurnQueue } from "./turn-queue.ts";

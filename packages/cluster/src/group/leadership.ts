@@ -23,7 +23,7 @@ const MOVE_INTERVAL_MS = 3000;
 /** After its disk or main loop hung, the home has to be healthy for this long before it leads again. */
 const AFTER_STALL_MS = 30_000;
 /** A flaw outweighs every disk level. */
-const FLAW_WEIGHT = 4;
+const UNFIT_WEIGHT = 4;
 /** A burdened replica leaves elections to the others for this many of the longest election time-outs. */
 const HELD_BACK_ELECTIONS = 2;
 
@@ -64,7 +64,7 @@ export class Leadership {
   #burdenOf(node: NodeId): number {
     const { self, raft, diskWatch, peers, fitness } = this.#parts;
     const diskLevel = node === self ? diskWatch.level : peers.diskLevelOf(node);
-    return fitness.flawsOf(node, raft.group) * FLAW_WEIGHT + diskLevel;
+    return fitness.unfitReasonsOf(node, raft.group) * UNFIT_WEIGHT + diskLevel;
   }
 
   /** At a leader with a burden: moves leadership to a replica with a smaller one. True while that is under way. */
@@ -79,7 +79,7 @@ export class Leadership {
     const [target] = better.sort((a, b) => this.#burdenOf(a.id) - this.#burdenOf(b.id) || a.id - b.id);
     if (target === undefined) return false;
     this.#nextHandOverMs = clock.monotonicMs() + MOVE_INTERVAL_MS;
-    const has = burden < FLAW_WEIGHT ? "a node with more free disk" : "a replica without damage";
+    const has = burden < UNFIT_WEIGHT ? "a node with more free disk" : "a replica without damage";
     this.#move(target.id, `handing leadership to ${has}`);
     return true;
   }

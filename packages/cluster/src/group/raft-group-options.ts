@@ -1,7 +1,7 @@
 import type { Clock, GroupNumber, Logger, NodeId } from "@ringtide/common";
 import type { Configuration, EntryKind, RaftCore } from "@ringtide/raft";
 import type { RaftLog } from "@ringtide/raftlog";
-import type { Transport } from "../links/transport.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { StateMachine } from "./applier.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 

@@ -1,5 +1,5 @@
 import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
-import { Flaw } from "../base/flaw.ts";
+import { UnfitReason } from "../base/unfit-reason.ts";
 import type { Peers } from "./peers.ts";
 
 /** Which replicas are fit to lead and to answer: what this node notes of its own, and what heartbeats tell of the others. */
@@ -20,11 +20,11 @@ export class Fitness {
   }
 
   /** This node's replica of the group has this flaw from now on, or has it no more. */
-  note(group: GroupNumber, flaw: Flaw, has: boolean): void {
+  note(group: GroupNumber, reason: UnfitReason, has: boolean): void {
     const before = this.#own.get(group) ?? 0;
-    const flaws = has ? before | flaw : before & ~flaw;
-    if (flaws === 0) this.#own.delete(group);
-    else this.#own.set(group, flaws);
+    const unfitReasons = has ? before | reason : before & ~reason;
+    if (unfitReasons === 0) this.#own.delete(group);
+    else this.#own.set(group, unfitReasons);
   }
 
   /** This node gives up its replica of the group. */
@@ -34,7 +34,7 @@ export class Fitness {
 
   /** This node's replica has another state than the majority. */
   differs(group: GroupNumber): boolean {
-    return ((this.#own.get(group) ?? 0) & Flaw.DIFFERS) !== 0;
+    return ((this.#own.get(group) ?? 0) & UnfitReason.DIFFERS) !== 0;
   }
 
   /** DISK_CORRUPT when this node's replica has another state than the majority: then nobody may get anything of it. */
@@ -47,8 +47,8 @@ export class Fitness {
   }
 
   /** The sum of a replica's flaws, as far as this node knows. 0: it is fit. Nodes before cluster version 3 tell none. */
-  flawsOf(node: NodeId, group: GroupNumber): number {
-    const flaws = node === this.#self ? this.#own : this.#peers.proofOf(node)?.flaws;
-    return flaws?.get(group) ?? 0;
+  unfitReasonsOf(node: NodeId, group: GroupNumber): number {
+    const unfitReasons = node === this.#self ? this.#own : this.#peers.proofOf(node)?.unfitReasons;
+    return unfitReasons?.get(group) ?? 0;
   }
 }

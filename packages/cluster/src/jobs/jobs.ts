@@ -6,8 +6,8 @@ import {
   RingtideError,
   randomUuid,
 } from "@ringtide/common";
-import { askJson } from "../links/json-call.ts";
-import type { Transport } from "../links/transport.ts";
+import { askJson } from "../transport/json-call.ts";
+import type { Transport } from "../transport/transport.ts";
 import { JOB_KINDS, type Job, type JobPart } from "./job.ts";
 import { jobRunning, OwnPart, type OwnPartParts } from "./own-part.ts";
 

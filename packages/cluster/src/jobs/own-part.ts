@@ -11,7 +11,7 @@ import {
 import { isKnownDamage } from "../snapshot/file-check.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Damage, Finding, Job, JobPart, JobState, Place, Work } from "./job.ts";
-import { type ReadingParts, readAgain, readAll, untilMended } from "./reading.ts";
+import { type ReadingParts, readAgain, readAll, untilRepaired } from "./reading.ts";
 import { expectNext, type ReplacingParts, replaceAll, untilAgreed } from "./replacing.ts";
 
 export interface OwnPartParts extends ReadingParts, ReplacingParts {
@@ -200,7 +200,7 @@ export class OwnPart {
       if (job.kind === "full") await replaceAll(work, this.#parts);
       else await readAll(work, this.#parts);
       if (job.kind === "partial") {
-        await untilMended(work, this.#parts);
+        await untilRepaired(work, this.#parts);
         await untilAgreed(work, this.#parts);
       }
     }

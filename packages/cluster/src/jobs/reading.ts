@@ -28,7 +28,7 @@ export interface ReadingParts {
 
 const LOOK_MS = 200;
 /** A node that gives blocks may be starting again. */
-const PATIENCE_MS = 60_000;
+const MAX_WAIT_MS = 60_000;
 const BEHIND_ALL_FILES = Number.MAX_SAFE_INTEGER;
 const STORE: Place = { group: BEHIND_ALL_FILES, name: "kv" };
 const LOG: Place = { group: BEHIND_ALL_FILES, name: "log" };
@@ -96,8 +96,8 @@ function digester({ disk, compute }: ReadingParts, rate: ByteRate | undefined, s
 }
 
 /** Waits until all damaged files are mended, or cannot be. A full disk is waited for, and other nodes for a minute. */
-export async function untilMended(work: Work, { replicas, snapshots, clock }: ReadingParts): Promise<void> {
-  const patience = new Deadline(clock, PATIENCE_MS);
+export async function untilRepaired(work: Work, { replicas, snapshots, clock }: ReadingParts): Promise<void> {
+  const waitDeadline = new Deadline(clock, MAX_WAIT_MS);
   const damagedNow = () =>
     filesOf(replicas, work.job).filter(({ group, name }) => isKnownDamage(replicas.require(group), name));
   for (const { group, name } of damagedNow()) snapshots.retryRepair(group, name);
@@ -105,7 +105,7 @@ export async function untilMended(work: Work, { replicas, snapshots, clock }: Re
     const damaged = damagedNow();
     const troubles = damaged.map(({ name }) => snapshots.troubleWith(name));
     const isFinal = (trouble: RingtideError | undefined) =>
-      trouble !== undefined && trouble.code !== "DISK_FULL" && (trouble.code === "DISK_CORRUPT" || patience.isOver);
+      trouble !== undefined && trouble.code !== "DISK_FULL" && (trouble.code === "DISK_CORRUPT" || waitDeadline.isOver);
     if (troubles.every(isFinal)) break;
     work.left(damaged.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     work.waitsFor(troubles.find((trouble) => trouble !== undefined && !isFinal(trouble))?.message);

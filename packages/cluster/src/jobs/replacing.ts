@@ -1,5 +1,4 @@
 import { type Clock, Deadline, type GroupNumber, groupName, META_GROUP, type NodeId, sleep } from "@ringtide/common";
-import { Flaw } from "../base/flaw.ts";
 import {
   firstContradiction,
   lastAgreement,
@@ -8,6 +7,7 @@ import {
   standingOf,
   stateDifference,
 } from "../base/state-difference.ts";
+import { UnfitReason } from "../base/unfit-reason.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -24,7 +24,7 @@ export interface ReplacingParts {
   readonly clock: Clock;
   /** Has this node compare its replicas with the others within seconds. */
   readonly compareSoon: () => void;
-  readonly doubts: { readonly calledGood: (group: GroupNumber) => Promise<void> };
+  readonly suspects: { readonly calledGood: (group: GroupNumber) => Promise<void> };
   /** The state digests of replicas. */
   readonly reports: {
     readonly own: (groups: Iterable<GroupNumber>) => ReportedStates;
@@ -98,7 +98,7 @@ async function replace(
       const sources = sourcesOf(work, parts, replica);
       const source = sources[Math.floor((clock.monotonicMs() - sinceMs) / SOURCE_MS) % sources.length];
       // Others lead and answer meanwhile. With the new state, it may call an election: a quiet group tells it nothing else.
-      fitness.note(group, Flaw.REPLACED, source !== undefined && replica.storage === old);
+      fitness.note(group, UnfitReason.REPLACED, source !== undefined && replica.storage === old);
       if (replica.storage === old) snapshots.replaceState(group, source, { isAnew: true });
       const { voters } = replica.raft.status().configuration;
       const tooFew = `${groupName(group)} has no majority of its ${voters.length} replicas whole without this one`;
@@ -107,7 +107,7 @@ async function replace(
       onProgress(snapshots.incoming(group)?.missingBytes ?? bytes);
     }
   } finally {
-    fitness.note(group, Flaw.REPLACED, false);
+    fitness.note(group, UnfitReason.REPLACED, false);
   }
   work.waitsFor(undefined);
 }
@@ -116,7 +116,7 @@ async function replace(
 function sourcesOf({ job }: Work, { self, fitness, peers }: ReplacingParts, { raft }: GroupReplica): readonly NodeId[] {
   if (job.from !== undefined) return [job.from];
   const { voters, votersOutgoing } = raft.status().configuration;
-  const isWhole = (id: NodeId) => id !== self && peers.isAlive(id) && fitness.flawsOf(id, raft.group) === 0;
+  const isWhole = (id: NodeId) => id !== self && peers.isAlive(id) && fitness.unfitReasonsOf(id, raft.group) === 0;
   const whole = voters.filter(isWhole);
   return votersOutgoing.length === 0 && whole.length > voters.length / 2 ? whole : [];
 }
@@ -129,9 +129,9 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
   for (const replica of parts.replicas.all()) {
     const { group } = replica.raft;
     if (group === META_GROUP || work.job.groups?.includes(group) === false) continue;
-    const patience = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
-    while (!(await isSettled(work, parts, replica, patience))) await sleep(parts.clock, COMPARE_MS, work.signal);
-    if (work.job.from !== undefined) await parts.doubts.calledGood(group);
+    const waitDeadline = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
+    while (!(await isSettled(work, parts, replica, waitDeadline))) await sleep(parts.clock, COMPARE_MS, work.signal);
+    if (work.job.from !== undefined) await parts.suspects.calledGood(group);
     if (!parts.snapshots.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
@@ -143,11 +143,11 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
  */
 async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }: GroupReplica): Promise<void> {
   const { fitness, snapshots, clock } = parts;
-  let patience = new Deadline(clock, BACK_WITHIN_MS);
-  while (fitness.differs(group) && !patience.isOver) {
+  let waitDeadline = new Deadline(clock, BACK_WITHIN_MS);
+  while (fitness.differs(group) && !waitDeadline.isOver) {
     const trouble = snapshots.pullTrouble(group);
     const isComing = snapshots.incoming(group) !== undefined && trouble === undefined;
-    if (isComing) patience = new Deadline(clock, BACK_WITHIN_MS);
+    if (isComing) waitDeadline = new Deadline(clock, BACK_WITHIN_MS);
     work.waitsFor(trouble?.message ?? `${groupName(group)} has differed, and is not in service again yet`);
     parts.compareSoon();
     await sleep(clock, LOOK_MS, work.signal);
@@ -159,7 +159,7 @@ async function isSettled(
   work: Work,
   parts: ReplacingParts,
   replica: GroupReplica,
-  patience: Deadline,
+  waitDeadline: Deadline,
 ): Promise<boolean> {
   const { self, snapshots, reports } = parts;
   const { from } = work.job;
@@ -179,7 +179,7 @@ async function isSettled(
   if (!isWrong(self)) {
     if ((lastAgreement([self, from], reported, group) ?? 0) >= difference.since) return true;
     work.waitsFor(`${groupName(group)} has no checkpoint yet at which it can be compared with node ${from}`);
-    if (!patience.isOver) return false;
+    if (!waitDeadline.isOver) return false;
   }
   // One after the other: with the first one, there may be a majority.
   const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && isWrong(id));

@@ -24,7 +24,7 @@ export async function admitNode(
   if (hello === null) throw new RingtideError("FRAME_MALFORMED", `${remote} asks to join and does not say who it is`);
   checkAgreement(self, hello, addressText(where.addresses), true);
   const uuid = hello.nodeUuid;
-  await cluster.whereabouts.checkReachable(uuid, where.addresses);
+  await cluster.addressBook.checkReachable(uuid, where.addresses);
   const replaces = request.replace ? memberAt(cluster, where.addresses) : undefined;
   const command = { kind: "addNode", uuid, ...where, ...(replaces !== undefined && { replaces }) } as const;
   const { affected: node } = await cluster.coordinator.writeMeta(undefined, command);

@@ -27,12 +27,12 @@ import { currentAges } from "../formation/meet.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
+import { checkPlace } from "./address-book.ts";
 import { InternalDoors } from "./doors.ts";
 import { NodeStore } from "./node-store.ts";
 import { setAside } from "./replaced-directory.ts";
 import { RunningCluster } from "./running-cluster.ts";
 import { ensureWholeStore } from "./store-rebuild.ts";
-import { checkPlace } from "./whereabouts.ts";
 
 const VERSION_POLL_MS = 20;
 const VERSION_AGREED_WITHIN_MS = 5000;

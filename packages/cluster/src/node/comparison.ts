@@ -16,8 +16,8 @@ import type { Content } from "@ringtide/engine";
 import { type ContentStanding, type Contents, contentStanding } from "../base/content-difference.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
-import { askJson } from "../links/json-call.ts";
 import type { MetaState } from "../meta/state.ts";
+import { askJson } from "../transport/json-call.ts";
 
 /** How the replicas of a group compare at one log position. */
 interface ComparedGroup {

@@ -34,8 +34,8 @@ import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { Ages } from "../formation/ages.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { JobQuestion } from "../jobs/jobs.ts";
-import { serveForward } from "../links/forwarder.ts";
-import { answerJson } from "../links/json-call.ts";
+import { serveForward } from "../transport/forwarder.ts";
+import { answerJson } from "../transport/json-call.ts";
 import { admitNode } from "./admission.ts";
 import type { ContentQuestion } from "./comparison.ts";
 import type { ExamineQuestion } from "./examination.ts";
@@ -161,14 +161,14 @@ export class InternalDoors {
     const { "ringtide-uuid": uuid = "", "ringtide-address": address } = metadata;
     const member =
       cluster.members.find((candidate) => candidate.id === from) ??
-      cluster.whereabouts.heardFromNewer(from, uuid, address);
+      cluster.addressBook.heardFromNewer(from, uuid, address);
     if (member === undefined || member.uuid !== uuid) {
       throw new RingtideError(
         "NODE_MISMATCH",
         `${remote} says it is node ${from}, but its data directory is not that node's`,
       );
     }
-    cluster.whereabouts.heard(from, address);
+    cluster.addressBook.heard(from, address);
     return { cluster, from };
   }
 
@@ -272,7 +272,7 @@ export class InternalDoors {
         Read: (bytes, caller, signal) => {
           const { cluster, from } = this.#member(caller);
           const request = decodeMessage(ReadRequest, bytes, "read request");
-          return cluster.coordinator.reader.serve(request, { node: from, term: request.witnessedTerm }, signal);
+          return cluster.coordinator.reader.serve(request, { node: from, term: request.confirmedTerm }, signal);
         },
       },
     };

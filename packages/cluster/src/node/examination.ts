@@ -1,6 +1,6 @@
 import { asRingtideError, type GroupNumber, type NodeId, PathPattern, sleep } from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
-import { askJson } from "../links/json-call.ts";
+import { askJson } from "../transport/json-call.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
 
 /** What a node finds when it compares a replica's list of data files with what is on the disk. */

@@ -3,7 +3,7 @@ import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { NodeHealth } from "../health/node-health.ts";
 import type { Peers } from "../health/peers.ts";
-import type { Transport } from "../links/transport.ts";
+import type { Transport } from "../transport/transport.ts";
 
 /** The intervals of a node's groups, and how long the main loop may stall before the node gives up its leaderships. */
 interface GroupPace {

@@ -14,11 +14,11 @@ import {
 import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
-import { askJson } from "../links/json-call.ts";
-import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { SpareFile } from "../snapshot/lost-files.ts";
+import type { SalvagedFile } from "../snapshot/lost-files.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
+import { askJson } from "../transport/json-call.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { Membership } from "./membership.ts";
 
 interface LossesParts {
@@ -73,7 +73,7 @@ interface Look {
 
 export type LossQuestion =
   | { readonly do: "look"; readonly file: string }
-  | { readonly do: "take"; readonly spare: SpareFile }
+  | { readonly do: "take"; readonly spare: SalvagedFile }
   | {
       readonly do: "salvage";
       readonly group: GroupNumber;

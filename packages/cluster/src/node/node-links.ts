@@ -14,8 +14,8 @@ import { NodeHealth } from "../health/node-health.ts";
 import { Peers } from "../health/peers.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
-import { type PeerAges, Transport } from "../links/transport.ts";
 import { Snapshots } from "../snapshot/snapshots.ts";
+import { type PeerAges, Transport } from "../transport/transport.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "./doors.ts";
 import { askOfLosses } from "./losses.ts";
 import { Membership } from "./membership.ts";
@@ -53,7 +53,7 @@ export function linkUp({ options, record, self, identity, ages, log, diskWatch, 
     maxMessageBytes: MAX_MESSAGE_BYTES,
     maxQueuedBytesPerPeer: maxEntryBytes * 4,
     peers,
-    proofOfLife: () => ({ ...health.proof(), flaws: fitness.own }),
+    proofOfLife: () => ({ ...health.proof(), unfitReasons: fitness.own }),
     onWallTime: (peer, wallMs) => time.heard(peer, wallMs),
     ages: agesOfPeers(ages, membership),
     onMessage: (message) => replicas.deliver(message),
@@ -71,7 +71,7 @@ export function linkUp({ options, record, self, identity, ages, log, diskWatch, 
     connectionTo: (peer) => transport.bulkConnection(peer),
     roomBytes: () => diskWatch.freeBytes - diskReserveBytes,
     diskLevel: () => diskWatch.level,
-    giveSpare: async (to, spare) => void (await askOfLosses(transport.bulkConnection(to), { do: "take", spare })),
+    sendSalvaged: async (to, spare) => void (await askOfLosses(transport.bulkConnection(to), { do: "take", spare })),
   });
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);

@@ -1,31 +1,31 @@
 import { type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeSettings, NodeStatus } from "../base/status.ts";
-import { askStatus } from "../links/ask-status.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
-import type { Doubts } from "./doubts.ts";
+import { askStatus } from "../transport/ask-status.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
 import type { Scrub } from "./scrub.ts";
+import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 /** What a node tells of itself, and what the others tell. */
 export class NodeStatuses {
   readonly #start: ClusterStart;
   readonly #links: Links;
   readonly #scrub: Pick<Scrub, "behindMs">;
-  readonly #doubts: Pick<Doubts, "gaveUncompared">;
+  readonly #suspects: Pick<SuspectReplicas, "gaveUncompared">;
   readonly #progress: Pick<ProgressNotes, "unsaved">;
 
   constructor(
     start: ClusterStart,
     links: Links,
     scrub: Pick<Scrub, "behindMs">,
-    doubts: Pick<Doubts, "gaveUncompared">,
+    suspects: Pick<SuspectReplicas, "gaveUncompared">,
     progress: Pick<ProgressNotes, "unsaved">,
   ) {
     this.#start = start;
     this.#links = links;
     this.#scrub = scrub;
-    this.#doubts = doubts;
+    this.#suspects = suspects;
     this.#progress = progress;
   }
 
@@ -64,7 +64,7 @@ export class NodeStatuses {
           ...(isFlushing && { isClosing: true }),
           ...(pendingCompactions > 0 && { compactions: pendingCompactions }),
           ...(stateDigests.length > 0 && { stateDigests }),
-          ...(this.#doubts.gaveUncompared(group) && { gaveUncompared: true }),
+          ...(this.#suspects.gaveUncompared(group) && { gaveUncompared: true }),
           ...(incoming !== undefined && { incoming }),
           ...(fitness.differs(group) && { differs: snapshots.aside.isOut(group) ? "out" : "mending" }),
         };

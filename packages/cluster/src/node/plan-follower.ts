@@ -1,7 +1,7 @@
 import { asRingtideError, type Clock, Exclusive, type GroupNumber, groupName, type Logger } from "@ringtide/common";
 import type { IdentityFile } from "../formation/identity.ts";
-import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { Membership } from "./membership.ts";
 import type { OwnReplicas } from "./own-replicas.ts";
 

@@ -21,7 +21,6 @@ import type { Peers } from "../health/peers.ts";
 import type { SenderTroubles } from "../health/sender-troubles.ts";
 import type { SourceContacts } from "../health/source-contacts.ts";
 import { Jobs } from "../jobs/jobs.ts";
-import type { Transport } from "../links/transport.ts";
 import { MetaGroup } from "../meta/meta-group.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
@@ -29,8 +28,9 @@ import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
+import type { Transport } from "../transport/transport.ts";
+import { AddressBook } from "./address-book.ts";
 import { Comparison } from "./comparison.ts";
-import { Doubts } from "./doubts.ts";
 import { Examination } from "./examination.ts";
 import { GroupTicker } from "./group-ticker.ts";
 import { Losses } from "./losses.ts";
@@ -43,7 +43,7 @@ import { ReplacedDirectory } from "./replaced-directory.ts";
 import { Scrub } from "./scrub.ts";
 import { StateReports } from "./state-reports.ts";
 import { StateWatch } from "./state-watch.ts";
-import { Whereabouts } from "./whereabouts.ts";
+import { SuspectReplicas } from "./suspect-replicas.ts";
 
 /** An insert that creates series waits this long at most for news of templates. */
 const CATCH_UP_MS = 125;
@@ -67,7 +67,7 @@ export class RunningCluster implements ClusterFront {
   readonly data: ClusterData;
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
-  readonly whereabouts: Whereabouts;
+  readonly addressBook: AddressBook;
   readonly sourceContacts: SourceContacts;
   readonly senderTroubles: SenderTroubles;
   readonly exportPrograms: ExportPrograms;
@@ -94,7 +94,7 @@ export class RunningCluster implements ClusterFront {
   readonly #replaced: ReplacedDirectory;
   #nextQuietMs = 0;
 
-  private constructor(start: ClusterStart, links: Links, meta: MetaGroup, doubts: Doubts) {
+  private constructor(start: ClusterStart, links: Links, meta: MetaGroup, suspects: SuspectReplicas) {
     const { options, self } = start;
     const { time, peers, transport, snapshots, replicas } = links;
     this.#start = start;
@@ -114,20 +114,20 @@ export class RunningCluster implements ClusterFront {
     links.membership.follow(meta.state);
     this.coordinator = new Coordinator({ ...start, ...links, metaState: this.metaState });
     const { metaState, coordinator } = this;
-    const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, doubts };
+    const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, suspects };
     this.metaFreshness = new MetaFreshness(parts);
     this.expiry = new Expiry(parts);
     this.queries = new NodeQueries(parts);
     this.data = this.#dataRouter(parts);
-    this.whereabouts = new Whereabouts({ ...parts, nodeUuid: start.identity.now.nodeUuid });
-    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, links, doubts) });
+    this.addressBook = new AddressBook({ ...parts, nodeUuid: start.identity.now.nodeUuid });
+    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, links, suspects) });
     this.#follower = new PlanFollower({ ...parts, own: this.#own });
     this.#members = new MembersTask(parts);
     const isMember = (uuid: string) => memberOf(links.membership.list, uuid) !== undefined;
     this.#replaced = new ReplacedDirectory({ ...options, ...options.ports, isMember });
     this.#scrub = new Scrub({ ...options, ...parts });
     this.progressNotes = new ProgressNotes(parts);
-    this.#statuses = new NodeStatuses(start, links, this.#scrub, doubts, this.progressNotes);
+    this.#statuses = new NodeStatuses(start, links, this.#scrub, suspects, this.progressNotes);
     this.examination = new Examination(start, links);
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
@@ -146,7 +146,7 @@ export class RunningCluster implements ClusterFront {
     });
   }
 
-  #dataGroupHost(start: ClusterStart, links: Links, doubts: Doubts): DataGroupHost {
+  #dataGroupHost(start: ClusterStart, links: Links, suspects: SuspectReplicas): DataGroupHost {
     const { options } = start;
     const { replicas } = links;
     const { metaState, coordinator } = this;
@@ -167,7 +167,7 @@ export class RunningCluster implements ClusterFront {
       shares: currentShares(options, () => replicas.dataGroups),
       holds: (group) => this.#follower.held.includes(group),
       onSplit: (parts, origin, index) => {
-        void doubts.inherit(parts, origin, index);
+        void suspects.inherit(parts, origin, index);
         this.#follower.adopt(parts);
       },
     };
@@ -189,8 +189,11 @@ export class RunningCluster implements ClusterFront {
     await links.snapshots.start();
     const meta = await MetaGroup.open({ ...start, ...links });
     links.replicas.add(meta);
-    const doubts = await Doubts.load({ ...start.options.ports, path: `${start.options.dataDirectory}/doubts.json` });
-    const cluster = new RunningCluster(start, links, meta, doubts);
+    const suspects = await SuspectReplicas.load({
+      ...start.options.ports,
+      path: `${start.options.dataDirectory}/doubts.json`,
+    });
+    const cluster = new RunningCluster(start, links, meta, suspects);
     cluster.#guardStates();
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
@@ -243,7 +246,7 @@ export class RunningCluster implements ClusterFront {
     this.#states.tick();
     this.#scrub.tick();
     this.jobs.tick();
-    this.whereabouts.tick();
+    this.addressBook.tick();
     this.#replaced.tick();
     this.#start.ages.tick();
     this.progressNotes.tick();

@@ -12,13 +12,13 @@ import type { StateDigest } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, StatesRequest, StatesResponse } from "@ringtide/proto";
 import type { ReportedStates, States } from "../base/state-difference.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Transport } from "../links/transport.ts";
-import type { Doubts } from "./doubts.ts";
+import type { Transport } from "../transport/transport.ts";
+import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 interface StateReportsParts {
   readonly replicas: Replicas;
   readonly transport: Pick<Transport, "readConnection">;
-  readonly doubts: Pick<Doubts, "gaveUncompared">;
+  readonly suspects: Pick<SuspectReplicas, "gaveUncompared">;
   readonly logger: Logger;
 }
 
@@ -41,7 +41,9 @@ export class StateReports {
     const replicas = Array.from(groups).flatMap((group) => {
       const { raft, storage } = this.#parts.replicas.get(group) ?? {};
       if (raft === undefined || storage === undefined || raft.stopped !== undefined || raft.isSuspended) return [];
-      return [{ group, stateDigests: storage.stateDigests, gaveUncompared: this.#parts.doubts.gaveUncompared(group) }];
+      return [
+        { group, stateDigests: storage.stateDigests, gaveUncompared: this.#parts.suspects.gaveUncompared(group) },
+      ];
     });
     return { replicas };
   }

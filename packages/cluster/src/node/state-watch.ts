@@ -8,7 +8,6 @@ import {
   RingtideError,
   sleep,
 } from "@ringtide/common";
-import { Flaw } from "../base/flaw.ts";
 import {
   differenceText,
   firstContradiction,
@@ -19,6 +18,7 @@ import {
   standingOf,
   stateDifference,
 } from "../base/state-difference.ts";
+import { UnfitReason } from "../base/unfit-reason.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -26,8 +26,8 @@ import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
-import type { Doubts } from "./doubts.ts";
 import type { StateReports } from "./state-reports.ts";
+import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 interface StateWatchParts {
   readonly self: NodeId;
@@ -37,7 +37,7 @@ interface StateWatchParts {
   readonly peers: Pick<Peers, "isAlive">;
   readonly fitness: Fitness;
   readonly snapshots: Pick<Snapshots, "replaceState" | "aside">;
-  readonly doubts: Doubts;
+  readonly suspects: SuspectReplicas;
   readonly metaState: Pick<MetaState, "table" | "membersOf">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -70,7 +70,7 @@ const CONFIRM_STEPS_MS = { first: 10, last: 200 };
 export class StateWatch {
   readonly #parts: StateWatchParts;
   #differing: ReadonlySet<GroupNumber> = new Set();
-  readonly #doubts: Doubts;
+  readonly #suspects: SuspectReplicas;
   /** Changes with each change of a leader, and when something new can be compared. */
   #news = 0;
   #nextMs: number;
@@ -82,9 +82,9 @@ export class StateWatch {
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
-    this.#doubts = parts.doubts;
+    this.#suspects = parts.suspects;
     this.#nextMs = parts.clock.monotonicMs() + SOON_MS;
-    for (const group of parts.snapshots.aside.unusable) parts.fitness.note(group, Flaw.DIFFERS, true);
+    for (const group of parts.snapshots.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
   }
 
   /** Groups whose replicas differed when they were last compared, on any node. */
@@ -143,8 +143,8 @@ export class StateWatch {
     // Parts that a split has just made are in neither list yet.
     for (const { group } of this.#parts.metaState.table.groups)
       if (replicas.get(group) === undefined && !this.#parts.metaState.membersOf(group).includes(this.#parts.self))
-        this.#doubts.drop(group);
-    await this.#doubts.save();
+        this.#suspects.drop(group);
+    await this.#suspects.save();
     await snapshots.aside.forgetOthers(groups);
     this.#differing = differing;
   }
@@ -194,47 +194,48 @@ export class StateWatch {
   ): Promise<void> {
     const { fitness, snapshots, clock } = this.#parts;
     const telling = this.#weigh(states, group, voters);
-    await this.#doubts.save();
+    await this.#suspects.save();
     const standing = await this.#standing(telling, group, voters);
     const { aside } = snapshots;
     if (standing.is === "agrees") {
-      this.#doubts.forget(group);
+      this.#suspects.forget(group);
       this.#nextContentMs.delete(group);
-      fitness.note(group, Flaw.DIFFERS, false);
+      fitness.note(group, UnfitReason.DIFFERS, false);
       await aside.finish(group);
       return;
     }
     if (standing.is === "unknown") return;
-    fitness.note(group, Flaw.DIFFERS, true);
+    fitness.note(group, UnfitReason.DIFFERS, true);
     if (!(await aside.begin(group, snapshot.exporter))) return;
     this.#nextMs = clock.monotonicMs() + SOON_MS;
     snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length] ?? 0);
   }
 
   /** The other voters, without those that a majority has found wrong: these say nothing about others. */
-  #witnesses(states: States, group: GroupNumber, voters: readonly NodeId[]): readonly NodeId[] {
+  #comparablePeers(states: States, group: GroupNumber, voters: readonly NodeId[]): readonly NodeId[] {
     const { self, fitness } = this.#parts;
     const isWrong = (node: NodeId) =>
-      (fitness.flawsOf(node, group) & Flaw.DIFFERS) !== 0 || standingOf(node, states, group, voters).is === "differs";
+      (fitness.unfitReasonsOf(node, group) & UnfitReason.DIFFERS) !== 0 ||
+      standingOf(node, states, group, voters).is === "differs";
     return voters.filter((node) => node !== self && !isWrong(node));
   }
 
   /** Notes what these states say for and against this node's replica. Returns them without what it had before a doubt. */
   #weigh(states: States, group: GroupNumber, voters: readonly NodeId[]): States {
     const { self, fitness } = this.#parts;
-    const doubts = this.#doubts;
-    for (const node of this.#witnesses(states, group, voters)) {
+    const suspects = this.#suspects;
+    for (const node of this.#comparablePeers(states, group, voters)) {
       const index = firstContradiction([self, node], states, group);
-      if (index !== undefined) doubts.raise(group, index);
+      if (index !== undefined) suspects.raise(group, index);
     }
     const own = states.get(self)?.replicas.find((replica) => replica.group === group);
     const { stateDigests: all = [] } = own ?? {};
     // It is out of service, and whoever has contradicted it may not be heard now.
-    if (fitness.differs(group) && doubts.since(group) === undefined) doubts.raise(group, all.at(-1)?.index ?? 0);
-    doubts.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
+    if (fitness.differs(group) && suspects.since(group) === undefined) suspects.raise(group, all.at(-1)?.index ?? 0);
+    suspects.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
     // A majority that contradicts it once does so for ever.
     if (standingOf(self, states, group, voters).is === "differs") return states;
-    return ownFrom(doubts.since(group) ?? 0, self, states);
+    return ownFrom(suspects.since(group) ?? 0, self, states);
   }
 
   /**
@@ -244,7 +245,7 @@ export class StateWatch {
    */
   async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
     const { self, snapshots, logger } = this.#parts;
-    const standing = standingOf(self, states, group, voters, this.#doubts.since(group) !== undefined);
+    const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
     // Copies of one state have the same content too.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
@@ -292,8 +293,8 @@ export class StateWatch {
     // With the receiver alone, there is nobody whom the two could outvote wrongly.
     if (is === "agrees" || witnesses < 2) return;
     logger.warn("a snapshot goes out that no majority could compare", { group: groupName(group) });
-    this.#doubts.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
-    await this.#doubts.save();
+    this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
+    await this.#suspects.save();
   }
 
   /** Waits for a majority to have the newest checkpoint of this node's replica. */
@@ -310,11 +311,11 @@ export class StateWatch {
       fitness.requireTrue(group);
       const states: States = new Map([...others, [self, reports.own([group])]]);
       const isCleared = standingOf(self, this.#weigh(states, group, voters), group, voters, true).is === "agrees";
-      if (isCleared) this.#doubts.forget(group);
-      await this.#doubts.save();
-      if (this.#doubts.since(group) !== undefined)
+      if (isCleared) this.#suspects.forget(group);
+      await this.#suspects.save();
+      if (this.#suspects.since(group) !== undefined)
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
-      const witnesses = this.#witnesses(states, group, voters).length;
+      const witnesses = this.#comparablePeers(states, group, voters).length;
       // A digest includes the ones before it, so a later checkpoint says as much.
       if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees")
         return { is: "agrees", witnesses };

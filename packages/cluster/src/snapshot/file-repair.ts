@@ -16,7 +16,7 @@ import type { FileIdentity } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
-import { BlockMending, type DamagedFile, type Mended } from "./block-mending.ts";
+import { BlockRepair, type DamagedFile, type Repaired } from "./block-repair.ts";
 import { fromPeer, receiveFile } from "./file-stream.ts";
 
 export interface FileRepairOptions {
@@ -53,7 +53,7 @@ const LONGEST_PAUSE_MS = 600_000;
  */
 export class FileRepair {
   readonly #options: FileRepairOptions;
-  readonly #mending: BlockMending;
+  readonly #blockRepair: BlockRepair;
   readonly #receivedBytes: Counter;
   readonly #groups = new Set<GroupNumber>();
   /** Files of which no replica has some block, as far as is known. */
@@ -66,7 +66,7 @@ export class FileRepair {
 
   constructor(options: FileRepairOptions) {
     this.#options = options;
-    this.#mending = new BlockMending(options);
+    this.#blockRepair = new BlockRepair(options);
     this.#receivedBytes = options.metrics.counter({
       name: "ringtide_repair_received_bytes_total",
       help: "Bytes that other nodes sent to repair damaged data files",
@@ -127,12 +127,12 @@ export class FileRepair {
     if (before !== undefined && clock.monotonicMs() < before.nextMs) return;
     const what = { group: groupName(group), file: name };
     const peers = replica.members.filter((member) => member !== self);
-    const { mended, mergedBy, trouble } = await this.#attempt(group, replica, identity, peers);
-    if (mended !== undefined) {
+    const { repaired, mergedBy, trouble } = await this.#attempt(group, replica, identity, peers);
+    if (repaired !== undefined) {
       this.#hopeless.delete(name);
       this.#troubles.delete(name);
-      this.#receivedBytes.add(mended.receivedBytes);
-      logger.info("data file repaired", { ...what, ...mended });
+      this.#receivedBytes.add(repaired.receivedBytes);
+      logger.info("data file repaired", { ...what, ...repaired });
     } else if (mergedBy !== undefined) this.#takeSnapshot(group, name, mergedBy);
     else if (trouble !== undefined) this.#troubles.set(name, trouble);
     else {
@@ -161,7 +161,7 @@ export class FileRepair {
     { storage, snapshot }: GroupReplica,
     identity: FileIdentity,
     peers: readonly NodeId[],
-  ): Promise<{ readonly mended?: Mended; readonly mergedBy?: NodeId; readonly trouble?: RingtideError }> {
+  ): Promise<{ readonly repaired?: Repaired; readonly mergedBy?: NodeId; readonly trouble?: RingtideError }> {
     const { logger, directory, roomBytes } = this.#options;
     const { name, sizeBytes } = identity;
     if (storage === undefined || peers.length === 0)
@@ -192,12 +192,12 @@ export class FileRepair {
       path: `${snapshot.directory}/${name}`,
       newPath: `${directory}/${name}`,
     };
-    const mended = (await this.#mending.mend(damaged)) ?? (await this.#fetchWhole(damaged, older));
-    return { ...(mended && { mended }), ...(mergedBy !== undefined && { mergedBy }), ...(trouble && { trouble }) };
+    const repaired = (await this.#blockRepair.repair(damaged)) ?? (await this.#fetchWhole(damaged, older));
+    return { ...(repaired && { repaired }), ...(mergedBy !== undefined && { mergedBy }), ...(trouble && { trouble }) };
   }
 
   /** Nodes of released versions give only whole files. */
-  async #fetchWhole(damaged: DamagedFile, peers: readonly NodeId[]): Promise<Mended | undefined> {
+  async #fetchWhole(damaged: DamagedFile, peers: readonly NodeId[]): Promise<Repaired | undefined> {
     const { disk } = this.#options;
     const { group, identity, newPath, storage, onFailure, signal } = damaged;
     for (const peer of peers) {

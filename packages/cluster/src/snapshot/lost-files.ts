@@ -12,18 +12,18 @@ import {
   type FileIdentity,
   type ReplicaStorage,
   type SalvageReport,
-  spareName,
+  salvagedName,
 } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import { EntryKind } from "@ringtide/raft";
 import { RequestKind } from "../base/request.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
-import { BlockMending, type BlockMendingOptions } from "./block-mending.ts";
+import { BlockRepair, type BlockRepairOptions } from "./block-repair.ts";
 import { fromPeer, receiveFile } from "./file-stream.ts";
 
 /** A file that is to take the place of a damaged one. */
-export interface SpareFile extends Omit<FileContentIdentity, "points"> {
+export interface SalvagedFile extends Omit<FileContentIdentity, "points"> {
   readonly group: GroupNumber;
   /** The name of the damaged file. */
   readonly name: string;
@@ -31,7 +31,7 @@ export interface SpareFile extends Omit<FileContentIdentity, "points"> {
   readonly from: NodeId;
 }
 
-export interface LostFilesParts extends BlockMendingOptions {
+export interface LostFilesParts extends BlockRepairOptions {
   readonly logger: Logger;
   readonly self: NodeId;
   readonly replicas: Replicas;
@@ -40,7 +40,7 @@ export interface LostFilesParts extends BlockMendingOptions {
   /** Free space that new files may use. */
   readonly roomBytes: () => number;
   /** Has another node take the file over from this one. */
-  readonly give: (to: NodeId, spare: SpareFile) => Promise<void>;
+  readonly give: (to: NodeId, spare: SalvagedFile) => Promise<void>;
 }
 
 /** What a person has ordered for a damaged file. */
@@ -72,14 +72,14 @@ interface Found {
  */
 export class LostFiles {
   readonly #parts: LostFilesParts;
-  readonly #mending: BlockMending;
+  readonly #blockRepair: BlockRepair;
   readonly #abort = new AbortController();
   /** What is under way, by group and file. */
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(parts: LostFilesParts) {
     this.#parts = parts;
-    this.#mending = new BlockMending(parts);
+    this.#blockRepair = new BlockRepair(parts);
   }
 
   /**
@@ -115,7 +115,7 @@ export class LostFiles {
     const copies: string[] = [];
     const made = { directory, name: `${name}.salvaged` };
     try {
-      if (peers.length > 0) await this.#mend(found, peers);
+      if (peers.length > 0) await this.#repair(found, peers);
       for (const peer of peers) copies.push(...(await this.#copyFrom(found, peer, losesOthers)));
       const target = lossId === undefined ? undefined : made;
       const report = await storage.salvager.salvage(name, copies, target, this.#abort.signal);
@@ -123,7 +123,7 @@ export class LostFiles {
       if (report.lossId !== lossId)
         throw new RingtideError("LOSS_REFUSED", `more of ${name} is damaged than was shown before: look again`);
       if (report.file !== undefined) {
-        await storage.salvager.keepSpare(name, `${directory}/${made.name}`, report.file);
+        await storage.salvager.keepSalvaged(name, `${directory}/${made.name}`, report.file);
         await this.#spread(found, report.file);
       }
       await this.#replace(found, report.file);
@@ -134,11 +134,11 @@ export class LostFiles {
   }
 
   /** LOSS_REFUSED when the copies together are a whole file. */
-  async #mend({ replica, storage, identity }: Found, peers: readonly NodeId[]): Promise<void> {
+  async #repair({ replica, storage, identity }: Found, peers: readonly NodeId[]): Promise<void> {
     const { directory, logger } = this.#parts;
     const { name } = identity;
     this.#requireRoom(identity);
-    const mended = await this.#mending.mend({
+    const repaired = await this.#blockRepair.repair({
       ...{ group: storage.group, storage, identity, peers, signal: this.#abort.signal },
       path: `${replica.snapshot.directory}/${name}`,
       newPath: `${directory}/${name}.whole`,
@@ -147,7 +147,7 @@ export class LostFiles {
         logger.warn("a replica could not help with a lost file", { code, file: name, from: peer, reason: message });
       },
     });
-    if (mended !== undefined) throw wholeAgain(name);
+    if (repaired !== undefined) throw wholeAgain(name);
   }
 
   /** Where the peer's copy differs, it may be whole. So LOSS_REFUSED when it cannot be fetched, unless `losesOthers`. */
@@ -163,7 +163,7 @@ export class LostFiles {
     const damaged = { group: storage.group, identity, path: `${replica.snapshot.directory}/${name}`, newPath, signal };
     this.#requireRoom(identity);
     try {
-      if (await this.#mending.copy(damaged, peer)) return [newPath];
+      if (await this.#blockRepair.copy(damaged, peer)) return [newPath];
     } catch (error) {
       signal.throwIfAborted();
       const { code, message } = asRingtideError(error);
@@ -242,11 +242,11 @@ export class LostFiles {
   }
 
   /** Takes over what another node has made of a damaged file, to put it in place later. */
-  async take({ group, name, from, sizeBytes, digest }: SpareFile): Promise<void> {
+  async take({ group, name, from, sizeBytes, digest }: SalvagedFile): Promise<void> {
     const { disk, directory, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
     const { storage, identity } = this.#find(group, name);
     this.#requireRoom({ ...identity, sizeBytes });
-    const spare = spareName(name, digest);
+    const spare = salvagedName(name, digest);
     const path = `${directory}/${spare}`;
     const { signal } = this.#abort;
     const part = (offset: number) => {
@@ -255,7 +255,7 @@ export class LostFiles {
     };
     try {
       await receiveFile(disk, path, sizeBytes, part);
-      await storage.salvager.keepSpare(name, path, { sizeBytes, digest });
+      await storage.salvager.keepSalvaged(name, path, { sizeBytes, digest });
     } finally {
       await disk.unlink(path);
     }

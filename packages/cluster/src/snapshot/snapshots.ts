@@ -16,7 +16,7 @@ import {
   type FileIdentity,
   positionOf,
   type ReplicaStorage,
-  replacedBySpare,
+  replacedBySalvaged,
   type SnapshotManifest,
 } from "@ringtide/engine";
 import type { BlockDigestsRequest, FilePartRequest, HoldSnapshotRequest, OpenSnapshotRequest } from "@ringtide/proto";
@@ -31,7 +31,7 @@ import type { Fitness } from "../health/fitness.ts";
 import { BackupLinks } from "./backup-links.ts";
 import { digestsOf } from "./block-digests.ts";
 import { FileRepair } from "./file-repair.ts";
-import { LostFiles, type SpareFile } from "./lost-files.ts";
+import { LostFiles, type SalvagedFile } from "./lost-files.ts";
 import { SnapshotPuller } from "./puller.ts";
 import { RangeLinks } from "./range-links.ts";
 import { SetAside } from "./set-aside.ts";
@@ -55,7 +55,7 @@ export interface SnapshotsOptions {
   readonly roomBytes: () => number;
   readonly diskLevel: () => DiskLevel;
   /** Has another node take over a file that is to replace a damaged one. */
-  readonly giveSpare: (to: NodeId, spare: SpareFile) => Promise<void>;
+  readonly sendSalvaged: (to: NodeId, spare: SalvagedFile) => Promise<void>;
 }
 
 interface BeyondRepair {
@@ -128,19 +128,19 @@ export class Snapshots {
     // For the meta group, whose snapshot is one small file. The node needs its state, so it does not wait for gigabytes
     // of other groups.
     this.#smallPuller = this.#pullerInto(`${incoming}/meta`);
-    const mending = {
+    const blockRepair = {
       ...options,
       directory: `${dataDirectory}/repair`,
       partTimeoutMs: readTimeoutMs,
       passed: (bytes: number, signal: AbortSignal) => this.#passed(bytes, signal),
     };
     this.#repair = new FileRepair({
-      ...mending,
+      ...blockRepair,
       // The damaged data is in no log any more.
       onMerged: (group, by) => this.#replace(group, by, (storage) => storage.damagedFiles().length > 0),
       snapshotTrouble: (group) => (this.incoming(group) === undefined ? this.pullTrouble(group) : undefined),
     });
-    this.lost = new LostFiles({ ...mending, give: options.giveSpare });
+    this.lost = new LostFiles({ ...blockRepair, give: options.sendSalvaged });
   }
 
   #pullerInto(directory: string): SnapshotPuller {
@@ -245,7 +245,7 @@ export class Snapshots {
   part(request: FilePartRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const { group, snapshotIndex, name, offset, length } = request;
     if (snapshotIndex !== 0) return this.#source.part(group, snapshotIndex, name, offset, signal);
-    if (replacedBySpare(name) !== undefined)
+    if (replacedBySalvaged(name) !== undefined)
       return this.#source.send(`${this.#require(group).snapshot.directory}/${name}`, { offset }, signal);
     const { path, storage } = this.#dataFile(group, name);
     if (length > 0) return this.#source.send(path, { offset, length }, signal);

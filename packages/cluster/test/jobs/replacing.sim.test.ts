@@ -165,7 +165,7 @@ it("keeps a replica as it is when the job is stopped, also one that was away the
 it("brings a replica back that stays out because it differed twice within a day", async () => {
   const { nodes, node, storage, write, part } = await withFiles();
   const states = () => new Set(ALL.map((id) => storage(id).stateDigests.at(-1)?.digest)).size;
-  const isOut = () => node(1).cluster.peers.proofOf(2)?.flaws?.has(GROUP) === true;
+  const isOut = () => node(1).cluster.peers.proofOf(2)?.unfitReasons?.has(GROUP) === true;
   const spoil = async () => {
     const apply = storage(2).apply.bind(storage(2));
     const values = [{ kind: "integer", value: 2n } as const];

@@ -14,7 +14,7 @@ function member(known: readonly number[]): RunningCluster {
     record: { clusterUuid: "cluster" },
     members,
     metaState: { appliedIndex: 7, members },
-    whereabouts: { checkReachable: async () => undefined },
+    addressBook: { checkReachable: async () => undefined },
     coordinator: { writeMeta: async () => ({ index: 8, affected: 4 }) },
   } as unknown as RunningCluster;
 }

@@ -19,7 +19,7 @@ async function form(nodes: VirtualNodes): Promise<void> {
 }
 
 /** Where all nodes say that the members are. */
-function whereabouts(nodes: readonly ClusterNode[]): string[] {
+function addressBook(nodes: readonly ClusterNode[]): string[] {
   return nodes.map(({ cluster }) => cluster.members.map(({ addresses }) => addressText(addresses)).join(" "));
 }
 
@@ -47,7 +47,7 @@ it("a node that comes back at another address is found, also when only it can ma
     // This one hears of it from its data directory and the others, not from its seed list.
     await nodes.start(3);
     const where = [addressesOf(1), other, addressesOf(3)].map(addressText).join(" ");
-    await nodes.until("all know where all are", () => whereabouts(nodes.all).every((text) => text === where));
+    await nodes.until("all know where all are", () => addressBook(nodes.all).every((text) => text === where));
   }));
 
 it("a cluster of which all nodes have moved finds itself through the seeds", () =>

@@ -1,6 +1,6 @@
 import { type ClusterNode, type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, vi } from "vitest";
-import { confirms } from "../../src/coordinator/witness.ts";
+import { confirms } from "../../src/coordinator/follower-confirmation.ts";
 import { GROUP, replicaOf } from "../support/nodes.ts";
 import { read, readLast, write } from "../support/reads.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
@@ -67,10 +67,10 @@ it("a leader needs no heartbeats for the read of a voter that is in its term, an
     await write(one, 1);
     const term = statusOf(one)?.term ?? 0;
     nodes.world.network.partition(["n1"], ["n2", "n3"]);
-    const serve = async (witness: { node: number; term: number }) => {
+    const serve = async (confirmation: { node: number; term: number }) => {
       const asked = { group: GROUP, epoch: 0, fragment: new Uint8Array([1]), confirmWithinMs: 200 };
       const messages = await Array.fromAsync(
-        one.cluster.coordinator.reader.serve(asked, witness, new AbortController().signal),
+        one.cluster.coordinator.reader.serve(asked, confirmation, new AbortController().signal),
       );
       return messages.map((message) => new TextDecoder().decode(message)).join("");
     };
@@ -83,8 +83,8 @@ it("a leader needs no heartbeats for the read of a voter that is in its term, an
       { node: 1, term },
       { node: 9, term },
     ];
-    for (const witness of others)
-      await expect(serve(witness)).rejects.toMatchObject({ code: "CONSISTENCY_UNAVAILABLE" });
+    for (const confirmation of others)
+      await expect(serve(confirmation)).rejects.toMatchObject({ code: "CONSISTENCY_UNAVAILABLE" });
   }));
 
 it("a follower confirms the leader of its read, but not one that lacks what is committed or needs more votes", () =>

@@ -66,13 +66,13 @@ it("finds and mends bytes that rot in files that nobody reads, each file in its 
   const nodes = await withFiles();
   rot(nodes);
   expect(sound(nodes)).toBe(0);
-  const mended = new Set<number>();
+  const repaired = new Set<number>();
   for (let ms = 0; ms < ROUND_MS + LATE_MS; ms += MINUTE_MS) {
     await nodes.pass(MINUTE_MS);
-    mended.add(sound(nodes));
+    repaired.add(sound(nodes));
   }
   expect(sound(nodes)).toBe(FILES);
-  expect(mended.size, "the turns are spread over the round").toBeGreaterThan(2);
+  expect(repaired.size, "the turns are spread over the round").toBeGreaterThan(2);
   expect(await metric(nodes, "ringtide_scrub_damaged_files_total")).toBe(FILES);
   expect(await metric(nodes, "ringtide_scrub_behind_seconds")).toBeLessThan(LATE_MS / 1000);
 });

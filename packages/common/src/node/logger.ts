@@ -146,11 +146,11 @@ class LogDestination {
     this.#gaveUp = this.#parts.length > 0;
   }
 
-  #flush(patienceMs: number): void {
+  #flush(maxWaitMs: number): void {
     this.#gather();
     this.#followRename();
     for (let part = this.#take(); part !== undefined; part = this.#take()) {
-      const left = writeNow(this.#fd, part, patienceMs);
+      const left = writeNow(this.#fd, part, maxWaitMs);
       if (left.length === 0) continue;
       this.#putBack(left);
       this.#tryAfter(POLL_MS);
@@ -242,8 +242,8 @@ function withoutBlocking(fd: number): number {
   }
 }
 
-/** Writes until the destination fails, or accepts nothing for `patienceMs`. Returns the rest. */
-function writeNow(fd: number, bytes: Uint8Array, patienceMs: number): Uint8Array {
+/** Writes until the destination fails, or accepts nothing for `maxWaitMs`. Returns the rest. */
+function writeNow(fd: number, bytes: Uint8Array, maxWaitMs: number): Uint8Array {
   let left = bytes;
   let idleMs = 0;
   while (left.length > 0) {
@@ -251,7 +251,7 @@ function writeNow(fd: number, bytes: Uint8Array, patienceMs: number): Uint8Array
       left = left.subarray(writeSync(fd, left));
       idleMs = 0;
     } catch (error) {
-      if (!hasErrno(error, "EAGAIN") || idleMs >= patienceMs) break;
+      if (!hasErrno(error, "EAGAIN") || idleMs >= maxWaitMs) break;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
       idleMs += POLL_MS;
     }

@@ -107,7 +107,7 @@ interface Found {
   /** The types of the series that the blocks create, by path. */
   readonly types: Map<string, DataType>;
   /** One for each column of another type than its series. */
-  readonly misfits: RingtideError[];
+  readonly mismatches: RingtideError[];
   hasBlobs: boolean;
 }
 
@@ -132,7 +132,14 @@ export function* checkPayload(
   const { request, epoch, write, numbers } = decodeWrite(payload);
   const settles = numbers !== undefined || rules === "newest";
   const isFirst = request?.retry !== true;
-  const found: Found = { spans: [], creates: new Set(), deletes: [], types: new Map(), misfits: [], hasBlobs: false };
+  const found: Found = {
+    spans: [],
+    creates: new Set(),
+    deletes: [],
+    types: new Map(),
+    mismatches: [],
+    hasBlobs: false,
+  };
   const isLimited = numbers === undefined || numbers === "exact";
   // For other rows `fitRows` tells all values that do not fit.
   const checksTypes = isCurrent && isFirst && isLimited;
@@ -254,7 +261,7 @@ function* checkBlocks(
     if (decodedBytes > MAX_DECODED_BYTES) throw takesTooMuch();
     yield;
   }
-  refuseMisfits(found.misfits);
+  refuseMismatches(found.mismatches);
 }
 
 function checkDeviceBlock(
@@ -279,25 +286,25 @@ function checkDeviceBlock(
     if (meaning !== undefined) checkMeaning(`${device}.${measurements[i]}`, { type: have, meaning });
     const other =
       (series === undefined ? meaning : series.meaning) === "DATE" ? firstNonDate(view.column(i)) : undefined;
-    if (other !== undefined) found.misfits.push(noDate(`${device}.${measurements[i]}`, other));
+    if (other !== undefined) found.mismatches.push(noDate(`${device}.${measurements[i]}`, other));
     if (!checkType || series?.type === have) return;
     const path = `${device}.${measurements[i]}`;
     const want = series?.type ?? found.types.get(path) ?? have;
     if (want !== have)
-      found.misfits.push(typeMismatch(path, typeName(have), series === undefined ? want : seriesTypeOf(series)));
+      found.mismatches.push(typeMismatch(path, typeName(have), series === undefined ? want : seriesTypeOf(series)));
     else found.types.set(path, have);
   });
   return view;
 }
 
 /** Throws the first of the errors. If there are more, its details name all series. */
-function refuseMisfits(misfits: readonly RingtideError[]): void {
-  const [first] = misfits;
+function refuseMismatches(mismatches: readonly RingtideError[]): void {
+  const [first] = mismatches;
   if (first === undefined) return;
-  if (misfits.length === 1) throw first;
+  if (mismatches.length === 1) throw first;
   throw refusalOf(
     first,
-    misfits.map(({ message, details: { path, have, want } }) => {
+    mismatches.map(({ message, details: { path, have, want } }) => {
       return { path: String(path), message, have: String(have), want: String(want) };
     }),
   );

@@ -244,7 +244,7 @@ export function refusalOf(first: RingtideError, refused: readonly RefusedValues[
 }
 
 /** Collects the values that do not fit. */
-class Misfits {
+class Mismatches {
   #first: RingtideError | undefined;
   readonly #refused = new Map<string, RefusedValues & { readonly times: string[] }>();
 
@@ -279,7 +279,7 @@ export function fitRows(
 ): WrittenRow[] {
   /** The types of the series that these rows create, by path. */
   const created = new Map<string, SeriesType>();
-  const misfits = new Misfits();
+  const mismatches = new Mismatches();
   const fitting = rows.map((row) => {
     const { device, measurements, time } = row;
     const values = row.values.map((value, i) => {
@@ -290,12 +290,12 @@ export function fitRows(
       const type = known ?? newType(value, numbers);
       if (type === undefined || value.kind === "null") return value;
       if (known === undefined) created.set(path, type);
-      if (numbers !== "exact") return misfits.fit(value, type, path, time);
+      if (numbers !== "exact") return mismatches.fit(value, type, path, time);
       if (known === undefined && isWrittenAsTime(value)) throw noSeriesForTime(path);
       return fitExactly(value, type, path);
     });
     return { ...row, values };
   });
-  misfits.throwIfAny();
+  mismatches.throwIfAny();
   return fitting;
 }

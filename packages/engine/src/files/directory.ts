@@ -12,10 +12,10 @@ import type { FileRecord } from "../store/records.ts";
 const FILE_SUFFIX = ".tsfile";
 const INCOMING_SUFFIX = ".incoming";
 const LEFTOVERS = [`${FILE_SUFFIX}.tmp`, INCOMING_SUFFIX];
-const SPARE_SUFFIX = ".spare";
+const SALVAGED_SUFFIX = ".spare";
 /** Group and index of the entry that made it. Then perhaps those of the entry that put it in the place of a damaged one. */
 const NAME = /^\d{1,10}-(\d{16})(?:-\d{1,10}-(\d{16}))?\.tsfile$/;
-const SPARE_NAME = /^([-\d]+\.tsfile)\.[0-9a-f]{16}\.spare$/;
+const SALVAGED_NAME = /^([-\d]+\.tsfile)\.[0-9a-f]{16}\.spare$/;
 
 /**
  * The name of the data file that a FLUSH or COMPACT at `index` of a group's log makes. It is the same on every
@@ -54,13 +54,13 @@ export function positionOf(name: string): number {
 }
 
 /** The name of a file that waits to take the place of the damaged file `name`. */
-export function spareName(name: string, digest: string): string {
-  return `${name}.${digest}${SPARE_SUFFIX}`;
+export function salvagedName(name: string, digest: string): string {
+  return `${name}.${digest}${SALVAGED_SUFFIX}`;
 }
 
 /** The damaged file for which a file with this name waits. Undefined for any other name. */
-export function replacedBySpare(name: string): string | undefined {
-  return SPARE_NAME.exec(name)?.[1];
+export function replacedBySalvaged(name: string): string | undefined {
+  return SALVAGED_NAME.exec(name)?.[1];
 }
 
 function incomingName({ name, digest }: FileIdentity): string {
@@ -117,7 +117,7 @@ export async function tidyDirectory(
     (name) =>
       LEFTOVERS.some((suffix) => name.endsWith(suffix)) ||
       (name.endsWith(FILE_SUFFIX) && !listed.has(name)) ||
-      (name.endsWith(SPARE_SUFFIX) && !listed.has(replacedBySpare(name) ?? "")),
+      (name.endsWith(SALVAGED_SUFFIX) && !listed.has(replacedBySalvaged(name) ?? "")),
   );
   for (const name of leftovers) {
     logger.debug("removing a file that the replica does not need", { name });

@@ -1,7 +1,7 @@
 import type { Disk, Logger } from "@ringtide/common";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
-import { nameOf, spareName } from "../files/directory.ts";
+import { nameOf, salvagedName } from "../files/directory.ts";
 import type { FileReplacement } from "../memory/state.ts";
 import type { FileRecord } from "../store/records.ts";
 
@@ -62,11 +62,11 @@ export class FileReplacer {
 
   async #open(old: DataFile, record: FileRecord): Promise<DataFile> {
     const { group, directory, disk, files } = this.#parts;
-    const spare = `${directory}/${spareName(old.name, record.digest)}`;
-    if ((await disk.stat(spare)) !== undefined) {
+    const salvaged = `${directory}/${salvagedName(old.name, record.digest)}`;
+    if ((await disk.stat(salvaged)) !== undefined) {
       const path = `${directory}/${nameOf(group, record)}`;
       await disk.unlink(path);
-      await disk.link(spare, path);
+      await disk.link(salvaged, path);
       await disk.syncDir(directory);
     }
     return files.openAnyway(record);
@@ -79,11 +79,11 @@ export class FileReplacer {
     files.exchange(gone, made);
     for (const { name } of gone)
       logger.warn("a damaged file was replaced by what is left of it, as ordered", { file: name });
-    const spares = gone.flatMap(({ name }) => made.map(({ record }) => spareName(name, record.digest)));
+    const salvagedNames = gone.flatMap(({ name }) => made.map(({ record }) => salvagedName(name, record.digest)));
     return async () => {
       try {
         await files.remove(gone);
-        for (const name of spares) await disk.unlink(`${directory}/${name}`);
+        for (const name of salvagedNames) await disk.unlink(`${directory}/${name}`);
       } catch (error) {
         logger.warn("replaced files stay until the next start", { reason: String(error) });
       }

@@ -3,7 +3,7 @@ import { digestOf, type LostRows, SALVAGE_FILE, type SeriesOwners } from "@ringt
 import type { FileIdentity, FileLoss, FileSalvage, SalvageReport, SalvageTarget } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import { type DataFiles, findFault, pacedDigester } from "../files/data-files.ts";
-import { replacedBySpare, spareName } from "../files/directory.ts";
+import { replacedBySalvaged, salvagedName } from "../files/directory.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 
 interface SalvagerParts {
@@ -120,7 +120,7 @@ export class Salvager implements FileSalvage {
     return false;
   }
 
-  async keepSpare(name: string, path: string, identity: Omit<FileIdentity, "name">): Promise<void> {
+  async keepSalvaged(name: string, path: string, identity: Omit<FileIdentity, "name">): Promise<void> {
     const { disk, directory, clock, files } = this.#parts;
     files.find(name);
     const pacer = new Pacer(clock);
@@ -131,17 +131,17 @@ export class Salvager implements FileSalvage {
       pacedDigester(disk, () => pacer.pace()),
     );
     if (fault !== undefined) throw fault;
-    const spare = spareName(name, identity.digest);
+    const salvaged = salvagedName(name, identity.digest);
     // Only one replacement is under way, so others were given up.
     for (const other of await disk.list(directory))
-      if (replacedBySpare(other) === name) await disk.unlink(`${directory}/${other}`);
+      if (replacedBySalvaged(other) === name) await disk.unlink(`${directory}/${other}`);
     const file = await disk.open(path, "readWrite");
     try {
       await file.datasync();
     } finally {
       await file.close();
     }
-    await disk.link(path, `${directory}/${spare}`);
+    await disk.link(path, `${directory}/${salvaged}`);
     await disk.syncDir(directory);
   }
 }

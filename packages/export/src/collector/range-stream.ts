@@ -4,7 +4,7 @@ import type { ExportTask, RowsCall } from "@ringtide/proto";
 import type { Entry } from "../packs.ts";
 import type { CollectorPorts, LocalNode } from "./local-node.ts";
 import { linkAll } from "./own-links.ts";
-import { portionOf } from "./portion.ts";
+import { slotBatchOf } from "./slot-batch.ts";
 
 const LOOK_EVERY_MS = 1000;
 /** The node drops links that nobody has asked for in ten minutes. */
@@ -39,7 +39,7 @@ export class RangeStream {
       const source = await calls.greetSurely();
       const reader = await RangeReader.open({ ...source, disk, clock, group, directory: this.#directory });
       if (reader.epoch !== epoch) throw new RingtideError("SOURCE_SPLIT", `${groupName(group)} has split`);
-      for await (const entry of portionOf(reader, this.#call, task, source)) {
+      for await (const entry of slotBatchOf(reader, this.#call, task, source)) {
         this.#ending.signal.throwIfAborted();
         if (entry.kind === "end" && entry.isLast) await calls.unlink(group, this.#copy);
         yield entry;

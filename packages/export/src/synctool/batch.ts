@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { CopyBorder, Slots } from "@ringtide/proto";
-import type { Entry, PortionEnd } from "../packs.ts";
+import type { Entry, SlotBatchEnd } from "../packs.ts";
 import { isSeriesTable } from "../series-table.ts";
 import type { Changes } from "../table/changes.ts";
 import type { TableExport } from "../table/table-export.ts";
@@ -8,7 +8,7 @@ import { type Reached, rowCounterOf, slotsWithin, transactionsOf } from "./borde
 import type { Tables } from "./tables.ts";
 
 /** Where a portion lies. */
-interface Portion {
+interface SlotBatch {
   readonly group: number;
   /** Of its group. */
   readonly slots: Slots;
@@ -40,17 +40,17 @@ export class Batch {
   }
 
   /** Takes a portion wholly, or not at all. */
-  async take(entries: AsyncIterable<Entry>, portion: Portion): Promise<PortionEnd> {
+  async take(entries: AsyncIterable<Entry>, slotBatch: SlotBatch): Promise<SlotBatchEnd> {
     /** The new rows of each table. */
     const touched = new Map<Planned, number>();
     try {
       for await (const entry of entries) {
         if (entry.kind === "end") {
-          const runs = slotsWithin(portion.slots, portion.fromSlot, entry.untilSlot);
+          const runs = slotsWithin(slotBatch.slots, slotBatch.fromSlot, entry.untilSlot);
           for (const [{ changes, reached, rows }, added] of touched) {
             changes.keep();
-            if (added > 0) rows.set(portion.group, (rows.get(portion.group) ?? 0) + added);
-            reached.push(...runs.map(([from, to]) => ({ from, to, border: portion.border })));
+            if (added > 0) rows.set(slotBatch.group, (rows.get(slotBatch.group) ?? 0) + added);
+            reached.push(...runs.map(([from, to]) => ({ from, to, border: slotBatch.border })));
           }
           return entry;
         }

@@ -42,7 +42,7 @@ export class CollectorCalls {
   }
 
   /** The last entry is the end of the portion. */
-  async *portion(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
+  async *slotBatch(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
     const request = jsonRequest({ ...this.#call, ...wanted });
     const open = (signal: AbortSignal) =>
       this.#connection.serverStream("Rows", request, { timeoutMs: STREAM_LIMIT_MS, signal });

@@ -135,15 +135,15 @@ export class Round {
     const batch = this.#batch;
     for (let fromSlot = 0, isLast = false; !isLast; ) {
       const maxBytes = settings.commitBytes - batch.sizeBytes;
-      const entries = calls.portion(
+      const entries = calls.slotBatch(
         { ...range, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
         signal,
       );
-      const portion = await batch.take(entries, { group, slots, fromSlot, border: range.end });
+      const slotBatch = await batch.take(entries, { group, slots, fromSlot, border: range.end });
       subtask.runs();
-      subtask.underWay = { doneBytes: portion.doneBytes, totalBytes: portion.totalBytes };
+      subtask.underWay = { doneBytes: slotBatch.doneBytes, totalBytes: slotBatch.totalBytes };
       batch.afterCommit(() => subtask.advanced(tables.rowsOf(group)));
-      [fromSlot, isLast] = [portion.untilSlot, portion.isLast];
+      [fromSlot, isLast] = [slotBatch.untilSlot, slotBatch.isLast];
       if (!isLast || batch.sizeBytes >= settings.commitBytes) await this.#commit();
     }
   }

@@ -69,7 +69,7 @@ export class TsFile {
   #footer: Footer | undefined;
   #index: ChunkIndex | undefined;
   /** With `recovers`: why the file has no footer or index. */
-  #flaw: RingtideError | undefined;
+  #indexError: RingtideError | undefined;
   /** Of the present device. The n-th chunk of a measurement belongs to the n-th chunk of times. */
   #timeChunks: Placed[] = [];
   readonly #valueChunks = new Map<string, number>();
@@ -88,8 +88,8 @@ export class TsFile {
       const opened = new TsFile(file, await file.sizeBytes(), options);
       await opened.#readHead();
       await opened.#readTail().catch((error: unknown) => {
-        opened.#flaw = located(error, "in its index");
-        if (options.recovers !== true || opened.#flaw.code !== "TSFILE_UNREADABLE") throw opened.#flaw;
+        opened.#indexError = located(error, "in its index");
+        if (options.recovers !== true || opened.#indexError.code !== "TSFILE_UNREADABLE") throw opened.#indexError;
       });
       if (opened.#footer?.isEncrypted === true)
         throw unreadable("it is encrypted: export its rows from IoTDB without a key");
@@ -138,7 +138,7 @@ export class TsFile {
 
   /** `from` is the offset of an earlier item "device". */
   async *items(from = HEAD_BYTES): AsyncGenerator<Item> {
-    if (this.#flaw !== undefined) yield { is: "damage", error: this.#flaw };
+    if (this.#indexError !== undefined) yield { is: "damage", error: this.#indexError };
     const end = this.#index === undefined ? this.#window.sizeBytes : (this.#footer?.dataEnd ?? 0);
     let at = from;
     let named = this.#index?.countBefore(from) ?? 0;

@@ -378,14 +378,14 @@ export interface BeatBatch {
   /** the node that the sender means: another one may have its address by now; 0: not said */
   readonly receiver: number;
   /** the sender's replicas that should neither lead nor answer while others can */
-  readonly flaws: readonly UnfitReplica[];
+  readonly unfitReasons: readonly UnfitReplica[];
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 
 export interface UnfitReplica {
   readonly group: number;
-  /** sum of the flaws */
-  readonly flaws: number;
+  /** sum of the unfit reasons */
+  readonly unfitReasons: number;
 }
 export const UnfitReplica: MessageType<UnfitReplica> = messageType("UnfitReplica", ringtide.v1["UnfitReplica"] as never);
 
@@ -456,7 +456,7 @@ export interface ReadRequest {
   /** The epoch of the group for which the query was planned: the log index of its last split, or 0. */
   readonly epoch: number;
   /** The term of the caller's replica after the query began, or 0. It counts like that replica's answer to a heartbeat. */
-  readonly witnessedTerm: number;
+  readonly confirmedTerm: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
 

@@ -5,7 +5,7 @@ import { exportsReport } from "./exports.ts";
 import type { Evidence } from "./facts.ts";
 
 /** Programs are restarted, and stores are away, for a moment. */
-const PATIENCE_SECONDS = 300;
+const MAX_WAITING_SECONDS = 300;
 
 /** Problems of the tasks that export rows to tables. */
 export function exportProblems(evidence: Evidence): readonly Problem[] {
@@ -30,7 +30,7 @@ function standstill(task: TaskReport): readonly Problem[] {
         advice: `mend that, then: synctool-helper.sh retry -t '${task.path}'`,
       },
     ];
-  const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= PATIENCE_SECONDS);
+  const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= MAX_WAITING_SECONDS);
   const [first] = waiting;
   if (first === undefined) return [];
   return [
@@ -44,7 +44,7 @@ function standstill(task: TaskReport): readonly Problem[] {
 
 function emptiness(task: TaskReport, { nowMs }: Evidence): readonly Problem[] {
   const ageMs = nowMs - task.createdMs;
-  if (task.isEmpty !== true || ageMs < PATIENCE_SECONDS * 1000) return [];
+  if (task.isEmpty !== true || ageMs < MAX_WAITING_SECONDS * 1000) return [];
   return [
     {
       problem: "export-empty",

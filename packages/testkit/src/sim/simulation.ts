@@ -286,7 +286,7 @@ export class Simulation {
     if (error.code === "DISK_CORRUPT" && damage !== undefined && error.message.includes("may have taken a vote")) {
       // The damage came on top of a torn slot of the hard state. The node asks for a backup of the data, and gets it.
       this.say(`${node.name} gets back what rotted`);
-      damage.mend();
+      damage.repair();
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
     // Nobody in the cluster could take the node in for a while. It is started again, and asks again.

@@ -8,7 +8,7 @@ export const LARGEST_BLOCK_BYTES = 16 * 1024 * 1024;
 const MOST_BLOCKS = 1024;
 
 /** The size of the blocks of a file of this size: about a thousandth of a large one. */
-export function mendingBlockBytes(fileBytes: number): number {
+export function repairBlockBytes(fileBytes: number): number {
   let blockBytes = SMALLEST_BLOCK_BYTES;
   while (blockBytes * MOST_BLOCKS < fileBytes && blockBytes < LARGEST_BLOCK_BYTES) blockBytes *= 2;
   return blockBytes;

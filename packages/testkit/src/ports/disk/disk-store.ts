@@ -208,7 +208,7 @@ export class DiskStore {
   }
 
   /** Restores damaged bytes, as from a backup. */
-  mend(path: string, position: number, bytes: Uint8Array): void {
+  repair(path: string, position: number, bytes: Uint8Array): void {
     if (this.tree.find(path) !== undefined)
       this.tree
         .file("mend", path)

@@ -50,7 +50,7 @@ export class KvStore {
   }
 
   /** Restores all damaged values, as from a backup. */
-  mend(): void {
+  repair(): void {
     this.#damaged.clear();
   }
 

@@ -18,7 +18,7 @@ import type { SimNode } from "../sim-node.ts";
 import { SimStore } from "../sim-store.ts";
 
 export const SAFE = "s3://safe";
-const PATIENCE_MS = 20_000;
+const RETRY_TIMEOUT_MS = 20_000;
 const NEVER = new AbortController().signal;
 
 export interface RestoreChoice {
@@ -66,7 +66,7 @@ export class BackupSite {
       compression: simCompression,
       clock,
       random,
-      patienceMs: PATIENCE_MS,
+      retryTimeoutMs: RETRY_TIMEOUT_MS,
       say,
       signal: NEVER,
     };

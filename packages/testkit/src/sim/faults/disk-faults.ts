@@ -149,7 +149,7 @@ function damage(scene: Scene, node: SimNode, directory: string, place: Place | u
   if (scene.random.chance(0.5)) disk.flipBit(path, position);
   else disk.zeroSector(path, position);
   scene.damaged.set(node, {
-    mend: () => disk.mend(path, start, before),
+    repair: () => disk.repair(path, start, before),
     isGone: () =>
       directory === LOG ||
       disk.tree.find(path) === undefined ||
@@ -206,7 +206,7 @@ export const rottenStore: StartFault = (scene) => {
   disk.hasLostRecords = true;
   scene.say(`${node.name}: ${STORE} rots`);
   scene.damaged.set(node, {
-    mend: () => disk.kvIn(STORE).mend(),
+    repair: () => disk.kvIn(STORE).repair(),
     isGone: () => !disk.kvIn(STORE).hasDamage,
   });
   return startLater(scene, node);

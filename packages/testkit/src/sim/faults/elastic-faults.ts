@@ -91,7 +91,7 @@ export const lostDisk: StartFault = (scene) => {
   if (node === undefined) return undefined;
   say(`${node.name} has lost its disk, and is replaced`);
   node.kill();
-  damaged.set(node, { mend: () => undefined, isGone: () => hasSettledMembers(cluster) });
+  damaged.set(node, { repair: () => undefined, isGone: () => hasSettledMembers(cluster) });
   scene.join(node, { replace: true });
   return AT_ONCE;
 };

@@ -54,7 +54,7 @@ export type FaultKind =
 /** Damaged bytes on a disk. */
 interface Damage {
   /** Restores the bytes, as from a backup. */
-  readonly mend: () => void;
+  readonly repair: () => void;
   /** True when the bad bytes are no longer on the disk, or are in a log, which continues behind them. */
   readonly isGone: () => boolean;
 }

@@ -46,7 +46,7 @@ export const differingReplica: StartFault = (scene: Scene) => {
     say(`${node.name} applies entry ${index} of ${groupName(group)} in another way`);
     const difference = { node: cluster.self, group, index };
     differences.plant(difference);
-    damaged.set(node, { mend: () => undefined, isGone: () => differences.open !== difference });
+    damaged.set(node, { repair: () => undefined, isGone: () => differences.open !== difference });
     return apply(index, insert(device, 2n, epoch));
   };
   cluster.coordinator

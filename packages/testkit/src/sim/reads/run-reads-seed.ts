@@ -93,8 +93,8 @@ class Story {
     const others = cluster.nodes.filter((other) => other !== node).map(({ name }) => name);
     if (isAlone) cluster.world.network.partition([process.owner.name], others);
     // A client that is alone waits for its node. The others leave a paused node soon, so that writes go on meanwhile.
-    const patience = isAlone ? { retryTimeoutMs: 0 } : { requestTimeoutMs: 2000 };
-    const client = cluster.connect({ addresses: [clientAddress(node.name)], ...patience }, process);
+    const timeouts = isAlone ? { retryTimeoutMs: 0 } : { requestTimeoutMs: 2000 };
+    const client = cluster.connect({ addresses: [clientAddress(node.name)], ...timeouts }, process);
     return { ...(await cluster.runFor(client, LIMIT_MS)), only: isAlone ? node : undefined };
   }
 

@@ -17,7 +17,7 @@ export class SyncFaults {
   readonly #troubles: Troubles;
   readonly #say: (line: string) => void;
   #isOver = false;
-  #mend: () => void = () => undefined;
+  #repair: () => void = () => undefined;
 
   constructor(clusters: TwoClusters, random: SeededRandom, options: PlainFaultsOptions) {
     this.#clusters = clusters;
@@ -57,18 +57,18 @@ export class SyncFaults {
 
   #cutLink(): void {
     const { edge, centre, world } = this.#clusters;
-    this.#mend();
+    this.#repair();
     const namesOf = ({ nodes }: SimCluster) => nodes.map(({ name }) => name);
     this.#say("edge and centre are parted");
     this.#coverage.add("link cut");
-    this.#mend = this.#troubles.part(namesOf(edge), namesOf(centre));
-    const { random, mend } = { random: this.#random, mend: this.#mend };
-    world.network.owner.after(random.between(100, 15_000), "link is back", () => mend());
+    this.#repair = this.#troubles.part(namesOf(edge), namesOf(centre));
+    const { random, repair } = { random: this.#random, repair: this.#repair };
+    world.network.owner.after(random.between(100, 15_000), "link is back", () => repair());
   }
 
   stop(): void {
     this.#isOver = true;
-    this.#mend();
+    this.#repair();
     for (const nemesis of this.#nemeses) {
       nemesis.stop();
       for (const [kind, count] of nemesis.counts) this.#coverage.add(`fault: ${kind}`, count);

@@ -5,11 +5,11 @@ import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type Identity, membersIn } from "../formation/identity.ts";
 import { meet } from "../formation/meet.ts";
 import type { Peers } from "../health/peers.ts";
-import type { Transport } from "../links/transport.ts";
 import type { MetaState } from "../meta/state.ts";
+import type { Transport } from "../transport/transport.ts";
 import type { Membership } from "./membership.ts";
 
-interface WhereaboutsParts {
+interface AddressBookParts {
   readonly options: ClusterOptions;
   readonly nodeUuid: string;
   readonly membership: Membership;
@@ -30,12 +30,12 @@ const JOIN_HELLO_TIMEOUT_MS = 5000;
  * now. Each internal call tells them, so the called node finds the caller at once. This node also tells the plan of the
  * cluster where it is. When it misses a member, as after all have moved, it looks for it at the seeds.
  */
-export class Whereabouts {
-  readonly #parts: WhereaboutsParts;
+export class AddressBook {
+  readonly #parts: AddressBookParts;
   #nextMs: number;
   #running: Promise<void> | undefined;
 
-  constructor(parts: WhereaboutsParts) {
+  constructor(parts: AddressBookParts) {
     this.#parts = parts;
     this.#nextMs = parts.options.ports.clock.monotonicMs() + INTERVAL_MS;
   }

@@ -2,7 +2,7 @@
  * Why a replica should neither lead nor answer while one without flaws can. The numbers are sent between nodes and must
  * never change. A replica can have several: they are added up, and the greater sum is worse.
  */
-export const Flaw = {
+export const UnfitReason = {
   /** Some of its data files are damaged: reads that need them fail. */
   DAMAGED: 1,
   /** The majority has made another state of the same log. Nothing of this replica's state may be used. */
@@ -10,4 +10,4 @@ export const Flaw = {
   /** It gets everything anew, as somebody has ordered. */
   REPLACED: 4,
 } as const;
-export type Flaw = (typeof Flaw)[keyof typeof Flaw];
+export type UnfitReason = (typeof UnfitReason)[keyof typeof UnfitReason];

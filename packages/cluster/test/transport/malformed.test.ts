@@ -3,8 +3,8 @@ import { systemClock } from "@ringtide/common/node";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Applied, RequestKind } from "../../src/base/request.ts";
-import { Forwarder, serveForward } from "../../src/links/forwarder.ts";
 import { decodeMetaCommand, encodeMetaCommand } from "../../src/meta/command.ts";
+import { Forwarder, serveForward } from "../../src/transport/forwarder.ts";
 import { netOnLoopback } from "../support/net.ts";
 
 const GARBAGE = new Uint8Array(16).fill(0xff);

@@ -248,7 +248,7 @@ export class Transport {
       encoderVersion: proof.encoderVersion,
       clusterVersion: proof.clusterVersion,
       drains: proof.drains,
-      flaws: Array.from(proof.flaws ?? [], ([group, flaws]) => ({ group, flaws })),
+      unfitReasons: Array.from(proof.unfitReasons ?? [], ([group, unfitReasons]) => ({ group, unfitReasons })),
       wallMs: Math.max(0, this.#options.clock.wallMs()),
       age: ages.own,
       heardAge: ages.heardOf(to),
@@ -283,7 +283,7 @@ export class Transport {
         encoderVersion,
         clusterVersion,
         drains,
-        flaws: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
+        unfitReasons: new Map(batch.unfitReasons.map(({ group, unfitReasons }) => [group, unfitReasons])),
       });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);

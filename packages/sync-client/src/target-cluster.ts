@@ -29,7 +29,7 @@ const ANSWER_TIMEOUT_MS = 60_000;
 const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 
 /** The cluster that gets the rows: one of its nodes at a time. */
-export class Centre {
+export class TargetCluster {
   readonly #net: Net;
   readonly #credentials: SenderSettings["credentials"];
   readonly #given: readonly Address[];

@@ -1,6 +1,6 @@
 import { type Clock, type MessageStream, nullLogger, utf8Bytes, utf8Text } from "@ringtide/common";
 import { expect, it } from "vitest";
-import { Outbox } from "../../src/links/outbox.ts";
+import { Outbox } from "../../src/transport/outbox.ts";
 
 /** A clock that is moved by hand. */
 class HandClock implements Clock {

@@ -7,8 +7,8 @@ import { createNet } from "@ringtide/rpc";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Peers } from "../../src/health/peers.ts";
-import { toWire } from "../../src/links/raft-wire.ts";
-import { isForLaggard, Transport } from "../../src/links/transport.ts";
+import { toWire } from "../../src/transport/raft-wire.ts";
+import { isForLaggard, Transport } from "../../src/transport/transport.ts";
 import { netOnLoopback } from "../support/net.ts";
 
 const GROUP = 16;

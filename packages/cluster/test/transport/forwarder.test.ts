@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 import { RequestKind } from "../../src/base/request.ts";
-import { Forwarder } from "../../src/links/forwarder.ts";
+import { Forwarder } from "../../src/transport/forwarder.ts";
 import { netOnLoopback } from "../support/net.ts";
 
 let listener: Listener | undefined;

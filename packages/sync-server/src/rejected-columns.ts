@@ -26,7 +26,7 @@ const MAX_KNOWN = 50_000;
 type KnownCluster = Pick<ClusterFront["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
 
 /** What series of this cluster cannot take of a range, or only as another type. */
-export class Misfits {
+export class RejectedColumns {
   /** The type that a series has here, by path. */
   readonly #types = new Map<string, DataType>();
   /** Why series and devices cannot be here at all, by path. */

@@ -52,7 +52,7 @@ async function startThree(changes: Partial<ClusterOptions> = {}) {
   };
   /** How many states there are. */
   const states = () => new Set(storages().map(({ stateDigests }) => stateDigests.at(-1)?.digest)).size;
-  const isOut = () => node(1).cluster.peers.proofOf(3)?.flaws?.has(GROUP) === true;
+  const isOut = () => node(1).cluster.peers.proofOf(3)?.unfitReasons?.has(GROUP) === true;
   const isMended = () => nodes.until("it has the state of the others", () => states() === 1 && !isOut(), 120_000);
   /** Node 2 is away until the others have cut what it lacks from their logs. */
   const leaveBehind = async () => {

@@ -9,10 +9,10 @@ import {
 } from "@ringtide/common";
 import type { Content, ObjectStore, StoredObject } from "@ringtide/object-store";
 
-export interface Patience {
+export interface StoreRetryOptions {
   readonly clock: Clock;
   /** How long the same trouble may last before the program gives up. */
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
   /** Gets a line for a person. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
@@ -24,12 +24,12 @@ const LONGEST_PAUSE_MS = 15_000;
 export const MIN_ATTEMPTS = 3;
 
 /** Repeats a call with growing pauses while its error may pass, and says why. */
-export async function patiently<T>(
-  { clock, patienceMs, say, signal }: Patience,
+export async function withRetries<T>(
+  { clock, retryTimeoutMs, say, signal }: StoreRetryOptions,
   mayPass: (error: RingtideError) => boolean,
   call: () => Promise<T>,
 ): Promise<T> {
-  const untilMs = clock.monotonicMs() + patienceMs;
+  const untilMs = clock.monotonicMs() + retryTimeoutMs;
   for (let attempt = 1, pauseMs = FIRST_PAUSE_MS; ; attempt++, pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
     signal.throwIfAborted();
     try {
@@ -47,19 +47,19 @@ export async function patiently<T>(
 const isAwayOrFull = (error: RingtideError) => error.spec.retryable || hasCode(error, "DISK_FULL");
 
 /** A store that is waited for while it is away, slow or full. */
-export class PatientStore implements ObjectStore {
+export class RetryingStore implements ObjectStore {
   readonly url: string;
   readonly #store: ObjectStore;
-  readonly #patience: Patience;
+  readonly #retryOptions: StoreRetryOptions;
 
-  constructor(store: ObjectStore, patience: Patience) {
+  constructor(store: ObjectStore, retryOptions: StoreRetryOptions) {
     this.url = store.url;
     this.#store = store;
-    this.#patience = patience;
+    this.#retryOptions = retryOptions;
   }
 
   #call<T>(call: (signal: AbortSignal) => Promise<T>, mayPass = isAwayOrFull): Promise<T> {
-    return patiently(this.#patience, mayPass, () => call(this.#patience.signal));
+    return withRetries(this.#retryOptions, mayPass, () => call(this.#retryOptions.signal));
   }
 
   read(name: string, offset: number, length: number): Promise<Uint8Array | undefined> {

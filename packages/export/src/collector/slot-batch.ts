@@ -11,7 +11,7 @@ import { seriesEntries } from "./series-entries.ts";
  * What the tables of a task lack of a range, from one slot on and up to about `maxBytes`. A portion ends between two slots, so
  * that a commit can say which slots have the range. `source` was asked after the files were linked: it has their storage groups.
  */
-export async function* portionOf(
+export async function* slotBatchOf(
   reader: RangeReader,
   call: RowsCall,
   task: ExportTask,

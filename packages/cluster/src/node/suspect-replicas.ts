@@ -8,7 +8,7 @@ import {
   sealedJson,
 } from "@ringtide/common";
 
-interface DoubtsParts {
+interface SuspectReplicasParts {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly path: string;
@@ -21,8 +21,8 @@ type Indexes = readonly (readonly [GroupNumber, number])[];
  * Remembers what speaks against this node's replicas, until others clear them. It is on the disk: after a restart a wrong
  * replica would else give its state to a third one, and so be the majority.
  */
-export class Doubts {
-  readonly #parts: DoubtsParts;
+export class SuspectReplicas {
+  readonly #parts: SuspectReplicasParts;
   /**
    * From here on, another replica has another state. That one may be away at the next comparison. The rest of the nodes may
    * still agree at an earlier checkpoint, which proves nothing.
@@ -34,22 +34,22 @@ export class Doubts {
   /** What the file has. */
   #saved = "";
 
-  private constructor(parts: DoubtsParts) {
+  private constructor(parts: SuspectReplicasParts) {
     this.#parts = parts;
   }
 
   /** A file that cannot be read is taken for an empty one: the next comparisons find what still holds. */
-  static async load(parts: DoubtsParts): Promise<Doubts> {
-    const doubts = new Doubts(parts);
+  static async load(parts: SuspectReplicasParts): Promise<SuspectReplicas> {
+    const suspects = new SuspectReplicas(parts);
     try {
       const { since = [], given = [] } = (await readSealedJson(parts.disk, parts.path)) ?? {};
-      for (const [group, index] of since as Indexes) doubts.#since.set(group, index);
-      for (const [group, index] of given as Indexes) doubts.#given.set(group, index);
+      for (const [group, index] of since as Indexes) suspects.#since.set(group, index);
+      for (const [group, index] of given as Indexes) suspects.#given.set(group, index);
     } catch (error) {
-      doubts.#warn("cannot be read", error);
+      suspects.#warn("cannot be read", error);
     }
-    doubts.#saved = JSON.stringify(doubts.#stored);
-    return doubts;
+    suspects.#saved = JSON.stringify(suspects.#stored);
+    return suspects;
   }
 
   get #stored() {

@@ -3,10 +3,10 @@ import type { ImportItem } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import { columnFromValues, DataType, encodeBlock, NEWEST_ENCODER_VERSION, timesFromNumbers } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { Misfits } from "../src/misfits.ts";
+import { RejectedColumns } from "../src/rejected-columns.ts";
 
 /** Refusals of types need nothing of it. */
-const CLUSTER = {} as Parameters<Misfits["learn"]>[2];
+const CLUSTER = {} as Parameters<RejectedColumns["learn"]>[2];
 
 function refusalOf(device: string, count: number): RingtideError {
   const refused = Array.from({ length: count }, (_, i) => ({ path: `${device}.s${i}`, want: "BOOLEAN" }));
@@ -20,13 +20,13 @@ function rowOf(device: string): ImportItem {
 }
 
 it("remembers what each group has refused of an entry, however much that is, and forgets only between entries", () => {
-  const misfits = new Misfits();
+  const rejectedColumns = new RejectedColumns();
   const items = [rowOf("root.a.d"), rowOf("root.b.d")];
   const leftOut: SyncRefused[] = [];
-  expect(misfits.learn(refusalOf("root.a.d", 50_001), items, CLUSTER)).toBe(true);
-  expect(misfits.learn(refusalOf("root.b.d", 1), items, CLUSTER)).toBe(true);
-  expect(misfits.fit(items, NEWEST_ENCODER_VERSION, leftOut)).toEqual([]);
+  expect(rejectedColumns.learn(refusalOf("root.a.d", 50_001), items, CLUSTER)).toBe(true);
+  expect(rejectedColumns.learn(refusalOf("root.b.d", 1), items, CLUSTER)).toBe(true);
+  expect(rejectedColumns.fit(items, NEWEST_ENCODER_VERSION, leftOut)).toEqual([]);
   expect(leftOut.map(({ path }) => path)).toEqual(["root.a.d.s0", "root.b.d.s0"]);
-  misfits.forgetIfMany();
-  expect(misfits.fit(items, NEWEST_ENCODER_VERSION, leftOut)).toEqual(items);
+  rejectedColumns.forgetIfMany();
+  expect(rejectedColumns.fit(items, NEWEST_ENCODER_VERSION, leftOut)).toEqual(items);
 });

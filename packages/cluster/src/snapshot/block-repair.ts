@@ -12,12 +12,12 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
 import { BlockDigestsRequest, encodeMessage, FilePartRequest } from "@ringtide/proto";
-import { digestOf, mendingBlockBytes, NO_BLOCK, readAt } from "@ringtide/tsfile";
+import { digestOf, NO_BLOCK, readAt, repairBlockBytes } from "@ringtide/tsfile";
 import { BlockChoice, type BlockDigests } from "./block-choice.ts";
 import { digestsOf } from "./block-digests.ts";
 import { fromPeer } from "./file-stream.ts";
 
-export interface BlockMendingOptions {
+export interface BlockRepairOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly compute: Compute;
@@ -44,7 +44,7 @@ export interface DamagedFile {
 type CopiedFile = Pick<DamagedFile, "group" | "identity" | "path" | "newPath" | "signal">;
 
 /** What it took to mend a file. */
-export interface Mended {
+export interface Repaired {
   readonly from: readonly NodeId[];
   /** Blocks that came from other nodes. */
   readonly blocks: number;
@@ -61,15 +61,15 @@ const DIGEST_BYTES = BigUint64Array.BYTES_PER_ELEMENT;
  * that differ are fetched. The engine takes the file if the whole has its digest. So a file that is damaged on all
  * replicas, in different places, becomes whole too.
  */
-export class BlockMending {
-  readonly #options: BlockMendingOptions;
+export class BlockRepair {
+  readonly #options: BlockRepairOptions;
 
-  constructor(options: BlockMendingOptions) {
+  constructor(options: BlockRepairOptions) {
     this.#options = options;
   }
 
   /** Undefined when the peers do not have all that is missing. */
-  async mend(damaged: DamagedFile): Promise<Mended | undefined> {
+  async repair(damaged: DamagedFile): Promise<Repaired | undefined> {
     const { disk } = this.#options;
     const { newPath, identity, storage, peers, onFailure, signal } = damaged;
     const { assembly, own } = await this.#begin(damaged);
@@ -85,13 +85,13 @@ export class BlockMending {
       for (const peer of peers) {
         try {
           choice.add(await assembly.ask(peer));
-          if (await succeeds(false)) return assembly.mended;
+          if (await succeeds(false)) return assembly.repaired;
         } catch (error) {
           signal.throwIfAborted();
           onFailure(peer, error);
         }
       }
-      return choice.hasOthers && (await succeeds(true)) ? assembly.mended : undefined;
+      return choice.hasOthers && (await succeeds(true)) ? assembly.repaired : undefined;
     } finally {
       await assembly.close();
       await disk.unlink(newPath);
@@ -117,7 +117,7 @@ export class BlockMending {
   async #begin(damaged: CopiedFile): Promise<{ readonly assembly: Assembly; readonly own: BlockDigests }> {
     const { disk, compute } = this.#options;
     const { path, newPath, identity, signal } = damaged;
-    const blockBytes = mendingBlockBytes(identity.sizeBytes);
+    const blockBytes = repairBlockBytes(identity.sizeBytes);
     const own: BlockDigests = new BigUint64Array(Math.ceil(identity.sizeBytes / blockBytes));
     let at = 0;
     for await (const digests of digestsOf(compute, { path, sizeBytes: identity.sizeBytes, blockBytes }, signal)) {
@@ -142,7 +142,7 @@ async function isTaken(storage: DamagedFile["storage"], name: string, path: stri
 
 /** A file that is put together of blocks. */
 class Assembly {
-  readonly #options: BlockMendingOptions;
+  readonly #options: BlockRepairOptions;
   readonly #damaged: CopiedFile;
   readonly #blockBytes: number;
   readonly #own: BlockDigests;
@@ -155,7 +155,7 @@ class Assembly {
   #blocks = 0;
   #receivedBytes = 0;
 
-  constructor(options: BlockMendingOptions, damaged: CopiedFile, blockBytes: number, own: BlockDigests) {
+  constructor(options: BlockRepairOptions, damaged: CopiedFile, blockBytes: number, own: BlockDigests) {
     this.#options = options;
     this.#damaged = damaged;
     this.#blockBytes = blockBytes;
@@ -163,7 +163,7 @@ class Assembly {
     this.#written = new BigUint64Array(own.length);
   }
 
-  get mended(): Mended {
+  get repaired(): Repaired {
     return { from: Array.from(this.#from), blocks: this.#blocks, receivedBytes: this.#receivedBytes };
   }
 
