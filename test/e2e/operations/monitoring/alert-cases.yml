@@ -1,6 +1,6 @@
 # What the alerts of conf/monitoring are tried with: promtool test rules.
 rule_files:
-  - ../../conf/monitoring/ringtide-alerts.yml
+  - ../../../../conf/monitoring/ringtide-alerts.yml
 
 evaluation_interval: 1m
 
