@@ -1,4 +1,4 @@
-import { isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
+import { hasCode, isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
 import type { WireError } from "./generated/types.ts";
 
 /** Who makes a call that has no session. Metadata is ASCII, so other characters are encoded. */
@@ -13,4 +13,12 @@ export function errorFromWire({ code, message, detailsJson }: WireError): Ringti
   // The node is newer and uses a code unknown here. No program can act on it, so the message shows it.
   if (!isErrorCode(code)) return new RingtideError("INTERNAL", `${code}: ${message}`);
   return new RingtideError(code, message, { details: parseDetails(detailsJson) });
+}
+
+/**
+ * True when a call failed because the port does not serve a method whose path contains `name`. Older releases send no
+ * details with this error, so the path is read from the message.
+ */
+export function lacksMethod(error: unknown, name: string): boolean {
+  return hasCode(error, "UNSUPPORTED") && error.message.includes(name);
 }
