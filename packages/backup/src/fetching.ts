@@ -1,6 +1,6 @@
-import { type Disk, makeDirectory, RingtideError } from "@ringtide/common";
+import { type Disk, inLanes, makeDirectory, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
-import { FILES_AT_ONCE, inLanes } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./lanes.ts";
 import { type BackedUpGroup, type Backup, bytesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
 import { type Repository, refused } from "./repository.ts";

@@ -1,8 +1,8 @@
+export { inLanes } from "@ringtide/common";
 export { type BackupOptions, type BackupResult, makeBackup } from "./backup.ts";
 export { freeBytesAt } from "./fetching.ts";
 export { type Keep, parseKeep } from "./keep.ts";
 export { keyOf } from "./key.ts";
-export { inLanes } from "./lanes.ts";
 export { type Backup, type Manifest, sizeOf } from "./manifest.ts";
 export { type PartOptions, type PartPiece, readPart } from "./part.ts";
 export type { Progress } from "./progress.ts";

@@ -4,6 +4,7 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
+  inLanes,
   type NodeId,
   RingtideError,
   type Timer,
@@ -17,7 +18,6 @@ import {
   type NamedFile,
   type PlannedGroup,
 } from "@ringtide/proto";
-import { inLanes } from "./lanes.ts";
 import type { BackedUpGroup } from "./manifest.ts";
 import type { Nodes } from "./nodes.ts";
 

@@ -1,7 +1,7 @@
-import { ByteRate, type Clock, hasCode } from "@ringtide/common";
+import { ByteRate, type Clock, hasCode, inLanes } from "@ringtide/common";
 import { BACKUP_READ_BYTES, type NamedFile } from "@ringtide/proto";
 import { createDigest } from "@ringtide/tsfile";
-import { FILES_AT_ONCE, inLanes } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./lanes.ts";
 import { Fallen, type Links, type Taken } from "./links.ts";
 import { bytesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";

@@ -1,7 +1,6 @@
-import { hasCode, RingtideError } from "@ringtide/common";
+import { hasCode, inLanes, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
 import { backupsToKeep, type Dated, type Keep } from "./keep.ts";
-import { inLanes } from "./lanes.ts";
 import { filesOf } from "./manifest.ts";
 import { type History, newId, type Repository } from "./repository.ts";
 import { type Upload, Uploads } from "./uploads.ts";

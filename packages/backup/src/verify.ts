@@ -1,6 +1,14 @@
-import { counted, groupName, hasCode, type Precision, type RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import {
+  counted,
+  groupName,
+  hasCode,
+  inLanes,
+  type Precision,
+  type RingtideError,
+  TICKS_PER_MS,
+} from "@ringtide/common";
 import type { LinkedFile, NamedFile } from "@ringtide/proto";
-import { FILES_AT_ONCE, inLanes } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./lanes.ts";
 import { type BackedUpGroup, type Backup, bytesOf, filesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
 import { type Repository, refused, stepName } from "./repository.ts";
