@@ -33,13 +33,13 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { Ages } from "../formation/ages.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
-import type { JobQuestion } from "../jobs/jobs.ts";
+import type { ContentQuestion } from "../repair/comparison.ts";
+import type { ExamineQuestion } from "../repair/examination.ts";
+import type { JobQuestion } from "../repair/jobs.ts";
+import type { LossQuestion } from "../repair/losses.ts";
 import { serveForward } from "../transport/forwarder.ts";
 import { answerJson } from "../transport/json-call.ts";
 import { admitNode } from "./admission.ts";
-import type { ContentQuestion } from "./comparison.ts";
-import type { ExamineQuestion } from "./examination.ts";
-import type { LossQuestion } from "./losses.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /** Answers a node that asks for a replica which this node has lost itself. */

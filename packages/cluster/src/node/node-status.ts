@@ -1,11 +1,11 @@
 import { type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeSettings, NodeStatus } from "../base/status.ts";
+import type { Scrub } from "../repair/scrub.ts";
+import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import { askStatus } from "../transport/ask-status.ts";
 import type { ClusterStart, Links } from "./node-links.ts";
-import type { Scrub } from "./scrub.ts";
-import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 /** What a node tells of itself, and what the others tell. */
 export class NodeStatuses {

@@ -27,14 +27,14 @@ import type { IncomingSnapshot } from "../base/status.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { decodeGroupState } from "../group/group-state.ts";
 import type { Replicas } from "../group/replicas.ts";
+import { BackupLinks } from "../hard-links/backup-links.ts";
+import { RangeLinks } from "../hard-links/range-links.ts";
 import type { Fitness } from "../health/fitness.ts";
-import { BackupLinks } from "./backup-links.ts";
-import { digestsOf } from "./block-digests.ts";
-import { FileRepair } from "./file-repair.ts";
-import { LostFiles, type SalvagedFile } from "./lost-files.ts";
+import { digestsOf } from "../repair/block-digests.ts";
+import { FileRepair } from "../repair/file-repair.ts";
+import { LostFiles, type SalvagedFile } from "../repair/lost-files.ts";
+import { SetAside } from "../repair/set-aside.ts";
 import { SnapshotPuller } from "./puller.ts";
-import { RangeLinks } from "./range-links.ts";
-import { SetAside } from "./set-aside.ts";
 import { SnapshotSource } from "./source.ts";
 
 export interface SnapshotsOptions {

@@ -16,7 +16,7 @@ import { digestFile } from "@ringtide/tsfile";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { NodeHealth } from "../health/node-health.ts";
-import { findDamage, isKnownDamage } from "../snapshot/file-check.ts";
+import { findDamage, isKnownDamage } from "./file-check.ts";
 
 interface ScrubOptions {
   readonly disk: Disk;

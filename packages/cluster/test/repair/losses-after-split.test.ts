@@ -1,7 +1,7 @@
 import { nullLogger } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
-import { Losses } from "../../src/node/losses.ts";
+import { Losses } from "../../src/repair/losses.ts";
 
 const FILE = "16-0000000000000005.tsfile";
 

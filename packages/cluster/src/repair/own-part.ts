@@ -8,8 +8,8 @@ import {
   sealedJson,
   sleep,
 } from "@ringtide/common";
-import { isKnownDamage } from "../snapshot/file-check.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
+import { isKnownDamage } from "./file-check.ts";
 import type { Damage, Finding, Job, JobPart, JobState, Place, Work } from "./job.ts";
 import { type ReadingParts, readAgain, readAll, untilRepaired } from "./reading.ts";
 import { expectNext, type ReplacingParts, replaceAll, untilAgreed } from "./replacing.ts";

@@ -12,8 +12,8 @@ import {
 import type { RaftLog } from "@ringtide/raftlog";
 import { DIGEST_WHOLE_FILE, digestFile } from "@ringtide/tsfile";
 import type { Replicas } from "../group/replicas.ts";
-import { findDamage, isKnownDamage } from "../snapshot/file-check.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
+import { findDamage, isKnownDamage } from "./file-check.ts";
 import { type Finding, isAfter, type Job, type Place, type Work } from "./job.ts";
 
 export interface ReadingParts {

@@ -15,11 +15,11 @@ import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine"
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { SalvagedFile } from "../snapshot/lost-files.ts";
+import type { Membership } from "../node/membership.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import { askJson } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Membership } from "./membership.ts";
+import type { SalvagedFile } from "./lost-files.ts";
 
 interface LossesParts {
   readonly self: NodeId;

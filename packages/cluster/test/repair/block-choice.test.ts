@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { BlockChoice } from "../../src/snapshot/block-choice.ts";
+import { BlockChoice } from "../../src/repair/block-choice.ts";
 
 const copy = (...digests: number[]) => BigUint64Array.from(digests, BigInt);
 

@@ -13,9 +13,9 @@ import {
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
 import { BlockDigestsRequest, encodeMessage, FilePartRequest } from "@ringtide/proto";
 import { digestOf, NO_BLOCK, readAt, repairBlockBytes } from "@ringtide/tsfile";
+import { fromPeer } from "../snapshot/file-stream.ts";
 import { BlockChoice, type BlockDigests } from "./block-choice.ts";
 import { digestsOf } from "./block-digests.ts";
-import { fromPeer } from "./file-stream.ts";
 
 export interface BlockRepairOptions {
   readonly disk: Disk;

@@ -16,8 +16,8 @@ import type { FileIdentity } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
+import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
 import { BlockRepair, type DamagedFile, type Repaired } from "./block-repair.ts";
-import { fromPeer, receiveFile } from "./file-stream.ts";
 
 export interface FileRepairOptions {
   readonly disk: Disk;

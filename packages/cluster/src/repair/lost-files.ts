@@ -19,8 +19,8 @@ import { EntryKind } from "@ringtide/raft";
 import { RequestKind } from "../base/request.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
+import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
 import { BlockRepair, type BlockRepairOptions } from "./block-repair.ts";
-import { fromPeer, receiveFile } from "./file-stream.ts";
 
 /** A file that is to take the place of a damaged one. */
 export interface SalvagedFile extends Omit<FileContentIdentity, "points"> {

@@ -1,7 +1,7 @@
 import { asRingtideError, type GroupNumber, type NodeId, PathPattern, sleep } from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
+import type { ClusterStart, Links } from "../node/node-links.ts";
 import { askJson } from "../transport/json-call.ts";
-import type { ClusterStart, Links } from "./node-links.ts";
 
 /** What a node finds when it compares a replica's list of data files with what is on the disk. */
 export interface ExaminedReplica {
