@@ -12,7 +12,7 @@ const ALL: readonly Mutation[] = [
   },
   {
     name: "split-missed-by-a-backup",
-    file: "packages/cluster/src/snapshot/backup-links.ts",
+    file: "packages/cluster/src/hard-links/backup-links.ts",
     pattern: "      if (storage.epoch > epoch) throw",
     replacement:
       "      if (storage.epoch > epoch && storage.checkpointIndex >= index) return storage;\n      if (storage.epoch > epoch) throw",
@@ -20,7 +20,7 @@ const ALL: readonly Mutation[] = [
   },
   {
     name: "log-pinned-by-a-backup",
-    file: "packages/cluster/src/snapshot/backup-links.ts",
+    file: "packages/cluster/src/hard-links/backup-links.ts",
     pattern: "    return linked;\n",
     replacement:
       "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.truncatePrefix.bind(raft);\n    raft.truncatePrefix = (first) => cut(this.#held.has(held) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
