@@ -1,7 +1,7 @@
 import { assert, failedAssertion, type GroupNumber, groupName } from "@ringtide/common";
 import { type Entry, type HardState, TermRuns } from "@ringtide/raft";
 import type { RecoveredGroup } from "./options.ts";
-import type { PositionRange } from "./truncation-file.ts";
+import type { PositionRange } from "./position-range.ts";
 
 const CHUNK = 4096;
 const SMALLEST_CHUNK = 64;

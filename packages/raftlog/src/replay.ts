@@ -1,9 +1,10 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { HardState } from "@ringtide/raft";
 import { GroupLog, laterHardState, NOT_TRUNCATED } from "./group-log.ts";
+import { coversRange, holdsPosition, withRange } from "./position-range.ts";
 import { isKnown, type RecordFields, RecordKind, readFields, unknownFormat } from "./record.ts";
 import type { Segment } from "./segment.ts";
-import { coversRange, holdsPosition, type Truncations, withRange } from "./truncation-file.ts";
+import type { Truncations } from "./truncation-file.ts";
 
 /** The most ignored ranges that `cuts` keeps for a group. Beyond that, the group's whole log is given up. */
 const MAX_IGNORED = 16;
