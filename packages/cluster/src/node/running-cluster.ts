@@ -15,6 +15,8 @@ import type { GroupReplica } from "../group/group-replica.ts";
 import { leaveLeadership } from "../group/leadership.ts";
 import { committedMembers } from "../group/read-rounds.ts";
 import type { Replicas } from "../group/replicas.ts";
+import type { BackupLinks } from "../hard-links/backup-links.ts";
+import type { RangeLinks } from "../hard-links/range-links.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
 import type { Peers } from "../health/peers.ts";
@@ -61,6 +63,8 @@ export class RunningCluster implements ClusterFront {
   readonly peers: Peers;
   readonly transport: Transport;
   readonly snapshots: Snapshots;
+  readonly rangeLinks: RangeLinks;
+  readonly backupLinks: BackupLinks;
   readonly metaState: MetaState;
   readonly coordinator: Coordinator;
   readonly metaFreshness: MetaFreshness;
@@ -107,6 +111,8 @@ export class RunningCluster implements ClusterFront {
     this.peers = peers;
     this.transport = transport;
     this.snapshots = snapshots;
+    this.rangeLinks = snapshots.ranges;
+    this.backupLinks = snapshots.backups;
     this.sourceContacts = links.sourceContacts;
     this.senderTroubles = links.senderTroubles;
     this.exportPrograms = links.exportPrograms;

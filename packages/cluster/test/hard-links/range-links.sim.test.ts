@@ -54,7 +54,7 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
     return ends()[0] as Border;
   };
   const link = (id: number, end: Border, copy = "centre") =>
-    node(id).cluster.snapshots.ranges.link({ feed: FEED, group: GROUP, end, copy }, 10_000);
+    node(id).cluster.rangeLinks.link({ feed: FEED, group: GROUP, end, copy }, 10_000);
   /** The devices of a range, as a program reads them from its links. */
   const devicesIn = async (group: GroupNumber, directory: string) => {
     const { clock, disk } = ports.get(1) as Ports;
@@ -199,7 +199,7 @@ it("gives a good copy of a file that the program found damaged", async () => {
   const { name = "", sizeBytes = 0 } = file ?? {};
   nodes.machine(1).disk.flipBit(`${directory}/${name}`, Math.floor(sizeBytes / 2));
   const again = () =>
-    node(1).cluster.snapshots.ranges.link({ feed: FEED, group: GROUP, end, copy: "centre", damaged: name }, 10_000);
+    node(1).cluster.rangeLinks.link({ feed: FEED, group: GROUP, end, copy: "centre", damaged: name }, 10_000);
   await expect(nodes.during(again())).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   const { storage } = replicaOf(node(1), GROUP);
   await nodes.until("the file is fetched again", () => storage.damagedFiles().length === 0);
@@ -225,7 +225,7 @@ it("gives each part of a group that has split the rows of its own devices", asyn
   await nodes.until("the parts are here", () => parts().every(({ group }) => node(1).cluster.replica(group)));
   await nodes.pass(2000);
   expect(await isThere(1, directory)).toBe(false);
-  const { ranges } = node(1).cluster.snapshots;
+  const ranges = node(1).cluster.rangeLinks;
   for (const { group } of parts()) {
     const own = await nodes.during(ranges.link({ feed: FEED, group, end, copy: "centre" }, 10_000));
     const found = await nodes.during(devicesIn(group, own.directory));
