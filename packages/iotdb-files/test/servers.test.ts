@@ -60,6 +60,7 @@ it.each([
   const { named, wrong } = copyOf(release);
   writeFileSync(named(ending)[0] ?? "", half, { flag: "a" });
   await expect(wrong()).rejects.toThrow("damaged in its deletions");
+  await expect(wrong()).rejects.toMatchObject({ details: { recoverable: true } });
   expect(await wrong({ recovers: true })).toEqual([]);
 });
 

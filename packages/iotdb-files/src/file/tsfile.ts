@@ -50,12 +50,16 @@ const MAX_ALIGNED_ROWS = 32 * 1024 * 1024;
 
 const unreadable = (problem: string) => new RingtideError("TSFILE_UNREADABLE", problem);
 
+/** An error for a file whose intact parts can still be read with `recovers`. Callers check `details.recoverable`. */
+export const recoverable = (problem: string) =>
+  new RingtideError("TSFILE_UNREADABLE", problem, { details: { recoverable: true } });
+
 /** Says where the bytes of a file make no sense. Other errors stay as they are. */
 function located(error: unknown, where: string): RingtideError {
   const { code, message } = asRingtideError(error);
-  if (code === "FRAME_MALFORMED") return unreadable(`it is damaged ${where}: ${message}`);
+  if (code === "FRAME_MALFORMED") return recoverable(`it is damaged ${where}: ${message}`);
   return code === "FORMAT_UNKNOWN"
-    ? unreadable(`it is damaged or too new ${where}: ${message}`)
+    ? recoverable(`it is damaged or too new ${where}: ${message}`)
     : asRingtideError(error);
 }
 
@@ -130,7 +134,7 @@ export class TsFile {
     const tailAt = window.sizeBytes - TAIL_BYTES;
     const tail = tailAt < HEAD_BYTES ? undefined : await window.bytes(tailAt, TAIL_BYTES);
     if (tail === undefined || !equalBytes(tail.subarray(4), MAGIC))
-      throw unreadable("it has no end, so it is open or cut: run FLUSH in IoTDB first, and copy it again");
+      throw recoverable("it has no end, so it is open or cut: run FLUSH in IoTDB first, and copy it again");
     const footerBytes = new Input(tail).int32();
     this.#footer = readFooter(await window.bytes(tailAt - footerBytes, footerBytes), this.#version);
     this.#index = await ChunkIndex.read(window, this.#footer, this.#version);

@@ -9,7 +9,7 @@ import {
   presenceBytes,
 } from "@ringtide/tsfile";
 import type { Chunk } from "../file/chunk.ts";
-import { type ReadOptions, TsFile } from "../file/tsfile.ts";
+import { type ReadOptions, recoverable, TsFile } from "../file/tsfile.ts";
 import { type Deleted, Deletions } from "./deletions.ts";
 import { type Device, deviceOf, isTreePath, measurementOf } from "./names.ts";
 
@@ -47,7 +47,7 @@ export interface SeriesOptions extends ReadOptions {
 export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions): AsyncGenerator<Found> {
   const deletions = await Deletions.of(disk, path, options.release);
   if (deletions.isCut) {
-    const error = new RingtideError("TSFILE_UNREADABLE", "it is damaged in its deletions, whose last one has no end");
+    const error = recoverable("it is damaged in its deletions, whose last one has no end");
     if (options.recovers !== true) throw error;
     yield { is: "damage", error };
   }
@@ -61,7 +61,7 @@ export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions
         device = named(item.id, file, options.database);
         yield { is: "place", offset: item.offset };
       } else {
-        if (device === undefined) throw new RingtideError("TSFILE_UNREADABLE", "it is damaged: a chunk has no device");
+        if (device === undefined) throw recoverable("it is damaged: a chunk has no device");
         const { chunk } = item;
         const measurement = measurementOf(device, chunk.measurement);
         if (last?.chunk !== chunk) last = { chunk, deleted: deletions.of(device, chunk.measurement, chunk.offset) };
