@@ -25,14 +25,14 @@ const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
     index: await cluster.coordinator.flushIfChanged(numberOf(fields, "group")),
   }),
   link: ({ cluster }, fields) =>
-    cluster.snapshots.backups.link({
+    cluster.backupLinks.link({
       ...linksIn(fields),
       epoch: countOf(fields, "epoch"),
       index: numberOf(fields, "index"),
     }),
-  keep: ({ cluster }, fields) => cluster.snapshots.backups.keep(numberOf(fields, "run")),
-  distrust: ({ cluster }, fields) => cluster.snapshots.backups.distrust(linksIn(fields), textOf(fields, "name")),
-  unlink: ({ cluster }, fields) => cluster.snapshots.backups.unlink(numberOf(fields, "run")),
+  keep: ({ cluster }, fields) => cluster.backupLinks.keep(numberOf(fields, "run")),
+  distrust: ({ cluster }, fields) => cluster.backupLinks.distrust(linksIn(fields), textOf(fields, "name")),
+  unlink: ({ cluster }, fields) => cluster.backupLinks.unlink(numberOf(fields, "run")),
   note: async ({ cluster }, fields) => {
     // A time in the future would keep the cluster from ever missing a backup.
     const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.nowMs));
@@ -58,7 +58,7 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
     return (await answer(serving, fields)) ?? {};
   };
   // A plan has the hashes of all passwords, and links lead to all rows.
-  const opensFiles = fields["do"] === "link" && !cluster.snapshots.backups.hasLinksOf(numberOf(fields, "run"));
+  const opensFiles = fields["do"] === "link" && !cluster.backupLinks.hasLinksOf(numberOf(fields, "run"));
   if (fields["do"] === "plan" || opensFiles) return sessions.order(principal, "backup", act, NEEDS);
   await sessions.require(principal, NEEDS, "backup");
   return act();
@@ -68,7 +68,7 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
 export async function readForBackup(serving: Serving, principal: Principal, bytes: Uint8Array): Promise<Uint8Array> {
   const request = decodeMessage(BackupReadRequest, bytes, "request for a file of a backup");
   await serving.sessions.require(principal, NEEDS, "backup");
-  return encodeMessage(BackupBytes, { bytes: await serving.cluster.snapshots.backups.read(request) });
+  return encodeMessage(BackupBytes, { bytes: await serving.cluster.backupLinks.read(request) });
 }
 
 async function plan({ cluster }: Serving): Promise<BackupPlan> {

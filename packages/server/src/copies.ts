@@ -48,7 +48,7 @@ const COMMANDS: Readonly<Record<CopyCommand["do"], Answer>> = {
   ticket,
   unlink: async ({ cluster }, fields): Promise<Changed> => {
     const request = { group: numberOf(fields, "group"), copy: textOf(fields, "centre") };
-    return { changed: await cluster.snapshots.ranges.unlink(request) };
+    return { changed: await cluster.rangeLinks.unlink(request) };
   },
   tell: ({ cluster }, fields): Changed => {
     const isWell = fields["code"] === undefined;
@@ -108,7 +108,7 @@ async function next({ cluster, clock }: Serving, fields: Fields): Promise<CopyNe
   const noted = fields["note"] === undefined ? undefined : utf8Bytes(String(fields["note"]));
   // The group has moved away. Its leader must not hear of this program, or it would leave the group to it.
   if (cluster.replica(group) === undefined) return { state: "elsewhere", note: "", epoch: 0, splits: [] };
-  cluster.snapshots.ranges.keep(id, group);
+  cluster.rangeLinks.keep(id, group);
   const { state, index } = await cluster.coordinator.nextRange({ group, id, has, note: noted, everyMs });
   const storage = await appliedHere(cluster, group, index, new Deadline(clock, APPLY_TIMEOUT_MS));
   const { done, end, note } = storage.feeds().find((feed) => feed.id === id) ?? {};
@@ -159,6 +159,6 @@ async function link({ cluster }: Serving, fields: Fields): Promise<CopyLinks> {
     ...{ feed, group, end: borderOf(fields, "end"), copy: textOf(fields, "centre") },
     ...(damaged !== undefined && { damaged }),
   };
-  const { directory, bytes } = await cluster.snapshots.ranges.link(request, LINK_TIMEOUT_MS);
+  const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
   return { directory, bytes };
 }
