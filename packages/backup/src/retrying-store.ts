@@ -5,7 +5,7 @@ import {
   equalBytes,
   hasCode,
   type RingtideError,
-  sleep,
+  retry,
 } from "@ringtide/common";
 import type { Content, ObjectStore, StoredObject } from "@ringtide/object-store";
 
@@ -18,30 +18,29 @@ export interface StoreRetryOptions {
   readonly signal: AbortSignal;
 }
 
-const FIRST_PAUSE_MS = 500;
-const LONGEST_PAUSE_MS = 15_000;
+const BACKOFF = { firstPauseMs: 500, longestPauseMs: 15_000 };
 /** A program that was suspended has used up its time, but has not tried yet. */
 export const MIN_ATTEMPTS = 3;
 
 /** Repeats a call with growing pauses while its error may pass, and says why. */
-export async function withRetries<T>(
+export function withRetries<T>(
   { clock, retryTimeoutMs, say, signal }: StoreRetryOptions,
   mayPass: (error: RingtideError) => boolean,
   call: () => Promise<T>,
 ): Promise<T> {
   const untilMs = clock.monotonicMs() + retryTimeoutMs;
-  for (let attempt = 1, pauseMs = FIRST_PAUSE_MS; ; attempt++, pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+  const attemptUnlessAborted = () => {
     signal.throwIfAborted();
-    try {
-      return await call();
-    } catch (thrown) {
-      signal.throwIfAborted();
-      const error = asRingtideError(thrown);
-      if (!mayPass(error) || (attempt >= MIN_ATTEMPTS && clock.monotonicMs() >= untilMs)) throw error;
-      say(`${error.code}: ${error.message}. It is tried again in ${durationText(pauseMs)}`);
-    }
-    await sleep(clock, pauseMs, signal);
-  }
+    return call();
+  };
+  const onFailure = (thrown: unknown, pauseMs: number, attempt: number) => {
+    signal.throwIfAborted();
+    const error = asRingtideError(thrown);
+    if (!mayPass(error) || (attempt >= MIN_ATTEMPTS && clock.monotonicMs() >= untilMs)) throw error;
+    say(`${error.code}: ${error.message}. It is tried again in ${durationText(pauseMs)}`);
+    return pauseMs;
+  };
+  return retry(attemptUnlessAborted, { clock, signal, ...BACKOFF, onFailure });
 }
 
 const isAwayOrFull = (error: RingtideError) => error.spec.retryable || hasCode(error, "DISK_FULL");

@@ -1,12 +1,11 @@
-import { allEnded, asRingtideError, type Clock, knows, type Logger, RingtideError, sleep } from "@ringtide/common";
+import { allEnded, asRingtideError, type Clock, knows, type Logger, RingtideError, retry } from "@ringtide/common";
 import { divideItem, type ImportItem, isChecked } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import type { Principal, ServingNode } from "@ringtide/session";
 import { type Notices, resolved } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
 
-const FIRST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 2000;
+const BACKOFF = { firstPauseMs: 50, longestPauseMs: 2000 };
 /** Somebody else may create series while the entry is on its way. Its refusal does not name them: the next one does. */
 const MAX_UNNAMED_REFUSALS = 5;
 
@@ -115,21 +114,13 @@ async function takeHalves(
 }
 
 /** Repeats what may work later. A repeat has no effect where the first attempt had one. */
-async function withRetries<T>(
-  act: () => Promise<T>,
-  clock: Clock,
-  retryTimeoutMs: number,
-  signal: AbortSignal,
-): Promise<T> {
+function withRetries<T>(act: () => Promise<T>, clock: Clock, retryTimeoutMs: number, signal: AbortSignal): Promise<T> {
   const untilMs = clock.monotonicMs() + retryTimeoutMs;
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
-    try {
-      return await act();
-    } catch (error) {
-      if (!mayPass(asRingtideError(error)) || clock.monotonicMs() + pauseMs > untilMs) throw error;
-    }
-    await sleep(clock, pauseMs, signal);
-  }
+  const onFailure = (error: unknown, pauseMs: number) => {
+    if (!mayPass(asRingtideError(error)) || clock.monotonicMs() + pauseMs > untilMs) throw error;
+    return pauseMs;
+  };
+  return retry(act, { clock, signal, ...BACKOFF, onFailure });
 }
 
 function mayPass({ code, spec }: RingtideError): boolean {
