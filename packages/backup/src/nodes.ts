@@ -16,10 +16,10 @@ import {
   BackupReadRequest,
   CLIENT_SERVICE,
   callerMetadata,
+  callJson,
   decodeMessage,
   encodeMessage,
-  JsonResponse,
-  OperateRequest,
+  jsonRequest,
 } from "@ringtide/proto";
 
 export interface NodesOptions {
@@ -103,15 +103,13 @@ export class Nodes {
 
   async #ask<T>(address: string, command: BackupCommand): Promise<T> {
     // A restored cluster has the same users and groups, and may have the address of a dead member.
-    const json = JSON.stringify({ ...command, clusterUuid: this.#clusterUuid });
-    const request = encodeMessage(OperateRequest, { json });
+    const request = jsonRequest({ ...command, clusterUuid: this.#clusterUuid });
     // Links are given back after Ctrl-C, too.
     const isShort = command.do === "keep" || command.do === "unlink";
     const call = isShort
       ? { timeoutMs: SHORT_TIMEOUT_MS }
       : { timeoutMs: ANSWER_TIMEOUT_MS, signal: this.#options.signal };
-    const answer = await this.#connectionTo(address).unary("Backup", request, call);
-    return JSON.parse(decodeMessage(JsonResponse, answer, `answer to ${command.do}`).json) as T;
+    return await callJson<T>(this.#connectionTo(address), "Backup", request, call, `answer to ${command.do}`);
   }
 
   #addressOf(node: NodeId): string {

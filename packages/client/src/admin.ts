@@ -3,11 +3,10 @@ import { systemClock } from "@ringtide/common/node";
 import {
   CLIENT_SERVICE,
   callerMetadata,
-  decodeMessage,
+  callJson,
   encodeMessage,
-  JsonResponse,
+  jsonRequest,
   NodeStatusRequest,
-  OperateRequest,
   type OperatorCommand,
   RingRequest,
 } from "@ringtide/proto";
@@ -126,7 +125,7 @@ export function fetchRing(address: Address, options?: AskOptions | Net): Promise
  * cluster refuses it for.
  */
 export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T> {
-  const request = encodeMessage(OperateRequest, { json: JSON.stringify(command) });
+  const request = jsonRequest(command);
   const isLong = command.do === "verify" && command.isAdvanced === true;
   return ask<T>(address, "Operate", request, options, isLong ? COMPARE_TIMEOUT_MS : ORDER_TIMEOUT_MS);
 }
@@ -148,8 +147,7 @@ async function ask<T>(
     connectTimeoutMs: TIMEOUT_MS,
   });
   try {
-    const reply = await connection.unary(method, request, { timeoutMs });
-    return JSON.parse(decodeMessage(JsonResponse, reply, method).json) as T;
+    return await callJson<T>(connection, method, request, { timeoutMs }, method);
   } finally {
     connection.close();
   }

@@ -1,11 +1,29 @@
-import { hasCode, isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
-import type { WireError } from "./generated/types.ts";
+import { type CallOptions, type Connection, hasCode, isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
+import { decodeMessage, encodeMessage } from "./codec.ts";
+import { JsonResponse, OperateRequest, type WireError } from "./generated/types.ts";
 
 /** Who makes a call that has no session. Metadata is ASCII, so other characters are encoded. */
 export function callerMetadata(user = "", password = ""): Readonly<Record<string, string>> {
   if (user === "") return {};
   const encoded = (text: string) => encodeURIComponent(text.toWellFormed());
   return { "ringtide-user": encoded(user), "ringtide-password": encoded(password) };
+}
+
+/** Encodes the request of a method that takes JSON. */
+export function jsonRequest(request: unknown): Uint8Array {
+  return encodeMessage(OperateRequest, { json: JSON.stringify(request) });
+}
+
+/** Calls a method that returns JSON, and parses the response. `what` names the response in a decoding error. */
+export async function callJson<T>(
+  connection: Connection,
+  method: string,
+  request: Uint8Array,
+  options: CallOptions,
+  what = `answer to ${method}`,
+): Promise<T> {
+  const response = await connection.unary(method, request, options);
+  return JSON.parse(decodeMessage(JsonResponse, response, what).json) as T;
 }
 
 /** The error that an answer names. */

@@ -1,5 +1,5 @@
 export * from "./backups.ts";
-export { callerMetadata, errorFromWire, lacksMethod } from "./calls.ts";
+export { callerMetadata, callJson, errorFromWire, jsonRequest, lacksMethod } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";

@@ -10,11 +10,9 @@ import {
   type CopySettings,
   type CopySource,
   callerMetadata,
-  decodeMessage,
+  callJson,
   type ExportTask,
-  encodeMessage,
-  JsonResponse,
-  OperateRequest,
+  jsonRequest,
   type OwnerDoor,
   type SyncSums,
 } from "@ringtide/proto";
@@ -106,10 +104,9 @@ export class OwnNode {
   async #ask<T>(command: CopyCommand): Promise<T> {
     const isKept = this.#connection !== undefined;
     this.#connection ??= await this.#connect();
-    const request = encodeMessage(OperateRequest, { json: JSON.stringify(command) });
+    const call = { timeoutMs: ANSWER_TIMEOUT_MS };
     try {
-      const answer = await this.#connection.unary("Copy", request, { timeoutMs: ANSWER_TIMEOUT_MS });
-      return JSON.parse(decodeMessage(JsonResponse, answer, `answer to ${command.do}`).json) as T;
+      return await callJson<T>(this.#connection, "Copy", jsonRequest(command), call, `answer to ${command.do}`);
     } catch (error) {
       // Each start of the node has another key, and perhaps another address.
       this.close();

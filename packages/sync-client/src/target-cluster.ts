@@ -13,6 +13,7 @@ import {
   decodeMessage,
   encodeMessage,
   type Init,
+  lacksMethod,
   SYNC_SERVICE,
   SyncGreeting,
   type SyncSums,
@@ -117,7 +118,7 @@ export class TargetCluster {
 function explained(error: RingtideError, address: Address): RingtideError {
   const { code, message } = error;
   const told = (text: string) => new RingtideError(code, text, { cause: error });
-  if (code === "UNSUPPORTED" && message.includes("/Greet"))
+  if (lacksMethod(error, "/Greet"))
     return told(
       `${addressText(address)} is no port for other clusters: server_port has to be the sync_server_port there`,
     );

@@ -1,13 +1,5 @@
 import { type Address, addressText, type Connection, parseAddress, RingtideError } from "@ringtide/common";
-import {
-  CLIENT_SERVICE,
-  callerMetadata,
-  decodeMessage,
-  type ExportCommand,
-  encodeMessage,
-  JsonResponse,
-  OperateRequest,
-} from "@ringtide/proto";
+import { CLIENT_SERVICE, callerMetadata, callJson, type ExportCommand, jsonRequest } from "@ringtide/proto";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 
 const TIMEOUT_MS = 5000;
@@ -36,7 +28,7 @@ export class ClusterCalls {
     const connection = this.#connection ?? this.#connect();
     this.#connection = connection;
     try {
-      return await askInJson<T>(connection, "Operate", command, TIMEOUT_MS);
+      return await callJson<T>(connection, "Operate", jsonRequest(command), { timeoutMs: TIMEOUT_MS });
     } catch (error) {
       if (this.#connection === connection) {
         this.#failures++;
@@ -62,13 +54,4 @@ export class ClusterCalls {
     this.#connection?.close();
     this.#connection = undefined;
   }
-}
-
-export function jsonRequest(request: unknown): Uint8Array {
-  return encodeMessage(OperateRequest, { json: JSON.stringify(request) });
-}
-
-export async function askInJson<T>(connection: Connection, method: string, request: unknown, timeoutMs: number) {
-  const answer = await connection.unary(method, jsonRequest(request), { timeoutMs });
-  return JSON.parse(decodeMessage(JsonResponse, answer, `answer to ${method}`).json) as T;
 }

@@ -1,7 +1,14 @@
 import { asRingtideError, type Connection, eachWithin, parseAddress, RingtideError } from "@ringtide/common";
-import { COLLECTOR_SERVICE, type CollectorCall, type CopyNext, type NextCall, type RowsCall } from "@ringtide/proto";
+import {
+  COLLECTOR_SERVICE,
+  type CollectorCall,
+  type CopyNext,
+  callJson,
+  jsonRequest,
+  type NextCall,
+  type RowsCall,
+} from "@ringtide/proto";
 import { type Entry, entriesOf, MAX_PACK_BYTES } from "../packs.ts";
-import { askInJson, jsonRequest } from "./cluster-calls.ts";
 import type { SyncToolPorts } from "./ports.ts";
 
 /** A collector, its node or its group cannot give the rows now. Another one may, and other groups go on. */
@@ -36,7 +43,8 @@ export class CollectorCalls {
   }
 
   next(news: Omit<NextCall, keyof CollectorCall>): Promise<CopyNext> {
-    return askInJson<CopyNext>(this.#connection, "Next", { ...this.#call, ...news }, SILENCE_MS).catch((error) => {
+    const request = jsonRequest({ ...this.#call, ...news });
+    return callJson<CopyNext>(this.#connection, "Next", request, { timeoutMs: SILENCE_MS }).catch((error) => {
       throw new SourceTrouble(error);
     });
   }
