@@ -1,4 +1,4 @@
-import { type Connection, hasCode, isErrorCode, parseDetails, RingtideError, type  } from "@ringtide/common";
+import { type Connection, hasCode, isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
 import { decodeMessage, encodeMessage } from "./codec.ts";
 import { JsonResponse, OperateRequest, type WireError } from "./generated/types.ts";
 
@@ -19,7 +19,7 @@ export async function callJson<T>(
   connection: Connection,
   method: string,
   request: Uint8Array,
-  options: ,
+  options: Parameters<Connection["unary"]>[2],
   what = `answer to ${method}`,
 ): Promise<T> {
   const response = await connection.unary(method, request, options);
