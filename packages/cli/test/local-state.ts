@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { onTestFinished } from "vitest";
 import { destroyCluster, type LocalClusterState } from "../src/index.ts";
-import { temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "./test-node.ts";
 
 /** A directory for a local cluster. Both are removed after the test. */
 export function directory(): string {

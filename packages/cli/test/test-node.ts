@@ -1,10 +1,16 @@
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { connect, type Session } from "@ringtide/client";
 import { freePorts } from "@ringtide/testkit/testing";
 import { destroyCluster, startCluster } from "../src/index.ts";
-import { temporaryDirectory } from "./support.ts";
 
 /** Ports that a node of a local cluster takes from the base port on. */
 export const PORTS_PER_NODE = 8;
+
+export function temporaryDirectory(): string {
+  return mkdtempSync(join(tmpdir(), "ringtide-cli-"));
+}
 
 /** A real node in a temporary directory, and a session with it. */
 export interface TestNode {

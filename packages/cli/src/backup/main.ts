@@ -1,4 +1,4 @@
-import { list, tidyUp, verifyAll } from "./keeping.ts";
+import { list, tidyUp, verifyAll } from "./maintenance.ts";
 import { make } from "./make.ts";
 import { runUntilStopped } from "./program.ts";
 

@@ -14,8 +14,8 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
+import { progressLines } from "@ringtide/program";
 import { createNet } from "@ringtide/rpc";
-import { progressLines } from "../progress-lines.ts";
 import { commandLine, MACHINE, PLACE, print, repositoryOptions, STORE_FLAGS, say, wholeFlag } from "./program.ts";
 
 const USAGE = `$0 --to DEST [-h HOST] [-p PORT] [-u USER]

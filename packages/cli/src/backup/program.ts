@@ -3,8 +3,8 @@ import { keyOf, type RepositoryOptions } from "@ringtide/backup";
 import { printable, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError, createDisk, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
 import { openStore } from "@ringtide/object-store";
+import { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS } from "@ringtide/program";
 import yargs from "yargs";
-import { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS } from "../conventions.ts";
 
 /* What backup.sh, restore.sh and local-cluster.sh share. */
 

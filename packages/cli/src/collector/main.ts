@@ -14,12 +14,9 @@ import {
   systemClock,
 } from "@ringtide/common/node";
 import { Collector, type CollectorStatus } from "@ringtide/export";
+import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
 import type { ExportsReport, OwnerDoor } from "@ringtide/proto";
 import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
-import { netToNode } from "../services/calling.ts";
-import { takeLock } from "../services/lock.ts";
-import { runService, type ServiceArguments } from "../services/service.ts";
-import { statusServer } from "../services/status-page.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
 
 /* The program that start-data-collector.sh runs. */

@@ -1,8 +1,7 @@
+import { checkCount, checkShared, SHARED_FLAGS, timeWriter, withOwnNames } from "@ringtide/bulk/csv";
 import { VERSION } from "@ringtide/common";
+import { HELP_COLUMNS } from "@ringtide/program";
 import yargs from "yargs";
-import { HELP_COLUMNS } from "../conventions.ts";
-import { checkCount, checkShared, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
-import { timeWriter } from "../csv/time-format.ts";
 
 const NAMES = {
   "-td": "target",

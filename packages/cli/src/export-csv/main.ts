@@ -1,15 +1,11 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
+import { exportRows, piecesOf, type Running, requireQuery, runProgram, timeWriter } from "@ringtide/bulk/csv";
 import { counted, type Precision, printable, RingtideError, skipBlank } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
 import { splitStatements } from "@ringtide/sql";
-import { exportRows, requireQuery } from "../csv/export.ts";
-import { type Running, runProgram } from "../csv/program.ts";
-import { piecesOf } from "../csv/text.ts";
-import { timeWriter } from "../csv/time-format.ts";
-import { FORMULA_NOTE } from "../shell/csv.ts";
-import { decodeLines } from "../shell/decode.ts";
 import { parseFlags } from "./flags.ts";
 
 /* The program that export-csv.sh runs. */

@@ -1,9 +1,16 @@
+import {
+  BATCH_FIELDS,
+  checkCount,
+  checkShared,
+  READ_FLAGS,
+  READ_NAMES,
+  readOptionsOf,
+  SHARED_FLAGS,
+  withOwnNames,
+} from "@ringtide/bulk/csv";
 import { VERSION } from "@ringtide/common";
+import { HELP_COLUMNS } from "@ringtide/program";
 import yargs from "yargs";
-import { HELP_COLUMNS } from "../conventions.ts";
-import { BATCH_FIELDS } from "../csv/import.ts";
-import { checkCount, checkShared, SHARED_FLAGS, withOwnNames } from "../csv/program.ts";
-import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../csv/read-flags.ts";
 
 const NAMES = {
   ...READ_NAMES,

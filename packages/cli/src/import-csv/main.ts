@@ -1,12 +1,8 @@
 import { readdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { importFile, REJECTS_SUFFIX, readOptionsOf, runProgram, unreadable } from "@ringtide/bulk/csv";
 import { hasCode, printable, RingtideError } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
-import { importFile } from "../csv/import.ts";
-import { runProgram } from "../csv/program.ts";
-import { readOptionsOf } from "../csv/read-flags.ts";
-import { REJECTS_SUFFIX } from "../csv/rejects.ts";
-import { unreadable } from "../csv/text.ts";
 import { parseFlags } from "./flags.ts";
 
 /* The program that import-csv.sh runs. */

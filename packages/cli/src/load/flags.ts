@@ -1,8 +1,8 @@
+import { ACTIONS } from "@ringtide/bulk/load";
 import { VERSION } from "@ringtide/common";
 import { CREDENTIAL_FLAGS, TLS_FLAGS, withPasswordFlag } from "@ringtide/common/node";
+import { HELP_COLUMNS } from "@ringtide/program";
 import yargs from "yargs";
-import { HELP_COLUMNS } from "../conventions.ts";
-import { ACTIONS } from "./afterwards.ts";
 
 const DEFAULT_PORT = 55560;
 const TIME_ENCODERS = ["TS_2DIFF", "PLAIN", "REGULAR", "RLE", "GORILLA", "ZIGZAG", "CHIMP", "SPRINTZ", "RLBE"] as const;

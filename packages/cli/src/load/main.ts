@@ -1,18 +1,12 @@
 import { join } from "node:path";
+import { expiredRowsNote, storageGroupsOf } from "@ringtide/bulk";
+import { dispose, Load, loadProperties, type Outcome, type Place, Progress, shortName } from "@ringtide/bulk/load";
 import type { Session } from "@ringtide/client";
 import { asRingtideError, bytesText, counted, type Disk, printable } from "@ringtide/common";
 import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
-import { abortOnInterrupt, EXIT_INTERRUPTED } from "../conventions.ts";
-import { openSession } from "../open-session.ts";
-import { progressLines } from "../progress-lines.ts";
-import { storageGroupsOf } from "../storage-groups.ts";
-import { expiredRowsNote } from "../ttls.ts";
-import { dispose, shortName } from "./afterwards.ts";
+import { abortOnInterrupt, EXIT_INTERRUPTED, openSession, progressLines } from "@ringtide/program";
 import { type Flags, parseFlags } from "./flags.ts";
-import { Load, type Outcome } from "./load.ts";
-import { loadProperties } from "./load-properties.ts";
-import { type Place, Progress } from "./progress.ts";
 
 /* The program that load-tsfile.sh runs. */
 

@@ -1,7 +1,7 @@
 import { printable, printableLines, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
+import { quoted } from "@ringtide/program";
 import yargs from "yargs";
-import { quoted } from "../quoted.ts";
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { addNode, removeNode } from "./elastic.ts";
 import { type BackupFlags, fromBackup } from "./from-backup.ts";

@@ -2,7 +2,7 @@ import type { StatusReport } from "@ringtide/client";
 import { parseAddress } from "@ringtide/client";
 import { type Clock, Deadline, msText, RingtideError, sleep } from "@ringtide/common";
 import { holdingClock } from "@ringtide/common/node";
-import { statusOf } from "./asking.ts";
+import { statusOf } from "./owner-connection.ts";
 import { isNodeRunning, logTail } from "./processes.ts";
 import type { LocalNode } from "./state.ts";
 

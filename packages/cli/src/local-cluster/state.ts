@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { RingtideError } from "@ringtide/common";
-import { quoted } from "../quoted.ts";
+import { quoted } from "@ringtide/program";
 
 /** What the launcher remembers of a node. */
 export interface LocalNode {

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { printableLines, RingtideError } from "@ringtide/common";
+import { quoted } from "@ringtide/program";
 import { HOME } from "../installation.ts";
-import { quoted } from "../quoted.ts";
 
 export const out = (text: string): void => {
   process.stdout.write(`${printableLines(text)}\n`);

@@ -2,6 +2,8 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Backup, Repository, readPart } from "@ringtide/backup";
+import { expiredRowsNote } from "@ringtide/bulk";
+import { PartWriter } from "@ringtide/bulk/restore";
 import { counted, RingtideError, splitPath } from "@ringtide/common";
 import {
   askInTurn,
@@ -14,6 +16,7 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
+import { openSession, progressLines } from "@ringtide/program";
 import { parseTimestamp } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import {
@@ -26,10 +29,6 @@ import {
   STORE_FLAGS,
   say,
 } from "../backup/program.ts";
-import { openSession } from "../open-session.ts";
-import { progressLines } from "../progress-lines.ts";
-import { expiredRowsNote } from "../ttls.ts";
-import { PartWriter } from "./part-writer.ts";
 
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
 

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
 import { bytesText, type Config, checkSeeds, counted, nullLogger, parseFlags } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
+import { progressLines, quoted } from "@ringtide/program";
 import {
   CHOICE_FLAGS,
   commandLine,
@@ -12,8 +13,6 @@ import {
   STORE_FLAGS,
   say,
 } from "../backup/program.ts";
-import { progressLines } from "../progress-lines.ts";
-import { quoted } from "../quoted.ts";
 
 const USAGE = `$0 --from DEST --seeds LIST --name NEW [-c CONF_DIR] [--KEY VALUE ...]
 $0 --from DEST --into HOST -sg PATH

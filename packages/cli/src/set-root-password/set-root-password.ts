@@ -1,7 +1,7 @@
 import { addressText, connect, sql } from "@ringtide/client";
 import { type Address, asRingtideError, checkPassword, RingtideError, sleep } from "@ringtide/common";
 import { type Credentials, holdingClock, type ToolTls } from "@ringtide/common/node";
-import { ownerOf } from "../owner-key.ts";
+import { ownerOf } from "@ringtide/program";
 
 /** How long the cluster may take to elect a leader. */
 const MAX_WAIT_MS = 30_000;

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
+import { decodeLines } from "@ringtide/bulk";
 import { RingtideError } from "@ringtide/common";
-import { decodeLines } from "./decode.ts";
 
 /** The statements of -e, and the other flags. */
 export interface Arguments {

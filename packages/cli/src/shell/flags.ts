@@ -1,8 +1,8 @@
+import { isEncoding } from "@ringtide/bulk";
 import { VERSION } from "@ringtide/common";
 import { CREDENTIAL_FLAGS, TLS_FLAGS } from "@ringtide/common/node";
+import { HELP_COLUMNS } from "@ringtide/program";
 import yargs from "yargs";
-import { HELP_COLUMNS } from "../conventions.ts";
-import { isEncoding } from "./decode.ts";
 
 const DEFAULT_PORT = 55560;
 const EPILOGUE = `Formats

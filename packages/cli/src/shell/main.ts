@@ -1,5 +1,5 @@
+import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
 import type { Session } from "@ringtide/client";
-
 import {
   addressText,
   asRingtideError,
@@ -9,20 +9,22 @@ import {
   RingtideError,
 } from "@ringtide/common";
 import { explainRefusal, nodesToAsk, readCredentials, readTls } from "@ringtide/common/node";
-import { EXIT_INTERRUPTED, onStopSignal } from "../conventions.ts";
-import { openSession } from "../open-session.ts";
-import { writeWhole } from "../whole-file.ts";
-import { interruption, plainAnswer } from "./answer.ts";
+import { EXIT_INTERRUPTED, onStopSignal, openSession, writeWhole } from "@ringtide/program";
+import type { Print, ShellOptions } from "@ringtide/shell";
+import {
+  explainWait,
+  interruption,
+  leaveWithReader,
+  loadParquetPrinter,
+  out,
+  plainAnswer,
+  printRows,
+  runBatch,
+  runInteractive,
+  say,
+} from "@ringtide/shell";
 import { one, takeStatements, typedStatements } from "./arguments.ts";
-import { runBatch } from "./batch.ts";
-import { FORMULA_NOTE } from "./csv.ts";
-import { decodeLines } from "./decode.ts";
 import { type Flags, parserOf } from "./flags.ts";
-import { printRows } from "./format.ts";
-import { runInteractive } from "./interactive.ts";
-import { leaveWithReader, out, say } from "./output.ts";
-import type { Print, ShellOptions } from "./statement.ts";
-import { explainWait } from "./waiting.ts";
 
 /** Ends when the signal aborts, even while waiting for the next line. */
 async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -86,7 +88,7 @@ async function batchInto(path: string, session: Session, options: ShellOptions, 
 
 async function printOf({ output, format }: Flags): Promise<Print> {
   if (output === undefined || format !== "parquet") return printRows;
-  const { parquetPrinter } = await import("./parquet.ts"); // only then: a shell has to start at once
+  const parquetPrinter = await loadParquetPrinter();
   return parquetPrinter(output);
 }
 

@@ -9,10 +9,8 @@ import {
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
+import { credentialsOf, giveWay, netToNode, netWith, stopSignal, takeLock, tlsOf } from "@ringtide/program";
 import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
-import { credentialsOf, netToNode, netWith, tlsOf } from "../services/calling.ts";
-import { takeLock } from "../services/lock.ts";
-import { giveWay, stopSignal } from "../services/service.ts";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
 import { settingsToVerify, verifyRows } from "./verify.ts";

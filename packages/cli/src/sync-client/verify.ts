@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
+import { ttlsOf } from "@ringtide/bulk";
 import { connect } from "@ringtide/client";
 import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
+import { ownerOf } from "@ringtide/program";
 import type { OwnerDoor } from "@ringtide/proto";
 import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
-import { ownerOf } from "../owner-key.ts";
-import { ttlsOf } from "../ttls.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_LINES = 1000;

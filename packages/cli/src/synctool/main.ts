@@ -13,11 +13,9 @@ import {
 } from "@ringtide/common/node";
 import { SyncTool, type SyncToolSettings } from "@ringtide/export";
 import { defaultStoreIn, type Environment, openStore } from "@ringtide/object-store";
+import { credentialsOf, netWith, runService, type ServiceArguments, statusServer, tlsOf } from "@ringtide/program";
 import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
 import { PortOpener } from "@ringtide/rpc";
-import { credentialsOf, netWith, tlsOf } from "../services/calling.ts";
-import { runService, type ServiceArguments } from "../services/service.ts";
-import { statusServer } from "../services/status-page.ts";
 
 /* The program that start-synctool.sh runs. */
 

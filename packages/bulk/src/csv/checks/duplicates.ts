@@ -1,0 +1,175 @@
+import { TICKS_PER_MS } from "@ringtide/common";
+import type { Value } from "@ringtide/tsfile";
+import { keyOf } from "../columns/column-headers.ts";
+import type { Target } from "../ingest/targets.ts";
+import { ownText, Refusal } from "../options.ts";
+import type { CsvRecord } from "../parsing/records.ts";
+import type { Rows } from "../rows.ts";
+
+/*
+ * Finds the rows that have the time and the series of an earlier row. One pass collects an id of each row, and a
+ * second compares the values of the rows whose ids repeat. A large file is searched in parts, which bounds the memory.
+ */
+
+const MAX_IDS = 8_000_000;
+const MAX_CELLS = 16_000_000;
+const SAMPLE_GROUPS = 2000;
+const SAMPLE_FIELDS = 500_000;
+
+export interface Repeats {
+  /** Rows that have the time of an earlier row of their series. */
+  rows: number;
+  /** Those of them that replace a value by another. */
+  conflicts: number;
+  /** Those of the conflicts that lie where clocks usually go back. */
+  atClockChanges: number;
+  firstConflict: CsvRecord | undefined;
+  /** The fields of some rows that share their time. */
+  readonly sample: string[][][];
+}
+
+function hashOf(text: string, seed: number): number {
+  let hash = seed;
+  for (let i = 0; i < text.length; i++) {
+    hash = Math.imul(hash ^ text.charCodeAt(i), 0x5bd1e995);
+    hash ^= hash >>> 15;
+  }
+  return hash >>> 0;
+}
+
+/** Exact for the rows of one key. Rows of different keys get the same id with a chance of 2^-64. */
+function idOf(key: string, ticks: bigint): bigint {
+  const offset = key === "" ? 0n : (BigInt(hashOf(key, 0x811c9dc5)) << 32n) | BigInt(hashOf(key, 0x9e3779b9));
+  return BigInt.asUintN(64, ticks + offset);
+}
+
+export async function repeatsOf(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
+  const repeats: Repeats = { rows: 0, conflicts: 0, atClockChanges: 0, firstConflict: undefined, sample: [] };
+  const { plan } = rows;
+  if (plan.isAscending) return repeats;
+  const parts = Math.ceil(plan.rows / MAX_IDS);
+  const idsAtOnce = Math.ceil(MAX_CELLS / plan.layout.titles.fields.length);
+  for (let part = 0; part < parts; part++) {
+    const ids = await repeatedIds(rows, part, parts, passed);
+    for (let from = 0; from < ids.length; from += idsAtOnce)
+      await new Comparison(rows, ids.subarray(from, from + idsAtOnce), repeats).run(passed);
+  }
+  return repeats;
+}
+
+/** In ascending order. */
+async function repeatedIds(rows: Rows, part: number, parts: number, passed: (bytes: number) => void) {
+  let ids = new BigUint64Array(1024);
+  let count = 0;
+  for await (const records of rows.read(passed))
+    for (const record of records) {
+      const time = rows.timeOf(record);
+      if (time instanceof Refusal) continue;
+      const id = idOf(keyOf(record.fields, rows.plan), time);
+      // Times are multiples of round numbers, so their remainders by a prime spread better.
+      if (parts > 1 && Number(id % 1_000_003n) % parts !== part) continue;
+      if (count === ids.length) {
+        const larger = new BigUint64Array(2 * count);
+        larger.set(ids);
+        ids = larger;
+      }
+      ids[count++] = id;
+    }
+  const sorted = ids.subarray(0, count).sort();
+  return sorted.filter((id, i) => id === sorted[i + 1] && id !== sorted[i - 1]);
+}
+
+function indexIn(ids: BigUint64Array, id: bigint): number {
+  let [low, high] = [0, ids.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((ids[middle] as bigint) < id) low = middle + 1;
+    else high = middle;
+  }
+  return ids[low] === id ? low : -1;
+}
+
+class Comparison {
+  readonly #rows: Rows;
+  readonly #ids: BigUint64Array;
+  readonly #repeats: Repeats;
+  readonly #width: number;
+  /** For each id and column, the hash of the latest value. 0: there is none. */
+  readonly #cells: Uint32Array;
+  readonly #isSeen: Uint8Array;
+  readonly #sampled = new Map<number, string[][]>();
+  #sampledFields = 0;
+
+  constructor(rows: Rows, ids: BigUint64Array, repeats: Repeats) {
+    this.#rows = rows;
+    this.#ids = ids;
+    this.#repeats = repeats;
+    this.#width = rows.plan.layout.titles.fields.length;
+    this.#cells = new Uint32Array(ids.length * this.#width);
+    this.#isSeen = new Uint8Array(ids.length);
+  }
+
+  async run(passed: (bytes: number) => void): Promise<void> {
+    const rows = this.#rows;
+    for await (const records of rows.read(passed)) {
+      await rows.targets.learn(records);
+      for (const record of records) {
+        const time = rows.timeOf(record);
+        if (time instanceof Refusal) continue;
+        const index = indexIn(this.#ids, idOf(keyOf(record.fields, rows.plan), time));
+        if (index >= 0) this.#add(record, time, index);
+      }
+    }
+    if (this.#repeats.sample.length === 0) this.#repeats.sample.push(...this.#sampled.values());
+  }
+
+  #add(record: CsvRecord, time: bigint, index: number): void {
+    const repeats = this.#repeats;
+    const values = valuesOf(record, this.#rows.targets.of(record));
+    if (values.length === 0) return;
+    let isConflict = false;
+    for (const [at, value] of values) {
+      const cell = index * this.#width + at;
+      const hash = hashOf(String(value), 0x811c9dc5) || 1;
+      isConflict ||= this.#cells[cell] !== 0 && this.#cells[cell] !== hash;
+      this.#cells[cell] = hash;
+    }
+    if (this.#isSeen[index] === 1) repeats.rows++;
+    this.#isSeen[index] = 1;
+    this.#sample(record, index);
+    if (!isConflict) return;
+    repeats.conflicts++;
+    repeats.firstConflict ??= record;
+    if (isClockChange(new Date(Number(time / TICKS_PER_MS[this.#rows.precision])))) repeats.atClockChanges++;
+  }
+
+  #sample({ fields }: CsvRecord, index: number): void {
+    const room = SAMPLE_FIELDS - this.#sampledFields;
+    // Most of the room is kept for the later rows of the groups that were begun.
+    if (!this.#sampled.has(index) && this.#sampled.size < SAMPLE_GROUPS && room > 0.9 * SAMPLE_FIELDS)
+      this.#sampled.set(index, []);
+    const group = this.#sampled.get(index);
+    if (group === undefined || room <= 0) return;
+    group.push(fields.map((field) => ownText(field.trim().slice(0, 100))));
+    this.#sampledFields += fields.length;
+  }
+}
+
+/** The values that a row stores, with their columns. None when the row is rejected. */
+function valuesOf({ fields, quoted }: CsvRecord, targets: readonly Target[] | Refusal): readonly [number, Value][] {
+  const values: [number, Value][] = [];
+  for (const { columns } of targets instanceof Refusal ? [] : targets)
+    for (const { at, read } of columns) {
+      const value = read(fields[at] ?? "", quoted?.[at] === true);
+      if (value instanceof Refusal) return [];
+      if (value !== null) values.push([at, value]);
+    }
+  return values;
+}
+
+/** For a local time that was read as UTC: the nights in which Europe, North America and Oceania end summer time. */
+function isClockChange(date: Date): boolean {
+  const [month, day, hour] = [date.getUTCMonth() + 1, date.getUTCDate(), date.getUTCHours()];
+  const isWeek = (month === 10 && day >= 25) || ((month === 11 || month === 4) && day <= 7);
+  return isWeek && date.getUTCDay() === 0 && hour >= 1 && hour <= 3;
+}

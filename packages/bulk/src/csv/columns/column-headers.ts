@@ -1,0 +1,158 @@
+import { asRingtideError, isNode, quotedNode, splitSeries } from "@ringtide/common";
+import { ownPath } from "@ringtide/sql";
+import type { SeriesTypeName } from "@ringtide/tsfile";
+import { type ReadOptions, shown } from "../options.ts";
+import { columnNamed, columnsNamed, hasReasons, type Layout } from "../parsing/layout.ts";
+import { unreadable } from "../parsing/text-file.ts";
+import { positionsOf } from "../times/time-columns.ts";
+
+const TYPED = /^(.*?)\s?[(\uff08](BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|BLOB|OBJECT)[)\uff09]$/s;
+const DEVICE = /^device(?:\((?:TEXT|STRING)\))?$/i;
+/** The header of the values in a file with one row for each measurement. */
+export const VALUE_NAME = /^_?(?:value|val|wert|messwert|valeur|valor|reading|result|data_?value|tag_?value)$/i;
+
+/** A column of values. */
+export interface Title {
+  readonly at: number;
+  /** As in the file, without the type. */
+  readonly name: string;
+  /** Undefined: each row names it. */
+  readonly device: string | undefined;
+  readonly measurement: string;
+  readonly type: SeriesTypeName | undefined;
+}
+
+export interface Titles {
+  readonly columns: readonly Title[];
+  /** The columns that name the device of a row, one level each. */
+  readonly deviceColumns: readonly number[];
+  /** The column that names the measurement of a row. */
+  readonly measurementAt: number | undefined;
+  /** The columns of types that the cluster cannot keep. */
+  readonly foreign: readonly string[];
+  /** The places of the columns without a title. */
+  readonly untitled: readonly number[];
+  /** The first column has no header and numbers the rows, as R and pandas write it. It is not imported. */
+  readonly hasRowNumbers: boolean;
+  /** True for the two forms that IoTDB's tool and export-csv.sh write. */
+  readonly isExported: boolean;
+}
+
+/** The node of a path for any name. */
+export function nodeOf(name: string): string {
+  const own = /^`.+`$/s.test(name) ? ownPath(name) : name;
+  return isNode(own) ? own : quotedNode(name);
+}
+
+/** Says which series each column is. */
+export function titlesOf(path: string, layout: Layout, options: ReadOptions): Titles {
+  const { titles, timeAt, sample } = layout;
+  const { into } = options;
+  const refuse = (what: string) => unreadable(path, titles.line === 0 ? what : `line ${titles.line}: ${what}`);
+  const names = titles.fields.map((field) => field.trim());
+  const first = hasReasons(layout) ? 1 : 0;
+  const { deviceColumns, measurementAt, used } = keyColumns(names, layout, options, refuse);
+  const valuesAt = (at: number) => sample.map(({ fields }) => fields[at]?.trim() ?? "").filter((text) => text !== "");
+  const firsts = names[first] === "" && !used.has(first) && options.nameColumns !== true ? valuesAt(first) : [];
+  const numbers = firsts.filter((text) => /^\d+$/.test(text));
+  const hasRowNumbers = numbers.length * 2 > firsts.length && new Set(numbers).size * 2 > numbers.length;
+  const [columns, foreign, untitled]: [Title[], string[], number[]] = [[], [], []];
+  const taken = new Map<string, number>();
+  for (const [at, title] of names.entries()) {
+    if (at < first || used.has(at) || (at === first && hasRowNumbers)) continue;
+    const [, header = title, type] = TYPED.exec(title) ?? [];
+    const times = (taken.get(header) ?? 0) + 1;
+    taken.set(header, times);
+    const name = options.nameColumns === true ? uniqueName(header, at - first, times) : header;
+    if (name === "") untitled.push(at);
+    else if (type === "OBJECT") foreign.push(`${name}: there is no type OBJECT`);
+    else {
+      const series = seriesOf(name, deviceColumns.length > 0, into);
+      if (typeof series === "string") throw refuse(series);
+      columns.push({ at, name, ...series, type: type as SeriesTypeName | undefined });
+    }
+  }
+  const twice = repeatedIn(columns);
+  if (twice !== undefined)
+    throw refuse(
+      `the title ${shown(twice.name)} is there twice: ${options.nameColumns === true ? "rename one column" : `--name-columns stores the second as ${shown(`${twice.name}_2`)}`}`,
+    );
+  const filled = untitled.find((at) => sample.length > 0 && valuesAt(at).length * 2 > sample.length);
+  if (filled !== undefined)
+    throw refuse(
+      `column ${filled - first + 1} has values and no header: --name-columns stores it as column_${filled - first + 1}`,
+    );
+  if (measurementAt !== undefined && columns.some(({ name }) => name.startsWith("root.")))
+    throw refuse("the headers are paths, so --measurement-column cannot name the series");
+  const hasPaths = deviceColumns[0] === timeAt + 1 || columns.every(({ name }) => name.startsWith("root."));
+  const isExported = names[first] === "Time" && into === undefined && hasPaths;
+  return { columns, deviceColumns, measurementAt, foreign, untitled, hasRowNumbers, isExported };
+}
+
+function uniqueName(header: string, at: number, times: number): string {
+  if (header === "") return `column_${at + 1}`;
+  return times === 1 ? header : `${header}_${times}`;
+}
+
+/** The first column that goes to the same series as an earlier one. */
+export function repeatedIn<T extends Title>(columns: Iterable<T>): T | undefined {
+  const seen = new Set<string>();
+  for (const column of columns)
+    if (seen.size === seen.add(`${column.device}.${column.measurement}`).size) return column;
+  return undefined;
+}
+
+/** The columns that say where a row goes. `used` has all that are no series. */
+function keyColumns(names: readonly string[], layout: Layout, options: ReadOptions, refuse: (what: string) => Error) {
+  const used = new Set(positionsOf(layout.time));
+  const take = (flag: string, given: string, found: readonly number[] | undefined): readonly number[] => {
+    if (found === undefined || found.includes(-1))
+      throw refuse(`${flag}: there is no column ${shown(given)}; the header is ${shown(names.join(","))}`);
+    if (found.some((at) => used.has(at))) throw refuse(`${flag}: the column ${shown(given)} has another use already`);
+    for (const at of found) used.add(at);
+    return found;
+  };
+  const { deviceColumn, measurementColumn, skipped = [] } = options;
+  for (const name of skipped) take("--skip-column", name, columnsNamed(names, name));
+  const [measurementAt] =
+    measurementColumn === undefined
+      ? []
+      : take("--measurement-column", measurementColumn, [columnNamed(names, measurementColumn)]);
+  const usual = names.findIndex((name, at) => DEVICE.test(name) && !used.has(at));
+  const deviceColumns =
+    deviceColumn === undefined
+      ? take("", "", usual < 0 ? [] : [usual])
+      : take("--device-column", deviceColumn, columnsNamed(names, deviceColumn));
+  return { deviceColumns, measurementAt, used };
+}
+
+/** The series of one measurement of --measurement-column: its value, and `NAME_Quality` for a column Quality. */
+export function titlesFor(measurement: string, columns: readonly Title[]): readonly Title[] {
+  const main = columns.length === 1 ? columns[0] : columns.find(({ name }) => VALUE_NAME.test(name));
+  return columns.map((column) => {
+    const name = column === main ? measurement : `${measurement}_${column.name}`;
+    return { ...column, name, measurement: nodeOf(name) };
+  });
+}
+
+/** Says which device and measurement a row is of. Rows of a file without such columns all have "". */
+export function keyOf(fields: readonly string[], { deviceColumns, measurementAt }: Titles): string {
+  let key = measurementAt === undefined ? "" : (fields[measurementAt]?.trim() ?? "");
+  for (const at of deviceColumns) key += `\0${fields[at]?.trim() ?? ""}`;
+  return key;
+}
+
+/** A text says why there is none. */
+function seriesOf(name: string, hasDevices: boolean, into: string | undefined) {
+  const isPath = name.startsWith("root.");
+  if (isPath && (hasDevices || into !== undefined))
+    return `the title ${shown(name)} has its device, so ${hasDevices ? "the column Device" : "--into"} cannot name one`;
+  if (hasDevices) return { device: undefined, measurement: nodeOf(name) };
+  if (!isPath && into === undefined)
+    return `the title ${shown(name)} is no path: name the device, as in --into root.plant.d1 (INTO in the shell)`;
+  try {
+    return splitSeries(isPath ? ownPath(name) : `${into}.${nodeOf(name)}`);
+  } catch (error) {
+    return asRingtideError(error).message;
+  }
+}

@@ -1,0 +1,146 @@
+import type { DataTypeName } from "@ringtide/tsfile";
+import { type DecimalSign, ownText, type ReadOptions, shown } from "../options.ts";
+import { type Layout, MAX_COLUMNS } from "../parsing/layout.ts";
+import type { CsvRecord } from "../parsing/records.ts";
+import { ambiguous, unreadable } from "../parsing/text-file.ts";
+import { repeatedIn, type Title, type Titles, titlesFor } from "./column-headers.ts";
+import { ColumnSurvey } from "./column-survey.ts";
+import type { ValueForm } from "./value-reader.ts";
+
+export interface PlannedColumn extends Title, ValueForm {
+  /** What all its values allow, for a series that neither the title nor the cluster knows. */
+  readonly inferred: DataTypeName;
+  readonly values: ColumnSurvey;
+}
+
+type Surveyed = Title & Pick<PlannedColumn, "values" | "isNull" | "isNullText">;
+
+const NO_NUMBERS: ReadonlySet<string> = new Set(["TEXT", "STRING", "BLOB", "DATE", "TIMESTAMP"]);
+
+function isNumeric({ type, values }: Surveyed): boolean {
+  return !NO_NUMBERS.has(type ?? values.type());
+}
+
+/** `--null -200` also matches `-200,0` and `-200.00`. */
+function matcherOf(words: readonly string[]): ((text: string) => boolean) | undefined {
+  if (words.length === 0) return undefined;
+  const numberOf = (text: string) => (/^[+-]?\d/.test(text) ? Number(text.replace(",", ".")) : Number.NaN);
+  const texts = new Set(words);
+  const numbers = new Set(words.map(numberOf).filter(Number.isFinite));
+  return (text) => texts.has(text) || (numbers.size > 0 && numbers.has(numberOf(text)));
+}
+
+/** Looks at the values of all series of a file, and then says how each is written. */
+export class ValueSurvey {
+  readonly #path: string;
+  readonly #layout: Layout;
+  readonly #titles: Titles;
+  readonly #options: ReadOptions;
+  readonly #byMeasurement = new Map<string, readonly Surveyed[]>();
+  readonly #isNull: ReturnType<typeof matcherOf>;
+  readonly #usedTypes = new Set<string>();
+
+  constructor(path: string, layout: Layout, titles: Titles, options: ReadOptions) {
+    this.#path = path;
+    this.#layout = layout;
+    this.#titles = titles;
+    this.#options = options;
+    this.#isNull = matcherOf(options.nulls ?? []);
+    if (titles.measurementAt === undefined) this.#byMeasurement.set("", this.#surveyed(titles.columns));
+  }
+
+  #surveyed(titles: readonly Title[]): readonly Surveyed[] {
+    const { nulls = [], columnTypes = [] } = this.#options;
+    return titles.map((title, i) => {
+      // Flags name a series, or with --measurement-column also the column of all measurements.
+      const names = [title.name, this.#titles.columns[i]?.name ?? ""];
+      const [name, type = title.type] =
+        names.map((one) => columnTypes.findLast(([of]) => of === one)).find(Boolean) ?? [];
+      if (name !== undefined) this.#usedTypes.add(name);
+      const own = names.flatMap((one) =>
+        nulls.filter((word) => word.startsWith(`${one}=`)).map((word) => word.slice(one.length + 1)),
+      );
+      const isNull = own.length === 0 ? this.#isNull : matcherOf([...nulls, ...own]);
+      return { ...title, type, isNull, isNullText: matcherOf(own), values: new ColumnSurvey(isNull) };
+    });
+  }
+
+  #columnsOf(fields: readonly string[]): readonly Surveyed[] {
+    const { measurementAt, columns } = this.#titles;
+    const key = measurementAt === undefined ? "" : (fields[measurementAt]?.trim() ?? "");
+    const known = this.#byMeasurement.get(key);
+    if (known !== undefined || key === "") return known ?? [];
+    if ((this.#byMeasurement.size + 1) * columns.length > MAX_COLUMNS)
+      throw unreadable(
+        this.#path,
+        `--measurement-column gives more than ${MAX_COLUMNS.toLocaleString("en-US")} series a device, which is the limit: split the file`,
+      );
+    const name = ownText(key);
+    const made = this.#surveyed(titlesFor(name, columns));
+    this.#byMeasurement.set(name, made);
+    return made;
+  }
+
+  add({ fields, quoted, line }: CsvRecord): void {
+    const { timeAt, dialect } = this.#layout;
+    // Where all fields have quotes, or a field needs them, they do not tell texts from numbers.
+    const marksTexts = this.#titles.isExported && quoted !== undefined && quoted[timeAt] !== true;
+    for (const { at, values } of this.#columnsOf(fields)) {
+      const field = fields[at] ?? "";
+      const isQuoted = quoted?.[at] === true;
+      const isText = marksTexts && isQuoted && field !== "" && !field.includes(dialect.separator);
+      values.add(field, isQuoted, isText, line);
+    }
+  }
+
+  get #all(): readonly Surveyed[] {
+    return [...this.#byMeasurement.values()].flat();
+  }
+
+  /** True when a column of numbers has one that only this decimal sign reads. */
+  has(sign: DecimalSign): boolean {
+    return this.#all.some((column) => column.values.only[sign] > 0 && isNumeric(column));
+  }
+
+  columns(): ReadonlyMap<string, readonly PlannedColumn[]> {
+    const [path, options] = [this.#path, this.#options];
+    const { dialect, titles } = this.#layout;
+    this.#checkNames();
+    const file = { point: this.has("point"), comma: this.has("comma"), hasSemicolons: dialect.separator === ";" };
+    const isPadded = titles.fields.slice(1).every((field) => field.startsWith(" "));
+    const planned = (column: Surveyed): PlannedColumn => {
+      const { values, name, at } = column;
+      const decimal = options.decimal ?? decimalOf(values, file);
+      if (decimal === undefined && isNumeric(column))
+        throw ambiguous(
+          path,
+          `${values.twofold.comma ?? values.twofold.point} in the column ${shown(name)} could be a fraction or thousands: say --decimal point or --decimal comma`,
+        );
+      const hasNullWord = this.#titles.isExported && !values.hasBareTexts;
+      const form = { decimal, hasNullWord, isPadded: isPadded && at > 0, unit: values.unit };
+      return { ...column, ...form, inferred: values.type(options.types) };
+    };
+    return new Map(Array.from(this.#byMeasurement, ([key, columns]) => [key, columns.map(planned)]));
+  }
+
+  #checkNames(): void {
+    const isLong = this.#titles.measurementAt !== undefined;
+    const twice = isLong ? repeatedIn(this.#all) : undefined;
+    if (twice !== undefined)
+      throw unreadable(this.#path, `two columns would be stored as the series ${shown(twice.name)}: rename one`);
+    // A file with one row for each measurement need not have all of them.
+    const [unused] = this.#options.columnTypes?.find(([name]) => !isLong && !this.#usedTypes.has(name)) ?? [];
+    if (unused !== undefined) throw unreadable(this.#path, `--type: there is no column of values ${shown(unused)}`);
+  }
+}
+
+/** A sign separates thousands only where the column allows no other reading. Undefined: the user has to say. */
+function decimalOf(
+  { only, twofold }: ColumnSurvey,
+  file: Readonly<Record<DecimalSign | "hasSemicolons", boolean>>,
+): DecimalSign | undefined {
+  if (only.point + only.comma > 0) return only.comma > only.point ? "comma" : "point";
+  const suggestsComma = file.comma || (file.hasSemicolons && !file.point);
+  if (twofold.comma === undefined) return twofold.point !== undefined && suggestsComma ? undefined : "point";
+  return twofold.point === undefined && !file.point && suggestsComma ? "comma" : undefined;
+}

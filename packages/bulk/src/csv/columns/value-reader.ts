@@ -1,0 +1,121 @@
+import { parseInt64 } from "@ringtide/sql";
+import { blobBytes, parseDate, type SeriesTypeName, type Value } from "@ringtide/tsfile";
+import { type DecimalSign, Refusal, shown } from "../options.ts";
+import type { TimeReader } from "../times/time-reader.ts";
+import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
+
+/** Null: the row has no value in this column. */
+export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
+
+/** How the values of a column are written. */
+export interface ValueForm {
+  /** Undefined: the column does not show it. */
+  readonly decimal: DecimalSign | undefined;
+  /** All its texts stand in quotes, so a `null` without them is none. */
+  readonly hasNullWord: boolean;
+  /** The file has a space behind each separator, which is no part of a text. */
+  readonly isPadded: boolean;
+  /** What follows each number. */
+  readonly unit?: string | undefined;
+  /** True for the words of --null, in a column of texts and in another. */
+  readonly isNullText?: ((text: string) => boolean) | undefined;
+  readonly isNull?: ((text: string) => boolean) | undefined;
+}
+
+const BOOLEANS = new Map([
+  ["true", true],
+  ["false", false],
+  ["1", true],
+  ["0", false],
+]);
+const FLOAT_DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+
+export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeReader): ValueReader {
+  const { decimal, hasNullWord, isPadded, unit, isNull, isNullText } = form;
+  if (type === "TEXT" || type === "STRING")
+    return (field, isQuoted) => {
+      if (isNullText?.(field.trim()) === true) return null;
+      if (isQuoted) return field;
+      const text = isPadded && field.startsWith(" ") ? field.slice(1) : field;
+      return text === "" || (hasNullWord && text === "null") ? null : text;
+    };
+  const read =
+    decimal === undefined
+      ? eitherReader(readerOf(type, "point", times), readerOf(type, "comma", times))
+      : readerOf(type, decimal, times);
+  const readField = (field: string) => {
+    const text = field.trim();
+    if (isMissing(text) || isNull?.(text) === true) return null;
+    const number = unit !== undefined && text.endsWith(unit) ? text.slice(0, -unit.length).trimEnd() : text;
+    return read(number) ?? new Refusal(`${shown(text)} is no ${type}`);
+  };
+  const isPlain = type === "DOUBLE" && decimal === "point" && isNull === undefined;
+  return isPlain ? (field) => shortDecimal(field) ?? readField(field) : readField;
+}
+
+type TextReader = (text: string) => Value | Refusal | undefined;
+
+/** Takes what is the same with both decimal signs. */
+function eitherReader(withPoint: TextReader, withComma: TextReader): TextReader {
+  return (text) => {
+    const value = withPoint(text);
+    if (value instanceof Refusal || Object.is(value, withComma(text))) return value;
+    return new Refusal(`${shown(text)} could be a fraction or thousands: say --decimal point or --decimal comma`);
+  };
+}
+
+function readerOf(
+  type: Exclude<SeriesTypeName, "TEXT" | "STRING">,
+  decimal: DecimalSign,
+  times: TimeReader,
+): TextReader {
+  switch (type) {
+    case "BOOLEAN":
+      return (text) => BOOLEANS.get(text.toLowerCase());
+    case "INT32":
+      return (text) => int32Of(plainNumber(text, decimal));
+    case "INT64":
+      return (text) => int64Of(plainNumber(text, decimal));
+    case "FLOAT":
+      return (text) => floatOf(plainNumber(text, decimal));
+    case "DOUBLE":
+      return (text) => doubleOf(plainNumber(text, decimal));
+    case "BLOB":
+      return (text) => (blobBytes(text) === undefined ? undefined : text);
+    case "DATE":
+      return (text) => dayOf(/^\d{8}$/.test(text) ? text.replace(/(....)(..)/, "$1-$2-") : times.isoOfValue(text));
+    case "TIMESTAMP":
+      return (text) => (/^-?\d+$/.test(text) ? parseInt64(text) : times.ticksOfValue(text));
+  }
+}
+
+function int32Of(plain: string | undefined): number | undefined {
+  const value = Number(plain);
+  return (value | 0) === value ? value : undefined;
+}
+
+function int64Of(plain: string | undefined): bigint | undefined {
+  const digits = /^([+-]?\d+)(?:\.0*)?$/.exec(plain ?? "")?.[1];
+  if (digits !== undefined) return parseInt64(digits);
+  return /e/i.test(plain ?? "") && Number.isSafeInteger(Number(plain)) ? BigInt(Number(plain)) : undefined;
+}
+
+function doubleOf(plain: string | undefined): number | undefined {
+  if (plain === undefined) return undefined;
+  const value = Number(plain);
+  return Number.isFinite(value) || !/\d/.test(plain) ? value : undefined;
+}
+
+/** A FLOAT may round fractions. A whole number must come back as it was written. */
+function floatOf(plain: string | undefined): number | undefined {
+  const value = doubleOf(plain);
+  if (value === undefined || !Number.isFinite(value)) return value;
+  const rounded = Math.fround(value);
+  if (rounded === value || !Number.isSafeInteger(value)) return Number.isFinite(rounded) ? rounded : undefined;
+  return FLOAT_DIGITS.some((digits) => Number(rounded.toPrecision(digits)) === value) ? rounded : undefined;
+}
+
+/** 2026-01-31 is 20260131. Spreadsheets add midnight to a day. */
+function dayOf(iso: string | Refusal | undefined): number | Refusal | undefined {
+  return typeof iso === "string" ? parseDate(iso.replace(/T00:00:00$/, "")) : iso;
+}

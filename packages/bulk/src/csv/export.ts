@@ -1,0 +1,130 @@
+import { counted, hasInto, RingtideError, skipBlank } from "@ringtide/common";
+import { type Report, rateText, writeWhole } from "@ringtide/program";
+import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
+import { withoutFormulas } from "../text/formulas.ts";
+import type { ResultRows } from "../text/values.ts";
+import { shownValue, textOf } from "../text/values.ts";
+import { shown } from "./options.ts";
+import type { Quotes } from "./parsing/records.ts";
+
+const CHARACTERS_A_WRITE = 256 * 1024;
+const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r" };
+
+export interface ExportParts {
+  /** The path of each file, from 0 on. */
+  readonly pathOf: (number: number) => string;
+  readonly rowsPerFile: number;
+  readonly hasTypes: boolean;
+  readonly quotes: Quotes;
+  /** Texts and names that a spreadsheet would run as formulas get an apostrophe. */
+  readonly forSpreadsheets: boolean;
+  /** Called for each such text, whether it is changed or not. */
+  readonly onFormula: () => void;
+  readonly timeOf: (ticks: bigint) => string;
+  readonly report: Report;
+  readonly signal: AbortSignal;
+}
+
+/** Refuses a statement that would change something, before it is run. */
+export function requireQuery(sql: string): void {
+  if (hasInto(sql)) throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: with INTO it writes series`);
+  if (/^(?:select|show|count|list)\b/i.test(sql.slice(skipBlank(sql, 0)))) return;
+  throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: an export takes SELECT, SHOW, COUNT and LIST`);
+}
+
+/** Writes a result so that an import reads it back without loss. Each file has the titles. */
+export async function exportRows(result: ResultRows, parts: ExportParts): Promise<{ rows: number; files: number }> {
+  const { pathOf, rowsPerFile, report, signal } = parts;
+  const batches = result.batches();
+  const writers = result.columns.map(({ name, type }, i) =>
+    writerOf(i === 0 && name === "Device" ? name : type, parts),
+  );
+  const beganMs = performance.now();
+  let [rows, files, row] = [0, 0, 0];
+  let batch: ColumnBatch | undefined;
+  const hasMore = async () => {
+    while (batch === undefined || row === batch.rows) {
+      const next = await batches.next();
+      if (next.done === true) return false;
+      [batch, row] = [next.value, 0];
+    }
+    return true;
+  };
+  try {
+    do {
+      await writeWhole(pathOf(files++), async (append) => {
+        await append(titlesOf(result, parts));
+        for (let left = rowsPerFile; left > 0 && (await hasMore()); ) {
+          let text = "";
+          for (; batch !== undefined && row < batch.rows && left > 0 && text.length < CHARACTERS_A_WRITE; left--) {
+            text += lineOf(batch, row++, writers, parts);
+            rows++;
+          }
+          await append(text);
+          signal.throwIfAborted();
+          report.progress(() => `${counted(rows, "row")}, ${rateText(rows, beganMs)}`);
+        }
+      });
+    } while (await hasMore());
+  } finally {
+    report.clear();
+    await batches.return(undefined);
+  }
+  return { rows, files };
+}
+
+function titlesOf({ columns, hasTime }: ResultRows, parts: ExportParts): string {
+  const { hasTypes, quotes } = parts;
+  const titles = columns.map(({ name, type }, i) =>
+    hasTypes && hasTime && !(i === 0 && name === "Device") ? `${name}(${type})` : name,
+  );
+  return `${[...(hasTime ? ["Time"] : []), ...titles].map((title) => bare(guarded(title, parts), quotes)).join(",")}\n`;
+}
+
+function guarded(text: string, { forSpreadsheets, onFormula }: ExportParts): string {
+  const safe = withoutFormulas(text);
+  if (safe !== text) onFormula();
+  return forSpreadsheets ? safe : text;
+}
+
+type FieldWriter = (value: Value) => string;
+
+function writerOf(type: string, parts: ExportParts): FieldWriter {
+  const { quotes } = parts;
+  if (type === "Device") return (value) => bare(guarded(textOf(value), parts), quotes);
+  if (type === "TEXT" || type === "STRING") return (value) => inQuotes(guarded(value as string, parts), quotes);
+  // IoTDB's tool reads a TIMESTAMP as a number only.
+  return type === "DATE" ? (value) => dateText(value as number) : textOf;
+}
+
+function lineOf(
+  { times, columns }: ColumnBatch,
+  row: number,
+  writers: readonly FieldWriter[],
+  parts: ExportParts,
+): string {
+  const { quotes, timeOf } = parts;
+  let line = "";
+  for (const [i, column] of columns.entries()) {
+    const value = shownValue(column, row);
+    line += value === null ? "," : `,${(writers[i] as FieldWriter)(value)}`;
+  }
+  if (times === undefined) return `${line.slice(1)}\n`;
+  const time = timeOf(timeAt(times, row));
+  // IoTDB's tool never has a time in quotes. So an import knows that these backslashes escape nothing.
+  return `${quotes === "doubled" && line.includes("\\") ? inQuotes(time, quotes) : bare(time, quotes)}${line}\n`;
+}
+
+/** Texts always have quotes: so "", "null" and "12" stay texts. */
+function inQuotes(text: string, quotes: Quotes): string {
+  return `"${quotes === "doubled" ? text.replaceAll('"', '""') : escaped(text)}"`;
+}
+
+function bare(text: string, quotes: Quotes): string {
+  if (quotes === "backslash") return escaped(text);
+  return /[",\r\n\\]/.test(text) ? inQuotes(text, quotes) : text;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll(/[\\,\r\n]/g, (sign) => ESCAPES[sign] ?? `\\${sign}`);
+}

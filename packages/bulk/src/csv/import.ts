@@ -1,0 +1,224 @@
+import { mkdir, stat } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { bytesText, counted, type Precision } from "@ringtide/common";
+import { diskError } from "@ringtide/common/node";
+import { type Report, rateText } from "@ringtide/program";
+import { expiredRowsNote } from "../ttls.ts";
+import { checkRepeats } from "./checks/duplicate-advice.ts";
+import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
+import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
+import { Batch, type WriteParts } from "./ingest/batch.ts";
+import { addRejects, REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
+import { Bookmark, type Place } from "./ingest/resume-position.ts";
+import { type ReadOptions, Refusal } from "./options.ts";
+import type { CsvRecord } from "./parsing/records.ts";
+import { unreadable } from "./parsing/text-file.ts";
+import { type Plan, planOf, REDO } from "./plan.ts";
+import { Rows } from "./rows.ts";
+
+export const BATCH_FIELDS = 100_000;
+/** With no more than this, the rows of a device are one insert, and the later of two with one time wins. */
+const BATCH_BYTES = 2 * 1024 * 1024;
+const NOTE_MS = 1000;
+/** The reasons of more rows than this are only in the file. */
+const MAX_SAID = 5;
+
+export interface ImportParts extends WriteParts {
+  readonly options: ReadOptions;
+  readonly report: Report;
+  /** For rejected rows and the note of progress. Default: beside the file. */
+  readonly directory?: string | undefined;
+  readonly batchFields?: number;
+}
+
+export interface Imported {
+  /** What has happened, in one line. */
+  readonly summary: string;
+  /** False when a row was rejected, or a column left out. */
+  readonly isWhole: boolean;
+}
+
+/** Imports a file, or the rest of it. When this rejects, the same call goes on where it has stopped. */
+export async function importFile(path: string, parts: ImportParts): Promise<Imported> {
+  const { session, options, report, signal, directory } = parts;
+  const { say } = report;
+  const sizeBytes = await sizeOf(path);
+  const precision = session.cluster.precision as Precision;
+  const passed = (bytes: number) => report.progress(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
+  const plan = await planOf(path, { options, precision, signal, say, passed });
+  const rows = new Rows(plan, session);
+  const repeats = await check(rows, passed);
+  for (const column of plan.foreign) say(`left out: ${column}`);
+  if (directory !== undefined)
+    await mkdir(directory, { recursive: true }).catch((error: unknown) => {
+      throw diskError("create", directory, error);
+    });
+  const stem = directory === undefined ? path : join(directory, basename(path));
+  const rejectsPath = `${stem}${REJECTS_SUFFIX}`;
+  const bookmark = new Bookmark({ path: `${stem}.progress`, rejectsPath, session, say });
+  const first = await bookmark.read(plan.file, options);
+  const place = await new Import({ ...parts, plan, rows, bookmark, rejectsPath, first, sizeBytes }).run();
+  await bookmark.end();
+  report.clear();
+  for (const notice of [...timeNotices(rows, place, repeats), ...valueNotices(plan, rows.targets.uses)])
+    say(`${path}: ${notice}`);
+  const { rejected, empty, expired } = place;
+  const others = Object.entries({ "repeated times": repeats.rows, "without values": empty, rejected })
+    .filter(([, count]) => count > 0)
+    .map(([what, count]) => `; ${what}: ${counted(count, "row")}`);
+  const stored = counted(Math.max(0, place.rows - rejected - empty - repeats.rows), "row");
+  const hidden = expired === 0 ? "" : `; already expired: ${counted(expired, "row")}`;
+  return {
+    summary: `imported ${stored} of ${path}${hidden}${others.join("")}${rejected === 0 ? "" : `, in ${rejectsPath}`}`,
+    isWhole: rejected === 0 && plan.foreign.length === 0,
+  };
+}
+
+/** The checks before the first write that need the types of the cluster, or the times of all rows. */
+async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
+  const { plan, targets } = rows;
+  const { sample } = plan.layout;
+  await targets.learn(sample);
+  const [refusal, ...others] = sample.map((record) => targets.of(record));
+  const isHopeless = refusal instanceof Refusal && others.every((one) => one instanceof Refusal);
+  if (isHopeless && (sample.length >= plan.rows || refusal.reason.endsWith("--into")))
+    throw unreadable(plan.file.path, `no row can be stored; line ${sample[0]?.line}: ${refusal.reason}`);
+  await rows.findRepeatedHours(passed);
+  const repeats = await repeatsOf(rows, passed);
+  // First, because a column of values looks mixed until its rows are told apart.
+  checkRepeats(plan, repeats);
+  const hasKeys = plan.deviceColumns.length > 0 || plan.measurementAt !== undefined;
+  if (hasKeys && plan.columns.some((column) => mayBeInDoubt(column, plan)))
+    for await (const records of rows.read(passed)) await targets.learn(records);
+  checkValues(plan, targets.uses);
+  return repeats;
+}
+
+function* timeNotices({ plan, precision }: Rows, { shortened, expired }: Place, repeats: Repeats): Generator<string> {
+  const { rows, conflicts, firstConflict } = repeats;
+  if (firstConflict !== undefined)
+    yield `${counted(conflicts, "row")} replaced values of an earlier row with the same time, first in line ${firstConflict.line}`;
+  if (rows > conflicts)
+    yield `${counted(rows - conflicts, "row")} repeated the time of an earlier row without changing any of its values`;
+  if (shortened > 0)
+    yield `the digits below ${precision}, which is the cluster's precision, were dropped from ${counted(shortened, "time")}`;
+  if (expired > 0) yield expiredRowsNote(expired);
+  if (!plan.assumesUtc) return;
+  const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
+  const hint = named === undefined ? "" : `, although line ${named.line} mentions a zone`;
+  yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
+}
+
+async function sizeOf(path: string): Promise<number> {
+  const found = await stat(path).catch((error: unknown) => {
+    throw diskError("read", path, error);
+  });
+  if (!found.isFile()) throw unreadable(path, "it is no ordinary file. An import reads twice: save the rows in one");
+  return found.size;
+}
+
+interface RunParts extends ImportParts {
+  readonly plan: Plan;
+  readonly rows: Rows;
+  readonly bookmark: Bookmark;
+  readonly rejectsPath: string;
+  readonly first: Place;
+  readonly sizeBytes: number;
+}
+
+/** The last pass. One batch is written while the next is read, so later rows overwrite earlier ones. */
+class Import {
+  readonly #parts: RunParts;
+  readonly #precision: Precision;
+  #place: Place;
+  #batch: Batch;
+  #writing: Promise<void> = Promise.resolve();
+  #nextNoteMs = 0;
+
+  constructor(parts: RunParts) {
+    this.#parts = parts;
+    this.#place = parts.first;
+    this.#precision = parts.rows.precision;
+    this.#batch = new Batch(this.#precision);
+  }
+
+  async run(): Promise<Place> {
+    const { plan, report } = this.#parts;
+    try {
+      await this.#readAll();
+      await this.#writing;
+      await this.#write(this.#batch);
+    } catch (error) {
+      await this.#writing.catch(() => undefined);
+      report.say(`the import of ${plan.file.path} has stopped. Start it again with the same arguments, and it goes on`);
+      throw error;
+    }
+    return this.#place;
+  }
+
+  async #readAll(): Promise<void> {
+    const { rows, first, report, session, sizeBytes, batchFields = BATCH_FIELDS } = this.#parts;
+    const batchBytes = Math.min(BATCH_BYTES, session.cluster.maxWriteBytes / 8);
+    const beganMs = performance.now();
+    const passed = (bytes: number) =>
+      report.progress(() => {
+        const rate = rateText(this.#place.rows - first.rows, beganMs);
+        return `${bytesText(bytes)} of ${bytesText(sizeBytes)}, ${rate}, ${this.#place.rejected} rejected`;
+      });
+    for await (const all of rows.read(passed)) {
+      const records = all.filter(({ line }) => line > first.line);
+      await rows.targets.learn(records);
+      for (const record of records) {
+        const batch = this.#batch;
+        if (batch.fields >= batchFields || batch.sizeBytes + Batch.sizeOf(record) > batchBytes) await this.#send();
+        this.#add(record);
+      }
+    }
+  }
+
+  #add(record: CsvRecord): void {
+    const { rows } = this.#parts;
+    const shortenedBefore = rows.times.shortened;
+    const time = rows.timeOf(record);
+    this.#batch.shortened += rows.times.shortened - shortenedBefore;
+    const targets = rows.targets.of(record);
+    if (time instanceof Refusal) this.#batch.reject(record, time.reason);
+    else if (targets instanceof Refusal) this.#batch.reject(record, targets.reason);
+    else this.#batch.add(record, time, targets);
+  }
+
+  async #send(): Promise<void> {
+    const batch = this.#batch;
+    if (batch.rows === 0) return;
+    this.#batch = new Batch(this.#precision);
+    await this.#writing;
+    this.#writing = this.#write(batch).then(() => this.#noteNowAndThen());
+    this.#writing.catch(() => undefined); // it is awaited before the next batch
+  }
+
+  async #write(batch: Batch): Promise<void> {
+    const { plan, rejectsPath, report } = this.#parts;
+    const before = this.#place;
+    const rejected = await batch.write(this.#parts);
+    for (const { record, reason } of rejected.slice(0, Math.max(0, MAX_SAID - before.rejected)))
+      report.say(`rejected: ${plan.file.path}: line ${record.line}: ${reason}`);
+    this.#place = {
+      line: batch.lastLine,
+      rows: before.rows + batch.rows,
+      rejected: before.rejected + rejected.length,
+      empty: before.empty + batch.empty,
+      shortened: before.shortened + batch.shortened,
+      expired: before.expired + batch.expired,
+      rejectedBytes:
+        rejected.length === 0
+          ? before.rejectedBytes
+          : await addRejects(rejectsPath, before.rejectedBytes, plan, rejected),
+    };
+  }
+
+  async #noteNowAndThen(): Promise<void> {
+    if (performance.now() < this.#nextNoteMs) return;
+    await this.#parts.bookmark.note(this.#place);
+    this.#nextNoteMs = performance.now() + NOTE_MS;
+  }
+}

@@ -1,0 +1,149 @@
+import type { Session } from "@ringtide/client";
+import { type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { columnFromValues, SeriesType, typedAs, typeOf, type Value } from "@ringtide/tsfile";
+import { batchOf } from "../../writing/rows.ts";
+import { Writer } from "../../writing/writer.ts";
+import { Refusal } from "../options.ts";
+import type { CsvRecord } from "../parsing/records.ts";
+import type { Target } from "./targets.ts";
+
+const YEAR_10000_MS = 253_402_300_800_000n;
+
+export interface Rejected {
+  readonly record: CsvRecord;
+  readonly reason: string;
+}
+
+export interface WriteParts {
+  readonly session: Session;
+  readonly signal: AbortSignal;
+  /** Devices that the import creates are aligned. */
+  readonly isAligned?: boolean;
+}
+
+/** The rows of one device, by column. */
+interface Gathered {
+  readonly target: Target;
+  readonly records: CsvRecord[];
+  readonly times: bigint[];
+  readonly columns: (Value | null)[][];
+}
+
+/** Rows that follow each other in the file, and are written together. */
+export class Batch {
+  readonly #devices = new Map<Target, Gathered>();
+  /** Rows beyond the year 9999. Most clusters refuse them, and would refuse the rows beside them too. */
+  readonly #lateDevices = new Map<Target, Gathered>();
+  readonly #lateFrom: bigint;
+  readonly #rejected: Rejected[] = [];
+  /** The values of the row that is being added. */
+  readonly #values: (Value | null)[] = [];
+  rows = 0;
+  /** The number of fields. */
+  fields = 0;
+  /** No less than the rows take as tablets. */
+  sizeBytes = 0;
+  lastLine = 0;
+  /** Rows without any value. */
+  empty = 0;
+  /** Rows whose time has lost digits. */
+  shortened = 0;
+  /** After the write: the rows of devices that were already older than their TTL. */
+  expired = 0;
+
+  constructor(precision: Precision) {
+    this.#lateFrom = YEAR_10000_MS * TICKS_PER_MS[precision];
+  }
+
+  static sizeOf({ text, fields }: CsvRecord): number {
+    return 16 * fields.length + 3 * text.length;
+  }
+
+  /** Takes all values of a row, or none. */
+  add(record: CsvRecord, time: bigint, targets: readonly Target[]): void {
+    const { fields, quoted } = record;
+    const values = this.#values;
+    let count = 0;
+    let isEmpty = true;
+    for (const { columns } of targets)
+      for (const { at, name, read } of columns) {
+        const value = read(fields[at] ?? "", quoted?.[at] === true);
+        if (value instanceof Refusal) {
+          this.reject(record, `${name}: ${value.reason}`);
+          return;
+        }
+        values[count++] = value;
+        isEmpty &&= value === null;
+      }
+    if (isEmpty) this.empty++;
+    let from = 0;
+    for (const target of targets) {
+      this.#gather(record, time, target, from);
+      from += target.columns.length;
+    }
+    this.#count(record);
+  }
+
+  #gather(record: CsvRecord, time: bigint, target: Target, from: number): void {
+    const width = target.columns.length;
+    let empty = 0;
+    while (empty < width && this.#values[from + empty] === null) empty++;
+    if (empty === width) return;
+    const devices = time < this.#lateFrom ? this.#devices : this.#lateDevices;
+    let gathered = devices.get(target);
+    if (gathered === undefined) {
+      gathered = { target, records: [], times: [], columns: target.columns.map(() => []) };
+      devices.set(target, gathered);
+    }
+    gathered.records.push(record);
+    gathered.times.push(time);
+    for (let i = 0; i < width; i++) gathered.columns[i]?.push(this.#values[from + i] ?? null);
+  }
+
+  reject(record: CsvRecord, reason: string): void {
+    this.#rejected.push({ record, reason });
+    this.#count(record);
+  }
+
+  #count(record: CsvRecord): void {
+    this.rows++;
+    this.fields += record.fields.length;
+    this.sizeBytes += Batch.sizeOf(record);
+    this.lastLine = record.line;
+  }
+
+  /** Returns the rejected rows in their order. Rejects when the cluster cannot take rows. */
+  async write(how: WriteParts): Promise<readonly Rejected[]> {
+    const usual = await writeAll([...this.#devices.values()], how);
+    const late = await writeAll([...this.#lateDevices.values()], how);
+    this.expired = usual.expired + late.expired;
+    return [...this.#rejected, ...usual.rejected, ...late.rejected].sort((a, b) => a.record.line - b.record.line);
+  }
+}
+
+/** Returns the rows that have a value of a series that the cluster has refused. */
+async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<{ rejected: Rejected[]; expired: number }> {
+  const { session, signal, isAligned = false } = how;
+  const refused = new Map<string, string>();
+  const writer = new Writer(
+    { cluster: session.cluster, insert: (tablets, options) => session.insert(tablets, { ...options, signal }) },
+    (path, reason) => refused.set(path, reason),
+  );
+  for (const { target, times, columns } of all) {
+    const typed = target.columns.map(({ type }, i) => columnFromValues(typeOf(type), columns[i] ?? []));
+    const measurements = target.columns.map(({ measurement }) => measurement);
+    const meanings = new Map(target.columns.map((one) => [one.measurement, typedAs(SeriesType[one.type]).meaning]));
+    const batch = batchOf(BigInt64Array.from(times), typed);
+    await writer.add({ device: target.device, measurements, batch, meanings, isAligned });
+  }
+  await writer.drain();
+  const reasons = new Map<CsvRecord, string>();
+  for (const { target, records, columns } of all)
+    for (const [i, { name, measurement }] of target.columns.entries()) {
+      const reason = refused.get(`${target.device}.${measurement}`);
+      if (reason === undefined) continue;
+      for (const [row, record] of records.entries())
+        if (columns[i]?.[row] !== null) reasons.set(record, `${name}: ${reason}`);
+    }
+  return { rejected: Array.from(reasons, ([record, reason]) => ({ record, reason })), expired: writer.expiredRows };
+}

@@ -1,0 +1,45 @@
+import { truncate, writeFile } from "node:fs/promises";
+import { diskError } from "@ringtide/common/node";
+import { hasReasons, type Layout } from "../parsing/layout.ts";
+import { reasonTitle } from "../parsing/reason-header.ts";
+import type { Plan } from "../plan.ts";
+import type { Rejected } from "./batch.ts";
+
+export const REJECTS_SUFFIX = ".failed.csv";
+
+/**
+ * Adds rows to the file of rejected rows, and returns its new size. What it has beyond `sizeBytes` is of an earlier
+ * import, or of a batch that is being repeated. Rows stay as they were, so that the mended file reads like the first.
+ */
+export async function addRejects(
+  path: string,
+  sizeBytes: number,
+  { layout, decided }: Plan,
+  rows: readonly Rejected[],
+) {
+  const { separator } = layout.dialect;
+  const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
+  const lines = rows.map(({ record, reason }) => {
+    // Without these signs it is one field, however the file quotes.
+    const plain = reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
+    return `${field(`line ${record.line}: ${plain}`)}${separator}${withoutReason(record.text, layout)}\n`;
+  });
+  // The mark tells spreadsheets that it is UTF-8, and an import too, whatever --encoding says.
+  if (sizeBytes === 0)
+    lines.unshift(`\ufeff${field(reasonTitle(decided))}${separator}${withoutReason(layout.titles.text, layout)}\n`);
+  const bytes = Buffer.from(lines.join(""));
+  try {
+    if (sizeBytes > 0) await truncate(path, sizeBytes);
+    await writeFile(path, bytes, { flag: sizeBytes > 0 ? "a" : "w", flush: true });
+  } catch (error) {
+    throw diskError("write", path, error);
+  }
+  return sizeBytes + bytes.length;
+}
+
+/** A row that is rejected again gets its new reason only. */
+function withoutReason(text: string, layout: Layout): string {
+  if (!hasReasons(layout)) return text;
+  const from = text.startsWith('"') ? text.indexOf('"', 1) : 0;
+  return text.slice(text.indexOf(layout.dialect.separator, from) + 1);
+}

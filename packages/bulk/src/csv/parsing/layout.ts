@@ -1,0 +1,311 @@
+import { quoted as quotedWord } from "@ringtide/program";
+import { isUnit, plainNumber } from "../columns/numbers.ts";
+import { type ReadOptions, shown } from "../options.ts";
+import { isClock, isDate, isDay } from "../times/dates.ts";
+import { namedTimes, positionsOf, suggestsTime, type TimeColumns, timeColumnsOf } from "../times/time-columns.ts";
+import { timeJoiner } from "../times/time-joiner.ts";
+import { decidedIn } from "./reason-header.ts";
+import { type CsvRecord, type Dialect, isBlank, recordsOf } from "./records.ts";
+import { type TextFile, textOf, unreadable } from "./text-file.ts";
+
+/* Finds the separator, the header and the columns of the time, from the beginning of a file. */
+
+const SEPARATORS = [",", ";", "\t", "|"];
+const SAMPLE_RECORDS = 1000;
+const SAMPLE_CHARACTERS = 1024 * 1024;
+/** Enough for a header with its rows of units, however long the lines are. */
+const MIN_SAMPLE_RECORDS = 8;
+const MAX_UNIT_ROWS = 4;
+const MAX_CANDIDATES = 8;
+export const MAX_COLUMNS = 100_000;
+
+export interface Layout {
+  readonly dialect: Dialect;
+  /** The header. Its line is 0 when it comes from --header. */
+  readonly titles: CsvRecord;
+  /** The rows above the header that are not empty. */
+  readonly preamble: readonly CsvRecord[];
+  /** The rows between the header and the data, such as units. */
+  readonly unitRows: readonly CsvRecord[];
+  /** The data begins after this line. */
+  readonly lastHeaderLine: number;
+  readonly time: TimeColumns;
+  /** The first column of the time. */
+  readonly timeAt: number;
+  readonly joinTime: (fields: readonly string[]) => string;
+  /** The first rows of data. */
+  readonly sample: readonly CsvRecord[];
+}
+
+/** The time of a row as one text. */
+export function timeTextOf({ fields }: CsvRecord, { joinTime }: Layout): string {
+  return joinTime(fields);
+}
+
+/** True for a file of rejected rows. */
+export function hasReasons({ titles, timeAt }: Layout): boolean {
+  return timeAt > 0 && decidedIn(titles.fields) !== undefined;
+}
+
+/** The position of the column that a flag names by its header, or by its number from 1. -1 when there is none. */
+export function columnNamed(names: readonly string[], name: string): number {
+  const at = names.findIndex((one) => one === name || one.replace(/\([A-Z]+\d*\)$/, "") === name);
+  if (at >= 0 || !/^[1-9]\d*$/.test(name)) return at;
+  // The same flags must work for the file of rejected rows, which has one more column.
+  const position = Number(name) - (decidedIn(names) === undefined ? 1 : 0);
+  return position < names.length ? position : -1;
+}
+
+/** Like `columnNamed`, for one column or a list with commas. Undefined when one is missing. */
+export function columnsNamed(names: readonly string[], list: string): readonly number[] | undefined {
+  const whole = columnNamed(names, list);
+  const all = whole >= 0 ? [whole] : list.split(",").map((name) => columnNamed(names, name.trim()));
+  return all.includes(-1) ? undefined : all;
+}
+
+/** For messages: `the column 'Read at'`, or `column 1` without a header. */
+export function columnText({ titles }: Layout, at: number): string {
+  const name = titles.fields[at]?.trim() ?? "";
+  return name === "" ? `column ${at + 1}` : `the column ${shown(name)}`;
+}
+
+/** The value of a flag that names these columns. */
+export function columnList({ titles }: Layout, columns: readonly number[]): string {
+  const nameOf = (at: number) => titles.fields[at]?.trim() ?? "";
+  return quotedWord(columns.map((at) => (/^$|,/.test(nameOf(at)) ? at + 1 : nameOf(at))).join(","));
+}
+
+const LETTERS = "abcdefghijklmnopqrstuvwxyz";
+
+/** How to name the columns of this row of data, with an example that fits it. */
+export function headerAdvice(row: CsvRecord | undefined): string {
+  const fields = row === undefined ? [] : trimmed(row);
+  const dateAt = fields.slice(0, LETTERS.length).findIndex(isDate);
+  const timeAt = dateAt >= 0 ? dateAt : fields.findIndex((text) => /^\d{9}/.test(text) || isClock(text));
+  if (timeAt < 0 || fields.length < 2 || fields.length > LETTERS.length)
+    return "name all its columns with --header, separated by commas, and call that of the times Time";
+  const time = isDay(fields[timeAt] ?? "") && isClock(fields[timeAt + 1] ?? "") ? ["Date", "Time"] : ["Time"];
+  const others = Array.from({ length: fields.length - time.length }, (_, i) => LETTERS.charAt(i));
+  return `name its ${fields.length} columns, as in --header '${others.toSpliced(timeAt, 0, ...time).join(",")}'`;
+}
+
+interface Candidate {
+  readonly layout: Layout;
+  readonly score: number;
+}
+
+export async function layoutOf(file: TextFile, options: ReadOptions): Promise<Layout> {
+  const newline = await newlineOf(file);
+  let best: Candidate | undefined;
+  let first: CsvRecord | undefined;
+  let data: CsvRecord | undefined;
+  for (const separator of options.separator === undefined ? [...SEPARATORS, " "] : [options.separator]) {
+    // Most files have spaces somewhere, so these separate columns only where nothing else does.
+    if (separator === " " && (best?.score ?? 0) >= 1) break;
+    const dialect: Dialect = { separator, newline, quotes: options.quotes ?? "doubled" };
+    const sample = await sampleOf(file, dialect);
+    first ??= sample[0];
+    const row = sample.find((record) => record.fields.length > 1 && hasData(record));
+    if (row !== undefined && (data === undefined || (!hasDate(data) && hasDate(row) && separator !== " "))) data = row;
+    for (const candidate of candidatesIn(sample, dialect, options))
+      if (best === undefined || candidate.score > best.score) best = candidate;
+  }
+  if (best !== undefined) return best.layout;
+  if (first === undefined) throw unreadable(file.path, "it is empty");
+  const wanted =
+    options.timeFormat !== undefined && options.timeColumn === undefined
+      ? "a column of times that match --time-format"
+      : options.timeColumn === undefined
+        ? "a column of times"
+        : shown(options.timeColumn);
+  throw unreadable(
+    file.path,
+    `it has no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise name the column of times with --time-column, and the character between columns with --separator`,
+  );
+}
+
+async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
+  for await (const text of textOf(file)) {
+    const first = /\r*\n|\r(?!$)/.exec(text)?.[0];
+    if (first !== undefined) return first === "\r" ? "\r" : "\n";
+  }
+  return "\n";
+}
+
+async function sampleOf(file: TextFile, dialect: Dialect): Promise<readonly CsvRecord[]> {
+  const sample: CsvRecord[] = [];
+  let characters = 0;
+  for await (const records of recordsOf(file, dialect))
+    for (const record of records.filter((one) => !isBlank(one))) {
+      // Further down, such a line is a text that contains this separator.
+      if (sample.length === 0 && record.fields.length > MAX_COLUMNS) throw tooWide(file.path, record);
+      sample.push(record);
+      characters += record.text.length;
+      const isLarge = characters > SAMPLE_CHARACTERS && sample.length >= MIN_SAMPLE_RECORDS;
+      if (isLarge || sample.length === SAMPLE_RECORDS) return sample;
+    }
+  return sample;
+}
+
+export function tooWide(path: string, { line, fields }: CsvRecord): Error {
+  const [count, limit] = [fields.length, MAX_COLUMNS].map((number) => number.toLocaleString("en-US"));
+  return unreadable(path, `line ${line} has ${count} columns, and the limit is ${limit}: split the file by columns`);
+}
+
+const trimmed = ({ fields }: CsvRecord) => fields.map((field) => field.trim());
+const filledIn = ({ fields }: CsvRecord) => fields.filter((field) => field.trim() !== "").length;
+const isNumber = (text = "") => (plainNumber(text, "point") ?? plainNumber(text, "comma")) !== undefined;
+const hasDate = ({ fields }: CsvRecord) => fields.slice(0, 1000).some(isDate);
+
+function* candidatesIn(sample: readonly CsvRecord[], dialect: Dialect, options: ReadOptions): Generator<Candidate> {
+  const { header, timeColumn } = options;
+  const candidate = (row: number, isNamed: boolean) =>
+    candidateOf(sample[row] as CsvRecord, sample.slice(0, row), sample.slice(row + 1), { dialect, options, isNamed });
+  if (header !== undefined && decidedIn(sample[0]?.fields ?? []) === undefined) {
+    const fields = header.split(",");
+    const text = fields.map((name) => (name.includes(dialect.separator) ? `"${name}"` : name)).join(dialect.separator);
+    const isData = (record: CsvRecord) => record.fields.length >= fields.length && hasData(record);
+    const row = sample.findIndex(isData);
+    const titles = { line: 0, text, fields, quoted: undefined };
+    if (row >= 0)
+      yield* candidateOf(titles, sample.slice(0, row), sample.slice(row), { dialect, options, isNamed: true });
+    return;
+  }
+  const named = byName(sample, (names) =>
+    timeColumn === undefined
+      ? namedTimes(names)[0]
+      : /^[\d,]+$/.test(timeColumn)
+        ? undefined
+        : columnsNamed(names, timeColumn)?.[0],
+  );
+  if (named !== undefined) yield* candidate(named, true);
+  for (const row of aboveData(sample)) if (row !== named) yield* candidate(row, false);
+}
+
+/** A row of a preamble may have the word "Date" too, but it has a date beside it, or fewer words than the header. */
+function byName(sample: readonly CsvRecord[], timeIn: (names: readonly string[]) => number | undefined) {
+  let best: { readonly row: number; readonly timeAt: number } | undefined;
+  let most = 1;
+  for (const [row, record] of sample.entries()) {
+    if (best !== undefined && /^\s*-?\d/.test(record.fields[best.timeAt] ?? "")) break;
+    const timeAt = timeIn(trimmed(record));
+    if (timeAt === undefined || filledIn(record) <= most || hasDate(record)) continue;
+    best = { row, timeAt };
+    most = filledIn(record);
+  }
+  return best?.row;
+}
+
+/** True for a row with a date, or with numbers in half of its fields. */
+function hasData(record: CsvRecord): boolean {
+  const values = trimmed(record).filter((text) => isNumber(text) || isClock(text));
+  return (values.length > 0 && values.length * 2 >= filledIn(record)) || hasDate(record);
+}
+
+/** The rows that may be the header because data follows them, directly or after rows of units. */
+function aboveData(sample: readonly CsvRecord[]): readonly number[] {
+  const rows: number[] = [];
+  const isData = sample.map(hasData);
+  for (const [row, record] of sample.entries()) {
+    const next = sample[row + 1];
+    if (next === undefined || record.fields.length < 2 || hasDate(record)) continue;
+    const isNamed = record.fields.slice(0, 1000).some((name) => suggestsTime(name.trim()));
+    // Headers may be numbers, such as depths, and rows of data may have few numbers.
+    const isAbove = isData[row] === true ? isNamed || hasDate(next) : isData[row + 1] === true || isNamed;
+    if (!isAbove || next.fields.length < 2) continue;
+    let top = row;
+    const isAsWide = (other: CsvRecord | undefined) => other?.fields.length === record.fields.length;
+    while (
+      row - top < MAX_UNIT_ROWS &&
+      isAsWide(sample[top - 1]) &&
+      !isData[top - 1] &&
+      hasUnits(sample[top] as CsvRecord)
+    )
+      top--;
+    if (!rows.includes(top)) rows.push(top);
+  }
+  // A long preamble has many such rows, and the header is the last of them.
+  return rows.length > MAX_CANDIDATES
+    ? [...rows.slice(0, MAX_CANDIDATES / 2), ...rows.slice(-MAX_CANDIDATES / 2)]
+    : rows;
+}
+
+/** True for a row such as `,°C,[hPa]`. A header such as `Read at,kWh` names its time, and is none. */
+function hasUnits(record: CsvRecord): boolean {
+  const filled = trimmed(record).filter((text) => text !== "");
+  const units = filled.filter((text) => isUnit(text) || /^[[(].*[\])]$|^-$|yy|hh:mm|^(?:UTC|GMT)\b/i.test(text));
+  return units.length * 2 > filled.length;
+}
+
+interface CandidateParts {
+  readonly dialect: Dialect;
+  readonly options: ReadOptions;
+  /** The header has the name of a time. It counts even when its values are none, so that the error can show them. */
+  readonly isNamed: boolean;
+}
+
+function* candidateOf(
+  header: CsvRecord,
+  preamble: readonly CsvRecord[],
+  below: readonly CsvRecord[],
+  { dialect, options, isNamed }: CandidateParts,
+): Generator<Candidate> {
+  const unitRows = unitRowsIn(below);
+  const sample = below.slice(unitRows.length);
+  const titles = withRowNames(header, sample, dialect);
+  const names = trimmed(titles);
+  const width = names.length;
+  const whole = sample.filter(({ fields }) => fields.length === width);
+  const table = { names, rows: (whole.length * 2 >= sample.length ? whole : sample).map(trimmed) };
+  const listed = options.timeColumn === undefined ? undefined : columnsNamed(names, options.timeColumn);
+  if (options.timeColumn !== undefined && listed === undefined) return;
+  const roles = options.timeFormat === undefined ? decidedIn(names)?.roles : undefined;
+  const isExported = names[0] === "Time" && names[1]?.startsWith("root.") === true && listed === undefined;
+  const found =
+    roles !== undefined ? { roles } : isExported ? { roles: { date: 0 } } : timeColumnsOf(table, options, listed);
+  const date = isNamed ? (namedTimes(names)[0] ?? (header.line === 0 ? 0 : undefined)) : undefined;
+  const time = found ?? (date === undefined ? undefined : { roles: { date } });
+  if (time === undefined || (!isNamed && whole.length === 0)) return;
+  const lastHeaderLine = unitRows.at(-1)?.line ?? Math.max(titles.line, preamble.at(-1)?.line ?? 0);
+  const [timeAt = 0] = positionsOf(time);
+  const joinTime = timeJoiner(time, options.year);
+  const layout = { dialect, titles, preamble, unitRows, lastHeaderLine, time, timeAt, joinTime, sample };
+  const weight = found === undefined ? 0.5 : isNamed ? 2 : 1;
+  yield { layout, score: weight * (whole.length + 1 - 1 / width) };
+}
+
+/** The rows at the top that have words where the data has numbers, and no time. */
+function unitRowsIn(below: readonly CsvRecord[]): readonly CsvRecord[] {
+  const count = below.slice(0, MAX_UNIT_ROWS + 1).findIndex(hasData);
+  if (count <= 0) return [];
+  const data = trimmed(below[count] as CsvRecord);
+  const describesData = (record: CsvRecord) => {
+    const fields = trimmed(record);
+    const hasWord = fields.some((text, at) => text !== "" && !isNumber(text) && isNumber(data[at]));
+    return (
+      hasWord &&
+      !fields.some((text, at) => isNumber(text) && isNumber(data[at]) && text !== "1" && text !== "0") &&
+      !isNumber(fields[0]) &&
+      !fields.some((text) => /^\d.*\d\d/.test(text))
+    );
+  };
+  const rows = below.slice(0, count);
+  return rows.every(describesData) ? rows : [];
+}
+
+/** R's write.table gives the column of row names no field in the header. */
+function withRowNames(header: CsvRecord, rows: readonly CsvRecord[], { separator }: Dialect): CsvRecord {
+  const width = header.fields.length + 1;
+  const firsts = rows.filter(({ fields }) => fields.length === width).map(({ fields }) => fields[0]?.trim() ?? "");
+  const areRowNames =
+    firsts.length * 2 > rows.length &&
+    firsts.every((text) => /^\d{1,9}$/.test(text)) &&
+    new Set(firsts).size === firsts.length;
+  // A separator at the end of each row also makes one field more.
+  const hasLast = rows.some(({ fields }) => (fields[width - 1]?.trim() ?? "") !== "");
+  const timeAt = namedTimes(trimmed(header))[0];
+  const isShifted =
+    timeAt === undefined || rows.some(({ fields, quoted }) => quoted?.[0] === true || isDate(fields[timeAt + 1] ?? ""));
+  if (!areRowNames || !hasLast || !isShifted || header.line === 0) return header;
+  return { ...header, text: `""${separator}${header.text}`, fields: ["", ...header.fields], quoted: undefined };
+}

@@ -1,0 +1,119 @@
+import { isUtf8 } from "node:buffer";
+import { createReadStream } from "node:fs";
+import { hasCode, RingtideError } from "@ringtide/common";
+import { diskError } from "@ringtide/common/node";
+import { decodeLines, markedEncoding } from "../../text/decode.ts";
+
+const PIECE_BYTES = 64 * 1024;
+/** What people take for CSV files, by the first bytes. */
+const OTHER_KINDS: readonly (readonly [string, string])[] = [
+  ["504b0304", "a workbook or a ZIP archive: save or unpack it as CSV"],
+  ["d0cf11e0", "a workbook: save it as CSV"],
+  ["1f8b", "compressed: unpack it with gunzip"],
+  ["fffe0000", "in UTF-32: save it as UTF-8"],
+];
+
+/** A file that can be read as text, any number of times. */
+export interface TextFile {
+  readonly path: string;
+  readonly encoding: string;
+  readonly signal: AbortSignal;
+}
+
+export function unreadable(path: string, what: string): RingtideError {
+  return new RingtideError("CSV_UNREADABLE", `${path}: ${what}`);
+}
+
+export function ambiguous(path: string, what: string): RingtideError {
+  return new RingtideError("CSV_AMBIGUOUS", `${path}: ${what}. Nothing of this file was written`);
+}
+
+export async function* piecesOf(path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
+  try {
+    for await (const piece of createReadStream(path, { highWaterMark: PIECE_BYTES, signal })) yield piece as Buffer;
+  } catch (error) {
+    signal.throwIfAborted();
+    throw diskError("read", path, error);
+  }
+}
+
+export async function firstBytesOf(path: string, signal: AbortSignal): Promise<Buffer> {
+  for await (const piece of piecesOf(path, signal)) return piece;
+  return Buffer.alloc(0);
+}
+
+/** Finds the encoding. A byte order mark counts before `given`. `isGuessed`: nothing in the file proves it. */
+export async function encodingOf(path: string, given: string | undefined, signal: AbortSignal) {
+  const start = await firstBytesOf(path, signal);
+  const other = OTHER_KINDS.find(([hex]) => start.toString("hex", 0, 4).startsWith(hex));
+  if (other !== undefined) throw unreadable(path, `it is ${other[1]}`);
+  const known = markedEncoding(start) ?? given ?? unmarkedUtf16(start);
+  if (known !== undefined) return { encoding: known, isGuessed: false };
+  if (await isAllUtf8(path, signal)) return { encoding: "utf-8", isGuessed: false };
+  if (await looksWestern(path, signal)) return { encoding: "windows-1252", isGuessed: true };
+  throw await badBytes(path, undefined, signal);
+}
+
+/** Separators and digits have a zero byte in UTF-16, always on the same side. */
+function unmarkedUtf16(start: Buffer): string | undefined {
+  const zerosAt = (side: number) => start.filter((byte, at) => byte === 0 && at % 2 === side).length;
+  if (zerosAt(1) > start.length / 4) return "utf-16le";
+  return zerosAt(0) > start.length / 4 ? "utf-16be" : undefined;
+}
+
+async function isAllUtf8(path: string, signal: AbortSignal): Promise<boolean> {
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const piece of piecesOf(path, signal)) {
+    const bytes = Buffer.concat([rest, piece]);
+    // The last character may go on in the next piece.
+    let end = bytes.length - 1;
+    while (end > 0 && end > bytes.length - 4 && ((bytes[end] as number) & 0xc0) === 0x80) end--;
+    if (!isUtf8(bytes.subarray(0, end))) return false;
+    rest = bytes.subarray(end);
+  }
+  return isUtf8(rest);
+}
+
+/** Any bytes fit windows-1252. But its letters beyond ASCII mostly stand alone, and those of other scripts in runs. */
+async function looksWestern(path: string, signal: AbortSignal): Promise<boolean> {
+  let [alone, inRuns, run] = [0, 0, 0];
+  for await (const piece of piecesOf(path, signal))
+    for (const byte of piece) {
+      if (byte >= 0x80) run++;
+      else if (run > 0) {
+        if (run === 1) alone++;
+        else inRuns += run;
+        run = 0;
+      }
+    }
+  return alone * 2 >= inRuns + run;
+}
+
+/** Reads the file again, slowly, to name the place. */
+async function badBytes(path: string, encoding: string | undefined, signal: AbortSignal): Promise<RingtideError> {
+  try {
+    for await (const _ of decodeLines(piecesOf(path, signal), encoding)) signal.throwIfAborted();
+  } catch (error) {
+    if (!hasCode(error, "SQL_SYNTAX")) throw error;
+    return unreadable(path, error.message);
+  }
+  return unreadable(path, "its bytes are no text: name the encoding with --encoding");
+}
+
+/** The text in pieces. `passed` is told the bytes that were read so far. */
+export async function* textOf(file: TextFile, passed?: (bytes: number) => void): AsyncGenerator<string> {
+  const { path, encoding, signal } = file;
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  let bytes = 0;
+  try {
+    for await (const piece of piecesOf(path, signal)) {
+      yield decoder.decode(piece, { stream: true });
+      bytes += piece.length;
+      passed?.(bytes);
+    }
+    yield decoder.decode();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
+    throw await badBytes(path, encoding, signal);
+  }
+}

@@ -1,0 +1,284 @@
+import { counted, type Precision } from "@ringtide/common";
+import { isFixedOffset } from "@ringtide/sql";
+import { RowOrder } from "./checks/row-order.ts";
+import { keyOf, type Titles, titlesOf } from "./columns/column-headers.ts";
+import { type PlannedColumn, ValueSurvey } from "./columns/planned-columns.ts";
+import { type DateOrder, type ReadOptions, Refusal, shown } from "./options.ts";
+import {
+  columnList,
+  columnText,
+  hasReasons,
+  headerAdvice,
+  type Layout,
+  MAX_COLUMNS,
+  timeTextOf,
+  tooWide,
+} from "./parsing/layout.ts";
+import { layoutWithQuotes } from "./parsing/quote-detection.ts";
+import { type Decided, decidedIn } from "./parsing/reason-header.ts";
+import { type CsvRecord, isBlank, recordsOf } from "./parsing/records.ts";
+import { ambiguous, encodingOf, type TextFile, unreadable } from "./parsing/text-file.ts";
+import { doubtfulPart, namesClock, positionsOf } from "./times/time-columns.ts";
+import { type TimeForm, TimeReader } from "./times/time-reader.ts";
+import { TimeSurvey } from "./times/time-survey.ts";
+import { zoneInHeader } from "./times/zones.ts";
+
+/* The first pass over a file. It decides all that must be the same for all rows, before any is written. */
+
+export interface Plan extends Titles {
+  readonly file: TextFile;
+  readonly layout: Layout;
+  /** The user's options, with what the header adds to them. */
+  readonly options: ReadOptions;
+  /** The series of all columns. With --measurement-column, those of all measurements. */
+  readonly columns: readonly PlannedColumn[];
+  /** By the text in the column of measurements, or by "" without one. */
+  readonly columnsByMeasurement: ReadonlyMap<string, readonly PlannedColumn[]>;
+  readonly times: TimeForm;
+  /** The number of rows that have a time. */
+  readonly rows: number;
+  /** The times of each series rise from row to row, so none is repeated. */
+  readonly isAscending: boolean;
+  /** Some dates have no zone, and none is known. */
+  readonly assumesUtc: boolean;
+  /** What the whole file shows, and a few of its rows may not. */
+  readonly decided: Decided;
+}
+
+interface PlanParts {
+  readonly options: ReadOptions;
+  readonly precision: Precision;
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+  /** Called often, with the bytes that are read. */
+  readonly passed: (bytes: number) => void;
+}
+
+/** Rows that are imported again with other flags do not replace those that were read wrongly. */
+export const REDO = "delete the imported rows and import again with";
+
+/** CSV_UNREADABLE and CSV_AMBIGUOUS say what keeps the file from being read. */
+export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
+  const { precision, signal, passed } = parts;
+  const say = (what: string) => parts.say(`${path}: ${what}`);
+  const { encoding, isGuessed } = await encodingOf(path, parts.options.encoding, signal);
+  if (isGuessed) say(`it is not UTF-8 and is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
+  const file = { path, encoding, signal };
+  const layout = await layoutWithQuotes(file, parts.options);
+  if (layout.titles.fields.length > MAX_COLUMNS) throw tooWide(path, layout.titles);
+  const titles = titlesOf(path, layout, parts.options);
+  const header = positionsOf(layout.time).map((at) => layout.titles.fields[at]?.trim() ?? "");
+  const zone = zoneInHeader(timeHeading(layout));
+  const before = hasReasons(layout) ? decidedIn(layout.titles.fields) : undefined;
+  const options = {
+    ...parts.options,
+    dates: parts.options.dates ?? before?.dates,
+    decimal: parts.options.decimal ?? before?.decimal,
+    zone: parts.options.zone ?? before?.zone ?? zone?.zone,
+  };
+  describe(layout, titles, parts.options, say);
+  requireYear(path, layout, options);
+  const survey = new Survey(path, layout, titles, options, precision);
+  for await (const records of recordsOf(file, layout.dialect, passed)) for (const record of records) survey.add(record);
+  survey.check(say);
+  const hasTypes = header[0] === "Time" && titles.columns.some(({ type }) => type !== undefined);
+  const facts = {
+    hasTicks: titles.isExported,
+    hasTypes,
+    header: header.join(","),
+    column: header.length > 1 ? `the columns ${shown(header.join(","))}` : columnText(layout, layout.timeAt),
+    order: orderIn(timeHeading(layout)),
+  };
+  const times = survey.times.form(path, precision, facts);
+  const { hasLocalTimes, nearZero } = survey.times;
+  if (nearZero !== undefined && times.refusesSmall !== true && !times.hasDates && !titles.isExported)
+    say(`times around 1970 among recent ones: ${nearZero}. If they mean no time, delete these rows after the import`);
+  if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
+  const columnsByMeasurement = survey.values.columns();
+  const columns = [...columnsByMeasurement.values()].flat();
+  const { date: _, clock, zone: __, ...otherRoles } = layout.time.roles;
+  const isGuessedClock = clock !== undefined && !namesClock(layout.titles.fields[clock]?.trim() ?? "");
+  const decided = {
+    dates: times.isOrderKnown ? times.order : undefined,
+    decimal: survey.values.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
+    zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
+    roles:
+      isGuessedClock || Object.values(otherRoles).some((at) => at !== undefined) ? shiftedRoles(layout) : undefined,
+  } as const;
+  const assumesUtc = options.zone === undefined && (hasLocalTimes || options.dates === "spreadsheet");
+  const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
+  return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumesUtc, decided };
+}
+
+/** The headers and units of the time's columns. */
+function timeHeading({ titles, unitRows, time }: Layout): string {
+  return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
+}
+
+/** Of a header such as `Date (MM/DD/YYYY)`. */
+function orderIn(heading: string): DateOrder | undefined {
+  if (/\bdd?[-/.]mm?[-/.]yy|\btt\.mm\.jj/i.test(heading)) return "dmy";
+  if (/\bmm?[-/.]dd?[-/.]yy/i.test(heading)) return "mdy";
+  return /yy[-/.]mm[-/.]dd/i.test(heading) ? "ymd" : undefined;
+}
+
+/** The columns of the time, as they are in the file of rejected rows. */
+function shiftedRoles(layout: Layout): Decided["roles"] {
+  const shift = hasReasons(layout) ? 0 : 1;
+  const roles = Object.entries(layout.time.roles);
+  return Object.fromEntries(roles.map(([role, at]) => [role, at === undefined ? at : at + shift]));
+}
+
+/** Says what was guessed about the layout, and what is skipped. */
+function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (what: string) => void): void {
+  const { dialect, preamble, unitRows, time } = layout;
+  const names = layout.titles.fields.map((field) => field.trim());
+  const nameOf = (at: number) => (names[at] === "" ? at + 1 : shown(names[at] ?? ""));
+  if (dialect.quotes === "backslash" && options.quotes === undefined)
+    say("quotes and backslashes are read as IoTDB's tool writes them; --quotes doubled reads RFC 4180");
+  if (preamble.length > 0)
+    say(
+      `skipped ${counted(preamble.length, "row")} above the ${layout.titles.line === 0 ? "data" : `header in line ${layout.titles.line}`}`,
+    );
+  for (const { line, text } of unitRows) say(`skipped line ${line}, which describes the columns: ${shown(text)}`);
+  if (titles.hasRowNumbers) say("skipped the first column, which has row numbers and no header");
+  const timeColumns = [...positionsOf(time), ...(time.roles.zone === undefined ? [] : [time.roles.zone])];
+  if (timeColumns.length > 1) say(`the time is joined from the columns ${timeColumns.map(nameOf).join(", ")}`);
+  else if (
+    options.timeColumn === undefined &&
+    !/^(?:time|timestamp|date ?time|date)$/i.test(layout.titles.fields[layout.timeAt]?.trim() ?? "")
+  )
+    say(`the time is taken from ${columnText(layout, layout.timeAt)}`);
+  const rows = layout.sample.slice(0, 1).map(({ fields }) => fields.map((field) => field.trim()));
+  const part = options.timeColumn === undefined ? doubtfulPart({ names, rows }, time) : undefined;
+  if (part !== undefined && titles.columns.some(({ at }) => at === part))
+    say(
+      `${columnText(layout, part)} is read as values. If it is a part of the time, ${REDO} --time-column ${columnList(layout, [...positionsOf(time), part])}`,
+    );
+}
+
+function requireYear(path: string, { time: { roles } }: Layout, options: ReadOptions): void {
+  const lacksYear = roles.year === undefined && (roles.month ?? roles.dayOfYear) !== undefined;
+  if (lacksYear && options.year === undefined)
+    throw ambiguous(path, "the times have no year: name it, as in --year 2026");
+}
+
+function checkZone(
+  path: string,
+  { text, zone, offset }: NonNullable<ReturnType<typeof zoneInHeader>>,
+  given: string | undefined,
+  say: (what: string) => void,
+): void {
+  if (given === undefined && zone === undefined)
+    throw ambiguous(
+      path,
+      `the header names the zone ${shown(text)}, which does not say whether the times follow daylight saving time. If they do, name the region, as in --zone Europe/Berlin; if not, name the offset${offset === undefined ? " with --zone" : `: --zone ${offset}`}`,
+    );
+  if (given === undefined && zone !== "Z") say(`dates are read in the zone ${zone}, as the header says`);
+  else if (given !== undefined && zone !== undefined && given !== zone && !(zone === "Z" && /^UTC$/i.test(given)))
+    say(`the header names the zone ${shown(text)}, but dates are read in ${given}, as --zone says`);
+}
+
+/** True for the records below the header that have anything. Files that were joined have their header again. */
+export function isRow(record: CsvRecord, layout: Layout): boolean {
+  return record.line > layout.lastHeaderLine && !isBlank(record) && !isHeader(record, layout);
+}
+
+function isHeader({ text }: CsvRecord, { titles, unitRows }: Layout): boolean {
+  return text === titles.text || (unitRows.length > 0 && unitRows.some((row) => row.text === text));
+}
+
+class Survey {
+  readonly #path: string;
+  readonly #layout: Layout;
+  readonly #titles: Titles;
+  readonly #options: ReadOptions;
+  /** The form of the times is known only at the end. With this guess, most files need no pass for repeated times. */
+  readonly #guess: TimeForm;
+  readonly #reader: TimeReader;
+  readonly #order: RowOrder;
+  readonly times: TimeSurvey;
+  readonly values: ValueSurvey;
+  rows = 0;
+  #headers = 0;
+  #firstWrongWidth: string | undefined;
+
+  constructor(path: string, layout: Layout, titles: Titles, options: ReadOptions, precision: Precision) {
+    const order = options.dates === undefined || options.dates === "spreadsheet" ? "dmy" : options.dates;
+    this.#path = path;
+    this.#layout = layout;
+    this.#titles = titles;
+    this.#options = options;
+    this.#guess = { order, isOrderKnown: true, hasDates: false };
+    this.#reader = new TimeReader(this.#guess, options, precision);
+    this.#order = new RowOrder(precision);
+    this.times = new TimeSurvey(options);
+    this.values = new ValueSurvey(path, layout, titles, options);
+  }
+
+  /** Rows that will be rejected, such as sums, say nothing about the others. */
+  add(record: CsvRecord): void {
+    const { fields, line } = record;
+    const layout = this.#layout;
+    if (!isRow(record, layout)) {
+      if (line > layout.lastHeaderLine && isHeader(record, layout)) this.#headers++;
+      return;
+    }
+    const time = timeTextOf(record, layout);
+    if (fields.length === 0 || !this.times.add(time, line)) return;
+    const wrong = wrongWidth(record, layout, this.#titles);
+    if (wrong !== undefined) {
+      this.#firstWrongWidth ??= `line ${line}: ${wrong}`;
+      return;
+    }
+    this.rows++;
+    this.values.add(record);
+    if (!this.#order.isAscending && this.#options.start === undefined && this.#options.year === undefined) return;
+    const ticks = this.#reader.ticksOf(time);
+    this.#order.add(keyOf(fields, this.#titles), ticks instanceof Refusal ? undefined : ticks, line);
+  }
+
+  check(say: (what: string) => void): void {
+    const { start, year, unit } = this.#options;
+    if (this.#headers > 0) say(`skipped ${counted(this.#headers, "row")} in which the header is repeated`);
+    if (this.rows === 0 && this.#firstWrongWidth !== undefined && !hasReasons(this.#layout))
+      throw unreadable(
+        this.#path,
+        `no row matches the header; ${this.#firstWrongWidth}. If the rows are right, the header is not: ${headerAdvice(this.#layout.sample[0])}`,
+      );
+    if (this.rows > 0 && this.#titles.columns.length + this.#titles.foreign.length === 0)
+      throw unreadable(
+        this.#path,
+        "it has no column of values: each is a part of the time, names a series, or is skipped. If a column of values was taken for a part of the time, name the time with --time-column and --time-format",
+      );
+    const line = this.#order.wrapLine;
+    if (line !== undefined && (year !== undefined || (start !== undefined && unit === undefined)))
+      throw ambiguous(
+        this.#path,
+        `line ${line}: the time goes back, so the rows from here on may be of another ${year === undefined ? "day" : "year"}: split the file there`,
+      );
+  }
+
+  isAscendingIn({ order }: TimeForm): boolean {
+    return this.#order.isAscending && order === this.#guess.order;
+  }
+}
+
+/** True when a local time of the file may occur twice. */
+export function mayChangeClocks({ options: { zone }, layout }: Plan): boolean {
+  const namesRegions = layout.sample.some((record) => /[a-z]\/[a-z]/i.test(timeTextOf(record, layout)));
+  return namesRegions || (zone !== undefined && !isFixedOffset(zone));
+}
+
+/** Why the fields of a row cannot be matched with the titles. Empty columns without a title do not count. */
+export function wrongWidth({ fields }: CsvRecord, { titles }: Layout, { untitled }: Titles): string | undefined {
+  const width = titles.fields.length;
+  if (fields.length === width && untitled.length === 0) return undefined;
+  if (fields.length === 0) return "a quote is not closed or has something behind it";
+  const isFilled = (field: string | undefined) => (field ?? "").trim() !== "";
+  const lacksField = titles.fields.findLastIndex(isFilled) >= fields.length;
+  if (lacksField || fields.slice(width).some(isFilled))
+    return `the row has ${counted(fields.length, "field")} and the titles have ${width}`;
+  const stray = untitled.find((at) => isFilled(fields[at]));
+  return stray === undefined ? undefined : `column ${stray + 1} has a value and no title: see --name-columns`;
+}

@@ -1,0 +1,57 @@
+import type { Session } from "@ringtide/client";
+import type { Precision } from "@ringtide/common";
+import { RepeatedHours } from "./checks/row-order.ts";
+import { keyOf } from "./columns/column-headers.ts";
+import { Targets } from "./ingest/targets.ts";
+import { Refusal } from "./options.ts";
+import { timeTextOf } from "./parsing/layout.ts";
+import { type CsvRecord, recordsOf } from "./parsing/records.ts";
+import { isRow, mayChangeClocks, type Plan, wrongWidth } from "./plan.ts";
+import { RepeatedHour, TimeReader } from "./times/time-reader.ts";
+
+/** The rows of a file with their times and series, for all passes after the first. */
+export class Rows {
+  readonly plan: Plan;
+  readonly precision: Precision;
+  readonly times: TimeReader;
+  readonly targets: Targets;
+  readonly #repeatedHours: RepeatedHours;
+
+  constructor(plan: Plan, session: Session) {
+    this.plan = plan;
+    this.precision = session.cluster.precision as Precision;
+    this.times = new TimeReader(plan.times, plan.options, this.precision);
+    this.targets = new Targets({ session, plan, times: this.times });
+    this.#repeatedHours = new RepeatedHours(this.precision);
+  }
+
+  /** Reads the file from its beginning, and yields some rows at a time. */
+  async *read(passed: (bytes: number) => void): AsyncGenerator<readonly CsvRecord[]> {
+    const { file, layout } = this.plan;
+    for await (const records of recordsOf(file, layout.dialect, passed))
+      yield records.filter((record) => isRow(record, layout));
+  }
+
+  /** Has to be awaited before `timeOf` is asked. */
+  async findRepeatedHours(passed: (bytes: number) => void): Promise<void> {
+    if (this.plan.isAscending || !mayChangeClocks(this.plan)) return;
+    for await (const records of this.read(passed))
+      for (const record of records) {
+        const time = this.#localTimeOf(record);
+        if (typeof time === "bigint" || time instanceof RepeatedHour)
+          this.#repeatedHours.add(keyOf(record.fields, this.plan), time, record.line);
+      }
+  }
+
+  timeOf(record: CsvRecord): bigint | Refusal {
+    const time = this.#localTimeOf(record);
+    if (!(time instanceof RepeatedHour)) return time;
+    return this.#repeatedHours.decide(keyOf(record.fields, this.plan), time, record.line);
+  }
+
+  #localTimeOf(record: CsvRecord): bigint | Refusal {
+    const { layout } = this.plan;
+    const wrong = wrongWidth(record, layout, this.plan);
+    return wrong === undefined ? this.times.ticksOf(timeTextOf(record, layout)) : new Refusal(wrong);
+  }
+}

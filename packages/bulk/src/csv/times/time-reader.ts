@@ -1,0 +1,192 @@
+import { asRingtideError, type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { isFixedOffset, offsetsOf, parseTimestamp } from "@ringtide/sql";
+import { type DateOrder, type ReadOptions, Refusal, shown } from "../options.ts";
+import { DATE_ORDERS, DAY_MS, isoOf } from "./dates.ts";
+import { type TimePattern, timePattern } from "./time-pattern.ts";
+
+/* Makes ticks of the times of a file. */
+
+export const NUMBER = /^([+-]?\d{1,20})(?:[.,](\d{1,20}))?$/;
+/** Hours, minutes, seconds and their fraction. */
+export const DURATION = /^(\d{1,6}):([0-5]\d):([0-5]\d)(?:[.,](\d{1,20}))?$/;
+const WHOLE = /^-?\d{1,18}$/;
+/** The minute, the seconds, their fraction, and an offset or the name of a zone in brackets. */
+export const ISO =
+  /^(-?\d{4}-\d\d-\d\d[T ]\d\d:\d\d):([0-5]\d)(?:\.(\d+))?(Z|[+\u2212-]\d\d[\d:]{0,6}|\[(?:[A-Z]{2,4}T|\w+\/[\w/+-]+)\])?$/;
+export const NANOS = {
+  d: 86_400_000_000_000n,
+  h: 3_600_000_000_000n,
+  min: 60_000_000_000n,
+  s: 1_000_000_000n,
+  ms: 1_000_000n,
+  us: 1000n,
+  ns: 1n,
+} as const;
+const DIGITS = { ms: 3, us: 6, ns: 9 } as const;
+/** The number that spreadsheets have for 1970-01-01. */
+const DAY_OF_1970 = 25_569;
+/** An export writes times beyond the year 9999 as numbers, also among dates. */
+const BEYOND_DATES_MS = 2.5e14;
+/** Until April 1970. A logger whose clock is not set yet writes such times. */
+const SMALL_MS = 10_000_000_000n;
+
+export interface TimeForm {
+  readonly order: DateOrder;
+  /** False when other orders fit all times too. */
+  readonly isOrderKnown: boolean;
+  readonly hasDates: boolean;
+  /** The times are recent, so a small number among them is not one. */
+  readonly refusesSmall?: boolean;
+}
+
+/** A local time in the hour that is repeated when the clocks go back. Only the order of the rows can decide it. */
+export class RepeatedHour extends Refusal {
+  readonly earlier: bigint;
+  readonly later: bigint;
+
+  constructor(reason: string, earlier: bigint, later: bigint) {
+    super(reason);
+    this.earlier = earlier;
+    this.later = later;
+  }
+}
+
+export function patternOf({ timeFormat, year }: ReadOptions): TimePattern | undefined {
+  return timeFormat === undefined ? undefined : timePattern(timeFormat, year);
+}
+
+export class TimeReader {
+  readonly #form: TimeForm;
+  readonly #options: ReadOptions;
+  readonly #precision: Precision;
+  readonly #pattern: TimePattern | undefined;
+  /** The time from which numbers count. */
+  readonly #start: bigint;
+  readonly #smallest: bigint | undefined;
+  /** Rows follow each other closely, and the rules of a zone are slow to ask. */
+  #minute = "";
+  #minuteTicks: bigint | Refusal = 0n;
+  /** The number of times whose digits below the precision were dropped. */
+  shortened = 0;
+
+  constructor(form: TimeForm, options: ReadOptions, precision: Precision) {
+    const { start, zone = "UTC" } = options;
+    this.#form = form;
+    this.#options = options;
+    this.#precision = precision;
+    this.#pattern = patternOf(options);
+    this.#start = start === undefined ? 0n : parseTimestamp(start, { precision, zone });
+    this.#smallest = form.refusesSmall === true ? SMALL_MS * TICKS_PER_MS[precision] : undefined;
+  }
+
+  ticksOf(text: string): bigint | Refusal {
+    const { unit = this.#precision, dates, start } = this.#options;
+    const { hasDates, order } = this.#form;
+    if (text === "") return new Refusal("the row has no time");
+    if (this.#pattern !== undefined) return this.#ofDate(ISO.exec(this.#pattern(text) ?? ""), text);
+    if (!hasDates && unit === this.#precision && dates !== "spreadsheet" && WHOLE.test(text)) {
+      const ticks = start === undefined ? BigInt(text) : this.#start + BigInt(text);
+      if (this.#smallest === undefined || ticks >= this.#smallest || ticks <= -this.#smallest)
+        return start === undefined ? ticks : inRange(ticks, text);
+      return new Refusal(`${shown(text)} would be a time around 1970 among recent ones: correct it`);
+    }
+    const date = ISO.exec(text);
+    if (date !== null) return this.#ofDate(date, text);
+    const [, whole, fraction = ""] = NUMBER.exec(text) ?? [];
+    if (whole === undefined && start !== undefined) return this.#ofClock(start, text);
+    if (whole === undefined) return this.#ofDate(ISO.exec(isoOf(text, order) ?? ""), text);
+    if (dates === "spreadsheet") return this.#ofDate(ISO.exec(isoOfDays(Number(`${whole}.${fraction}`))), text);
+    if (hasDates && this.#options.unit === undefined && Math.abs(Number(whole)) < BEYOND_DATES_MS)
+      return new Refusal(`${shown(text)} is a number among dates: write it as a date`);
+    return this.#ofNumber(BigInt(whole + fraction) * NANOS[unit], fraction.length, text);
+  }
+
+  /** A time of day, if --start is a day. Otherwise the time since the start. */
+  #ofClock(start: string, text: string): bigint | Refusal {
+    const [, hours, minutes, seconds, fraction = ""] = DURATION.exec(text) ?? [];
+    if (!start.includes(":") && !(Number(hours) > 23))
+      return this.#ofDate(ISO.exec(isoOf(`${start} ${text}`, "ymd") ?? ""), text);
+    if (hours === undefined) return new Refusal(`${shown(text)} is no elapsed time of the form H:mm:ss`);
+    const whole = Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds);
+    return this.#ofNumber(BigInt(`${whole}${fraction}`) * NANOS.s, fraction.length, text);
+  }
+
+  /** A value of a DATE or TIMESTAMP as `isoOf` gives it. It has the order of the file's times, and decides none. */
+  isoOfValue(text: string): string | Refusal | undefined {
+    const { order, isOrderKnown } = this.#form;
+    const iso = isoOf(text, order);
+    if (isOrderKnown || DATE_ORDERS.every((other) => isoOf(text, other) === iso)) return iso;
+    return new Refusal(`the order of day and month in ${shown(text)} is not known: say --dates dmy or --dates mdy`);
+  }
+
+  ticksOfValue(text: string): bigint | Refusal {
+    const iso = ISO.test(text) ? text : this.isoOfValue(text);
+    return iso instanceof Refusal ? iso : this.#ofDate(ISO.exec(iso ?? ""), text);
+  }
+
+  #ofDate(date: RegExpExecArray | null, text: string): bigint | Refusal {
+    if (date === null) return new Refusal(`${shown(text)} is no time`);
+    const [, minute = "", seconds = "", fraction = "", zone = ""] = date;
+    if (minute + zone !== this.#minute) {
+      this.#minute = minute + zone;
+      this.#minuteTicks = this.#ofMinute(minute, zone);
+    }
+    const base = this.#minuteTicks;
+    if (base instanceof Refusal && !(base instanceof RepeatedHour)) return base;
+    const digits = DIGITS[this.#precision];
+    const kept = fraction.length > digits ? fraction.slice(0, digits) : fraction;
+    if (kept !== fraction && /[1-9]/.test(fraction.slice(digits))) this.shortened++;
+    // The ticks of a minute are exact in a number, which is faster than a bigint.
+    const ticks = BigInt(Number(seconds + kept) * 10 ** (digits - kept.length));
+    if (base instanceof RepeatedHour) return new RepeatedHour(base.reason, base.earlier + ticks, base.later + ticks);
+    return inRange(base + ticks, text);
+  }
+
+  #ofMinute(given: string, suffix: string): bigint | Refusal {
+    const name = suffix.startsWith("[") ? suffix.slice(1, -1) : undefined;
+    const zone = name?.includes("/") === true ? name : (this.#options.zone ?? "UTC");
+    const offset = name === undefined ? suffix : "";
+    const ticksPerMs = TICKS_PER_MS[this.#precision];
+    try {
+      const minute = given.endsWith("24:00") ? nextMidnight(given) : given;
+      // In ms, because the first minute of the range of ns begins before it.
+      const ms = parseTimestamp(`${minute}:00${offset}`, { precision: "ms", zone });
+      if (offset !== "" || isFixedOffset(zone)) return ms * ticksPerMs;
+      const offsetAt = offsetsOf(zone);
+      const [now, later] = [offsetAt(Number(ms)), offsetAt(Number(ms) + DAY_MS)];
+      const secondMs = Number(ms) + (now - later) * 1000;
+      if (later < now && offsetAt(secondMs) === later) {
+        const reason = `${shown(minute)} occurs twice in ${zone}, and the order of the rows does not show which: add its offset`;
+        return new RepeatedHour(reason, ms * ticksPerMs, BigInt(secondMs) * ticksPerMs);
+      }
+      if (new Date(Number(ms) + now * 1000).toISOString().slice(-13, -8) === minute.slice(-5)) return ms * ticksPerMs;
+      return new Refusal(`${shown(minute)} is skipped in ${zone} when the clocks go forward: add its offset`);
+    } catch (error) {
+      return new Refusal(asRingtideError(error).message);
+    }
+  }
+
+  /** Of nanoseconds that have `decimals` digits too many. Rounded, because 0.3 s is often written 0.29999999. */
+  #ofNumber(scaledNanos: bigint, decimals: number, text: string): bigint | Refusal {
+    const divisor = NANOS[this.#precision] * 10n ** BigInt(decimals);
+    if (scaledNanos % divisor !== 0n) this.shortened++;
+    const half = (scaledNanos < 0n ? -divisor : divisor) / 2n;
+    return inRange(this.#start + (scaledNanos + half) / divisor, text);
+  }
+}
+
+/** 24:00 ends its day. */
+function nextMidnight(minute: string): string {
+  const ms = parseTimestamp(minute.slice(0, -6), { precision: "ms", zone: "UTC" });
+  return new Date(Number(ms) + DAY_MS).toISOString().slice(0, 16);
+}
+
+function inRange(ticks: bigint, text: string): bigint | Refusal {
+  return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is beyond the range of times`);
+}
+
+/** A fraction of a day is seldom exact. It is rounded to the finest unit that spreadsheets show. */
+export function isoOfDays(days: number): string {
+  const date = new Date(Math.round((days - DAY_OF_1970) * DAY_MS));
+  return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, -1);
+}

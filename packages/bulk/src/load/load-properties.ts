@@ -1,0 +1,46 @@
+import { inLanes } from "@ringtide/backup";
+import type { Session } from "@ringtide/client";
+import { asRingtideError, type Disk, hasCode } from "@ringtide/common";
+import { type FoundProperties, propertiesIn } from "@ringtide/iotdb-files";
+import { hasProperties, upsertProperties } from "../writing/properties.ts";
+
+const AT_ONCE = 32;
+const MAX_WAITING = 4096;
+/** More than these are only counted. */
+const MAX_NAMED = 100;
+
+interface Parts {
+  readonly disk: Disk;
+  readonly session: Session;
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+/** Gives the series of the cluster the aliases, tags and attributes that they have in these data folders. */
+export async function loadProperties(sources: readonly string[], { disk, session, signal, say }: Parts) {
+  const counts = { series: 0, leftOut: 0 };
+  const leaveOut = (path: string, reason: string) => {
+    if (++counts.leftOut <= MAX_NAMED) say(`left out: aliases, tags and attributes of ${path}: ${reason}`);
+  };
+  const give = async (found: FoundProperties) => {
+    signal.throwIfAborted();
+    try {
+      await upsertProperties(session, found.path, found);
+      counts.series++;
+    } catch (thrown) {
+      // A series without rows was not loaded.
+      if (hasCode(thrown, "PATH_NOT_FOUND")) return;
+      const { code, message, spec } = asRingtideError(thrown);
+      if (spec.judges === undefined && code !== "NO_PERMISSION") throw thrown;
+      leaveOut(found.path, `${code}: ${message}`);
+    }
+  };
+  const waiting: FoundProperties[] = [];
+  for await (const found of propertiesIn(disk, sources)) {
+    if (found.is === "unread") leaveOut(found.path, found.reason);
+    else if (hasProperties(found)) waiting.push(found);
+    if (waiting.length === MAX_WAITING) await inLanes(waiting.splice(0), AT_ONCE, give);
+  }
+  await inLanes(waiting, AT_ONCE, give);
+  return counts;
+}

@@ -1,0 +1,1 @@
+export { PartWriter } from "./part-writer.ts";

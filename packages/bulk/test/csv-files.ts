@@ -1,0 +1,77 @@
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Session } from "@ringtide/client";
+import { asRingtideError } from "@ringtide/common";
+import { Report } from "@ringtide/program";
+import yargs from "yargs";
+import { importFile } from "../src/csv/import.ts";
+import { withOwnNames } from "../src/csv/program.ts";
+import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../src/csv/read-flags.ts";
+
+/** The points of each series below the import's device, as `TIME=VALUE`. Times in UTC lack their trailing zeros. */
+export type Points = Readonly<Record<string, readonly string[]>>;
+
+class Recorded extends Report {
+  text = "";
+  override readonly say = (line: string): void => {
+    this.text += `${line}\n`;
+  };
+}
+
+export interface Outcome {
+  /** The error's code, or whether all rows were taken. */
+  readonly end: string;
+  /** Notices, and then the summary or the error. */
+  readonly said: string;
+}
+
+let files = 0;
+
+/** A CSV file with a device of its own, which is imported within this process. */
+export class CsvFile {
+  readonly #session: Session;
+  readonly path: string;
+  readonly device = `root.csv.f${files++}`;
+
+  constructor(session: Session, directory: string, content: string) {
+    this.#session = session;
+    this.path = join(mkdtempSync(join(directory, "file-")), "in.csv");
+    writeFileSync(this.path, content.replaceAll("DEVICE", this.device));
+  }
+
+  /** `flags` as typed in a shell. They may name the device as DEVICE. */
+  async import(flags = "", path = this.path): Promise<Outcome> {
+    const hasPaths = readFileSync(path, "utf8").includes(this.device);
+    const words = (flags.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(["'])(.*)\1$/, "$2"));
+    const all = [...(hasPaths ? [] : ["--into", this.device]), ...words];
+    const parser = yargs(withOwnNames(all, READ_NAMES)).options(READ_FLAGS);
+    const parsed = parser.parserConfiguration({ "duplicate-arguments-array": false }).fail(false).parseSync();
+    const report = new Recorded();
+    const parts = { session: this.#session, report, signal: new AbortController().signal };
+    try {
+      const { summary, isWhole } = await importFile(path, { ...parts, options: readOptionsOf(parsed) });
+      return { end: isWhole ? "whole" : "partial", said: (report.text + summary).replaceAll(this.path, "FILE") };
+    } catch (error) {
+      const { code, message } = asRingtideError(error);
+      return { end: code, said: (report.text + message).replaceAll(this.path, "FILE") };
+    }
+  }
+
+  async points(): Promise<Points> {
+    const points: Record<string, string[]> = {};
+    const result = await this.#session.execute(`SELECT ** FROM ${this.device}`).catch((error: unknown) => {
+      if (asRingtideError(error).code === "PATH_NOT_FOUND") return undefined;
+      throw error;
+    });
+    const names = result?.columns.map(({ name }) => name.slice(this.device.length + 1)) ?? [];
+    for (const { time, values } of (await result?.toArray()) ?? []) {
+      const when = new Date(Number(time)).toISOString().replace(/(?:(?::00)?\.000)?Z$/, "");
+      for (const [i, value] of values.entries()) {
+        if (value === null) continue;
+        const name = names[i] ?? "";
+        points[name] = [...(points[name] ?? []), `${when}=${typeof value === "string" ? `'${value}'` : String(value)}`];
+      }
+    }
+    return points;
+  }
+}

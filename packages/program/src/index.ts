@@ -1,0 +1,11 @@
+export { type Append, writeWhole } from "./atomic-file.ts";
+export { openSession } from "./open-session.ts";
+export { ownerOf } from "./owner-key.ts";
+export { Report, rateText } from "./progress.ts";
+export { progressLines } from "./progress-lines.ts";
+export { credentialsOf, netToNode, netWith, tlsOf } from "./services/connection.ts";
+export { takeLock } from "./services/lock.ts";
+export { giveWay, runService, type ServiceArguments, stopSignal } from "./services/service.ts";
+export { statusServer } from "./services/status-page.ts";
+export { quoted } from "./shell-quoting.ts";
+export { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS, onStopSignal } from "./stop-signals.ts";

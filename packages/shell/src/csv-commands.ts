@@ -1,0 +1,86 @@
+import { homedir } from "node:os";
+import { FORMULA_NOTE } from "@ringtide/bulk";
+import type { ReadOptions } from "@ringtide/bulk/csv";
+import {
+  exportRows,
+  importFile,
+  READ_FLAGS,
+  READ_NAMES,
+  type Running,
+  readOptionsOf,
+  requireQuery,
+  timeWriter,
+  withOwnNames,
+} from "@ringtide/bulk/csv";
+import type { Session } from "@ringtide/client";
+import { printable, RingtideError } from "@ringtide/common";
+import { Report } from "@ringtide/program";
+import yargs from "yargs";
+import type { Command } from "./commands.ts";
+import { runStatement, type ShellOptions } from "./statement.ts";
+
+/* \import and \export. */
+
+/** Runs the command and prints its outcome, or its error. */
+export async function runCsvCommand(
+  session: Session,
+  { kind, file, rest }: Extract<Command, { kind: "import" | "export" }>,
+  options: ShellOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = file.replace(/^~(?=\/)/, homedir);
+  const report = new Report();
+  try {
+    if (kind === "import") {
+      const { summary } = await importFile(path, { session, options: optionsOf(rest, options), report, signal });
+      return report.say(summary);
+    }
+    await exportTo(path, rest, options, { session, report, signal });
+  } catch (error) {
+    const { code, message } = options.explained(error);
+    report.clear();
+    options.say(`${code}: ${printable(message)}\n`);
+  }
+}
+
+/** `text` is the query, after an optional flag. */
+async function exportTo(path: string, text: string, options: ShellOptions, running: Running): Promise<void> {
+  const { session, report, signal } = running;
+  const { style, consistency = "strong" } = options;
+  const [, flag, sql = ""] = /^(?:--(for-spreadsheets|exact)\s+)?(.*)$/s.exec(text) ?? [];
+  requireQuery(sql);
+  const forSpreadsheets = flag === undefined ? style.forSpreadsheets : flag === "for-spreadsheets";
+  let hasFormulas = false;
+  const onFormula = () => {
+    hasFormulas = true;
+  };
+  const timeOf = timeWriter("ISO8601", style.precision, style.zone);
+  const parts = { pathOf: () => path, rowsPerFile: Infinity, hasTypes: true, timeOf, forSpreadsheets, onFormula };
+  const isWritten = await runStatement(session, sql, { ...options, consistency }, signal, {
+    print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled", report, signal })).rows,
+  });
+  if (isWritten && hasFormulas && !forSpreadsheets && flag === undefined && options.isExact !== true)
+    options.say(`${FORMULA_NOTE}. Write the flag between the file and the query\n`);
+}
+
+/** Of `INTO root.plant.d1 --dates dmy`. */
+function optionsOf(text: string, { style }: ShellOptions): ReadOptions {
+  const words = (text.match(/(?:'[^']*'|"[^"]*"|`[^`]*`|\S)+/g) ?? []).map((word) =>
+    /^into$/i.test(word) ? "--into" : word.replace(/^(["'])(.*)\1$/, "$2"),
+  );
+  try {
+    const flags = yargs(withOwnNames(words, READ_NAMES))
+      .options(READ_FLAGS)
+      .parserConfiguration({ "duplicate-arguments-array": false })
+      .help(false)
+      .version(false)
+      .strict()
+      .fail(false)
+      .parseSync();
+    // The shell shows times in UTC too, unless it was given a zone.
+    return readOptionsOf({ ...flags, zone: flags.zone ?? (style.zone === "UTC" ? undefined : style.zone) });
+  } catch (error) {
+    if (error instanceof RingtideError || !(error instanceof Error)) throw error;
+    throw new RingtideError("CONFIG_INVALID_VALUE", `\\import: ${error.message.replaceAll(/\s+/g, " ")}`);
+  }
+}

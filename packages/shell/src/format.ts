@@ -1,0 +1,128 @@
+import { setImmediate } from "node:timers/promises";
+import type { ResultRows } from "@ringtide/bulk";
+import { shownValue } from "@ringtide/bulk";
+import { type Precision, printable } from "@ringtide/common";
+import { formatTimestamp } from "@ringtide/sql";
+import { dateText, timeAt, type Value } from "@ringtide/tsfile";
+import { csvPrinter } from "./csv.ts";
+import { tablePrinter } from "./table.ts";
+
+export type Format = "table" | "csv" | "json";
+
+/** How rows are shown. */
+export interface RowStyle {
+  readonly format: Format;
+  readonly precision: Precision;
+  /** Time zone of the times in tables and CSV. */
+  readonly zone: string;
+  /** Width of the terminal in columns. Wider rows are printed on several lines. 0: there is no limit. */
+  readonly width: number;
+  /** In CSV, texts that a spreadsheet would take for formulas get an apostrophe in front. */
+  readonly forSpreadsheets: boolean;
+  /** Called for each text in CSV that a spreadsheet would take for a formula. */
+  readonly onFormula: () => void;
+}
+
+export interface Printer {
+  row(values: readonly (Value | null)[]): void;
+  /** Call after the last row. */
+  end(): void;
+}
+
+/** Number of rows between two turns of the main loop, in which the shell can notice Ctrl-C. */
+const ROWS_A_TURN = 1000;
+/** Number of characters that are written at once. */
+const CHARACTERS_A_WRITE = 64 * 1024;
+
+/** Takes text, and resolves when there is room for more. Rejects with the signal's reason when the signal aborts. */
+export type Write = (text: string, signal: AbortSignal) => Promise<void>;
+
+/**
+ * Prints the rows of a result as they arrive, and no faster than they are taken. Returns their number. Prints nothing
+ * for statements without an answer. Throws the signal's reason when the signal aborts.
+ */
+export async function printRows(
+  result: ResultRows,
+  style: RowStyle,
+  write: Write,
+  signal: AbortSignal,
+): Promise<number> {
+  const names = result.columns.map((column) => column.name);
+  const types = result.columns.map((column) => column.type);
+  const header = result.hasTime ? ["Time", ...names] : names;
+  let count = 0;
+  let ready = "";
+  const printer =
+    header.length === 0
+      ? undefined
+      : printerOf(header, result.hasTime, style, (text) => {
+          ready += text;
+        });
+  const handOver = async () => {
+    const text = ready;
+    ready = "";
+    if (text !== "") await write(text, signal);
+  };
+  for await (const batch of result.batches()) {
+    for (let row = 0; row < batch.rows; row++) {
+      const values = batch.columns.map((column, at) => asMeant(shownValue(column, row), types[at], style));
+      printer?.row(batch.times === undefined ? values : [timeOf(timeAt(batch.times, row), style), ...values]);
+      const isTurn = ++count % ROWS_A_TURN === 0;
+      if (isTurn || ready.length > CHARACTERS_A_WRITE) await handOver();
+      if (!isTurn) continue;
+      await setImmediate();
+      signal.throwIfAborted();
+    }
+    await handOver();
+  }
+  printer?.end();
+  await handOver();
+  return count;
+}
+
+function printerOf(
+  header: readonly string[],
+  hasTime: boolean,
+  style: RowStyle,
+  write: (text: string) => void,
+): Printer {
+  switch (style.format) {
+    case "table":
+      return tablePrinter(header, style.width, write);
+    case "csv":
+      return csvPrinter(header, hasTime, style, write);
+    case "json":
+      return jsonPrinter(header, write);
+  }
+}
+
+/** A DATE as a day, and a TIMESTAMP like the time of a row. */
+function asMeant(value: Value | null, type: string | undefined, style: RowStyle): Value | null {
+  if (value === null) return null;
+  if (type === "DATE") return dateText(Number(value));
+  return type === "TIMESTAMP" ? timeOf(BigInt(value), style) : value;
+}
+
+function timeOf(time: bigint, style: RowStyle): Value {
+  return style.format === "json" ? time : formatTimestamp(time, style.precision, style.zone);
+}
+
+/**
+ * Prints each row as a JSON object. Times are ticks. Integers beyond 2^53, NaN and infinities are strings. `printable`
+ * escapes further characters, in a way that means the same in JSON.
+ */
+function jsonPrinter(header: readonly string[], write: (text: string) => void): Printer {
+  return {
+    row: (values) => {
+      const row = Object.fromEntries(header.map((name, i) => [name, jsonValue(values[i] ?? null)]));
+      write(`${printable(JSON.stringify(row))}\n`);
+    },
+    end: () => undefined,
+  };
+}
+
+function jsonValue(value: Value | null): string | number | boolean | null {
+  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+  if (typeof value === "number" && !Number.isFinite(value)) return String(value);
+  return value;
+}

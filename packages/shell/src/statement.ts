@@ -1,0 +1,128 @@
+import type { ResultRows } from "@ringtide/bulk";
+import type { Result, Session } from "@ringtide/client";
+import { printable, printableMessage, type RingtideError } from "@ringtide/common";
+import type { Answer } from "./answer.ts";
+import type { RowStyle, Write } from "./format.ts";
+
+/** Settings for all statements of this shell. */
+export interface ShellOptions {
+  readonly style: RowStyle;
+  /** Undefined: the node's default. */
+  readonly consistency: "strong" | "mid" | "weak" | undefined;
+  /** No spreadsheet reads the CSV, so formulas in it need no note. */
+  readonly isExact?: boolean;
+  /** 0: the node's default. */
+  readonly timeoutMs: number;
+  /** Also print row counts and times. */
+  readonly chatty: boolean;
+  /** Called when a statement begins to wait for its answer. The returned function is called when the answer arrives. */
+  readonly whileWaiting: () => () => void;
+  /** Makes an error of anything that was thrown, and adds what the user can do. */
+  readonly explained: (error: unknown) => RingtideError;
+  /** What happens to rows, unless a statement says otherwise. */
+  readonly print: Print;
+  /** Makes the receiver for the answer of the next statement. */
+  readonly answer: () => Answer;
+  /** Prints errors, and facts about an answer. */
+  readonly say: (text: string) => void;
+}
+
+/** Notes for answers that did not come from the leader: they may lack the newest writes. */
+const SERVED: Readonly<Record<string, string>> = {
+  local: "served by a replica that may be behind the leader",
+  replica: "served by a replica that may be behind the leader",
+};
+
+/** A line and a column, both counted from 1. */
+export interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+/** Turns a result into text. Returns the number of rows. */
+export type Print = (result: ResultRows, style: RowStyle, write: Write, signal: AbortSignal) => Promise<number>;
+
+/** Settings for a single statement. */
+export interface StatementOptions {
+  /** Where the statement begins in its file. Errors then name places in the file. */
+  readonly start?: Position;
+  readonly print?: Print;
+}
+
+/** Runs one statement and prints its answer. Returns false when it failed; the error was printed. */
+export async function runStatement(
+  session: Session,
+  sql: string,
+  options: ShellOptions,
+  signal: AbortSignal,
+  { start, print = options.print }: StatementOptions = {},
+): Promise<boolean> {
+  const startedMs = performance.now();
+  const { say, timeoutMs, consistency } = options;
+  const answer = options.answer();
+  const reading = AbortSignal.any([signal, answer.left]);
+  const endWait = options.whileWaiting();
+  try {
+    const result = await session
+      .execute(sql, {
+        signal: reading,
+        ...(timeoutMs === 0 ? {} : { timeoutMs }),
+        ...(consistency === undefined ? {} : { consistency }),
+      })
+      .finally(endWait);
+    const rows = await print(result, options.style, answer.write.bind(answer), reading);
+    const time = elapsed(startedMs);
+    const wasRead = await answer.end();
+    sayAbout(result, options, [summary(result, rows), ...(wasRead ? [] : [time])]);
+    return true;
+  } catch (error) {
+    const hasLeft = answer.left.aborted && !signal.aborted;
+    await answer.end();
+    if (hasLeft) return true;
+    const failure = options.explained(error);
+    say(`${failure.code}: ${printableMessage(placed(failure, start))}${hintOf(failure)}\n`);
+    return false;
+  }
+}
+
+/** Prints facts about the answer that are not part of it. */
+function sayAbout(result: Result, { say, chatty, consistency }: ShellOptions, facts: readonly string[]): void {
+  for (const note of result.notes) say(`note: ${printable(note)}\n`);
+  const served = SERVED[result.served];
+  if (chatty) say(`${[...facts, ...(served === undefined ? [] : [served])].join(", ")}\n`);
+  // Users who did not ask for weak consistency must learn of this, whatever the format.
+  else if (served !== undefined && consistency !== "weak") say(`note: ${served}\n`);
+}
+
+/**
+ * The message with the place in the file. The error may concern a place in the statement or all of it. A statement on
+ * the first line needs no place.
+ */
+function placed({ message, details }: RingtideError, start: Position | undefined): string {
+  if (start === undefined || (start.line === 1 && start.column === 1)) return message;
+  const { line, column } = details;
+  const own = `line ${String(line)}:${String(column)}: `;
+  if (typeof line !== "number" || typeof column !== "number" || !message.startsWith(own))
+    return start.line === 1 ? message : `line ${start.line}: ${message}`;
+  const shownColumn = line === 1 ? start.column + column - 1 : column;
+  return `line ${start.line + line - 1}:${shownColumn}: ${message.slice(own.length)}`;
+}
+
+/**
+ * The hint about --timeout. When the node has timed out because the client did not read on, more time would not help.
+ */
+function hintOf({ code, details }: RingtideError): string {
+  return code === "QUERY_TIMEOUT" && details["unreadMs"] === undefined
+    ? "; --timeout MS gives a statement more time"
+    : "";
+}
+
+function summary(result: Result, rows: number): string {
+  if (result.columns.length > 0) return `${rows} ${rows === 1 ? "row" : "rows"}`;
+  return `ok, ${result.affected} affected`;
+}
+
+function elapsed(startedMs: number): string {
+  const ms = performance.now() - startedMs;
+  return ms < 1000 ? `${ms.toFixed(1)} ms` : `${(ms / 1000).toFixed(2)} s`;
+}
