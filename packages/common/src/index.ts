@@ -1,4 +1,5 @@
 export { bytesText, counted, durationText } from "./amounts.ts";
+export type { BrokenRule, QueryRule, SchemaRule } from "./broken-rules.ts";
 export { ByteCache, RecentlyUsed } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
