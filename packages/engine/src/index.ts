@@ -27,6 +27,7 @@ export {
 } from "./commands/import.ts";
 export { conflictsOf } from "./commands/merge-series.ts";
 export { asPlainRow, blockOfRow, hasSeriesOf } from "./commands/plain-inserts.ts";
+export { type Selection, selectionOf } from "./commands/selection.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";

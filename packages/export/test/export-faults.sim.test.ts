@@ -1,7 +1,7 @@
+import { OwnNode } from "@ringtide/client/internal";
 import { parseAddress, slotOf, utf8Bytes } from "@ringtide/common";
 import { ownsSlot } from "@ringtide/engine";
 import { COLLECTOR_SERVICE, encodeMessage, OperateRequest } from "@ringtide/proto";
-import { OwnNode } from "@ringtide/sync-client";
 import type { SimCluster } from "@ringtide/testkit";
 import { EPOCH_MS, LAKE, SeededRandom, Troubles, writeOwnerFiles } from "@ringtide/testkit";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
+import type { OwnNode } from "@ringtide/client/internal";
 import { type Address, addressText, RingtideError } from "@ringtide/common";
 import type { CopyFeed, CopySource, SyncWelcome } from "@ringtide/proto";
-import type { OwnNode } from "./own-node.ts";
 import type { SenderSettings } from "./settings.ts";
 
 type Goal = Pick<SenderSettings, "addresses" | "targetPath">;

@@ -1,10 +1,8 @@
 export { mayPassByItself } from "./attempts.ts";
 export type { Difference } from "./comparison.ts";
 export { readNoted } from "./noted.ts";
-export { OwnNode } from "./own-node.ts";
 export type { SenderPorts } from "./ports.ts";
 export type { Progress, RoundReport } from "./report.ts";
-export { selectionOf } from "./selection.ts";
 export { Sender, type SenderEvents } from "./sender.ts";
 export type { SenderSettings } from "./settings.ts";
 export type { Verdict } from "./verification.ts";

@@ -1,3 +1,4 @@
+import type { OwnNode } from "@ringtide/client/internal";
 import { isPrefixPath, RingtideError } from "@ringtide/common";
 import {
   type CopyFeed,
@@ -10,7 +11,6 @@ import {
 } from "@ringtide/proto";
 import type { Connected } from "./delivery.ts";
 import { feedFor, restartFromScratch } from "./feed-choice.ts";
-import type { OwnNode } from "./own-node.ts";
 import { pathHere, pathThere, storageGroupsThere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";

@@ -1,7 +1,7 @@
+import { OwnNode } from "@ringtide/client/internal";
 import { hasCode } from "@ringtide/common";
 import { feedsAt } from "./feed-choice.ts";
 import { Meeting } from "./meeting.ts";
-import { OwnNode } from "./own-node.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
 import { type NotedSettings, SyncLog } from "./sync-log.ts";

@@ -1,5 +1,13 @@
+import type { OwnNode } from "@ringtide/client/internal";
 import { hasCode, type RingtideError, sleep } from "@ringtide/common";
-import { aheadNumber, type ImportItem, type RangePlace, RangeReader, WHOLE_DEVICE } from "@ringtide/engine";
+import {
+  aheadNumber,
+  type ImportItem,
+  type RangePlace,
+  RangeReader,
+  type Selection,
+  WHOLE_DEVICE,
+} from "@ringtide/engine";
 import type {
   CopyBorder,
   CopyFeed,
@@ -16,19 +24,11 @@ import { ChangeRules } from "./change-rules.ts";
 import { type Chunk, chunksOf } from "./chunks.ts";
 import type { Delivery } from "./delivery.ts";
 import { GroupNote } from "./notes.ts";
-import type { OwnNode } from "./own-node.ts";
 import { Paths, pathHere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { NoticeKind, Tally } from "./report.ts";
 import type { SenderSettings } from "./settings.ts";
 import type { Place, SyncLog } from "./sync-log.ts";
-
-/** Chooses a part of a range. */
-export interface Selection {
-  readonly takes: (device: string) => boolean;
-  /** Undefined: nothing of the item is sent. */
-  readonly partOf: (item: ImportItem) => ImportItem | undefined;
-}
 
 /** Interrupts a range between two chunks with rows. Nothing is under way then. */
 export interface Interruption {

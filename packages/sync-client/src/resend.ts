@@ -1,9 +1,9 @@
 import { type GroupNumber, type PathPattern, randomBelow, splitPath } from "@ringtide/common";
-import { PASSING_GROUPS } from "@ringtide/engine";
+import { PASSING_GROUPS, type Selection } from "@ringtide/engine";
 import type { CopyBorder, CopyFeed } from "@ringtide/proto";
 import { cleaningUp } from "./clean-up.ts";
 import { GroupNote } from "./notes.ts";
-import { RangeTransfer, type Selection, type TransferParts } from "./range-transfer.ts";
+import { RangeTransfer, type TransferParts } from "./range-transfer.ts";
 
 type ResendParts = TransferParts & { readonly selection: Selection };
 

@@ -1,3 +1,4 @@
+import { askForSums } from "@ringtide/client/internal";
 import {
   type Address,
   addressText,
@@ -21,7 +22,6 @@ import {
   SyncWelcome,
 } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
-import { askForSums } from "./sums.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The answer may wait behind others on a slow link, and for a log-in. */

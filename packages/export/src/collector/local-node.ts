@@ -1,5 +1,5 @@
+import { OwnNode } from "@ringtide/client/internal";
 import { asRingtideError, type Clock, type Disk, type Logger, type Net, sleep } from "@ringtide/common";
-import { OwnNode } from "@ringtide/sync-client";
 
 /** What a collector uses of the machine. */
 export interface CollectorPorts {

@@ -1,7 +1,6 @@
 import { findPrefix, PathPattern, slotOf, splitPath } from "@ringtide/common";
-import { ownsSlot, type RangeReader } from "@ringtide/engine";
+import { ownsSlot, type RangeReader, selectionOf } from "@ringtide/engine";
 import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
-import { selectionOf } from "@ringtide/sync-client";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
 import { seriesTableOf } from "../series-table.ts";

@@ -1,4 +1,13 @@
-import { type Connection, hasCode, parseAddress, RingtideError, readTextIfThere } from "@ringtide/common";
+import {
+  type Clock,
+  type Connection,
+  type Disk,
+  hasCode,
+  type Net,
+  parseAddress,
+  RingtideError,
+  readTextIfThere,
+} from "@ringtide/common";
 import {
   CLIENT_SERVICE,
   type Collecting,
@@ -16,7 +25,6 @@ import {
   type OwnerDoor,
   type SyncSums,
 } from "@ringtide/proto";
-import type { SenderPorts } from "./ports.ts";
 import { askForSums } from "./sums.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
@@ -34,7 +42,12 @@ export interface NextRequest {
 
 type LinkRequest = Omit<Extract<CopyCommand, { readonly do: "link" }>, "do">;
 
-type OwnNodePorts = Pick<SenderPorts, "disk" | "clock" | "netToNode">;
+export interface OwnNodePorts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** To the node beside the sender. With TLS, `authorities` is the file of those to trust. */
+  readonly netToNode: (authorities: string | undefined) => Net;
+}
 
 /** The node beside a sender or a collector. Who may read its data directory owns it, so no password is needed. */
 export class OwnNode {

@@ -1,7 +1,14 @@
 import { isPrefixPath, type PathPattern, splitPath } from "@ringtide/common";
-import { type ImportItem, type TimeRange, withOnlyColumns } from "@ringtide/engine";
 import { blockBatch, encodeBlock, knownEncoderVersion, sliceBatch, type TimeVector, timeAt } from "@ringtide/tsfile";
-import type { Selection } from "./range-transfer.ts";
+import type { ImportItem, TimeRange } from "../api.ts";
+import { withOnlyColumns } from "./divide.ts";
+
+/** Chooses a part of a range. */
+export interface Selection {
+  readonly takes: (device: string) => boolean;
+  /** Undefined: nothing of the item is sent. */
+  readonly partOf: (item: ImportItem) => ImportItem | undefined;
+}
 
 /** Chooses the rows of some series and times, with the series, and what was deleted of them. */
 export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersion: number): Selection {
