@@ -1,5 +1,5 @@
 import { isPrefixPath, type PathPattern, splitPath } from "@ringtide/common";
-import { blockBatch, encodeBlock, knownEncoderVersion, sliceBatch, type TimeVector, timeAt } from "@ringtide/tsfile";
+import { blockBatch, encodeBlock, knownEncoderVersion, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { ImportItem, TimeRange } from "../api.ts";
 import { withOnlyColumns } from "./divide.ts";
 
@@ -43,18 +43,8 @@ function rowsWithin(block: Uint8Array, { from, to }: TimeRange, encoderVersion: 
   const batch = blockBatch(block);
   const { times, rows } = batch;
   if (times === undefined) return block;
-  const [first, end] = [rowAt(times, rows, from), rowAt(times, rows, to + 1n)];
+  const rowAt = (time: bigint) => lowerBound(times.offsets, Number(time - times.base), 0, rows);
+  const [first, end] = [rowAt(from), rowAt(to + 1n)];
   if (first === 0 && end === rows) return block;
   return first === end ? undefined : encodeBlock(sliceBatch(batch, first, end), knownEncoderVersion(encoderVersion));
-}
-
-/** The first row at or after a time. */
-function rowAt(times: TimeVector, rows: number, time: bigint): number {
-  let [low, high] = [0, rows];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (timeAt(times, middle) < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
