@@ -5,11 +5,11 @@ import {
   type Random,
   type RingtideError,
   randomBelow,
+  retry,
   sleep,
 } from "@ringtide/common";
 
-const FIRST_PAUSE_MS = 1000;
-const LONGEST_PAUSE_MS = 60_000;
+const BACKOFF = { firstPauseMs: 1000, longestPauseMs: 60_000 };
 
 /** What does not get better by trying again: a person has to change something. */
 const FOR_PEOPLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -84,27 +84,27 @@ export class Attempts {
 
   /** Resolves when it is time for another attempt. Throws the error when there is none. */
   async failed(thrown: unknown): Promise<void> {
-    const { clock, random, maxFailures, signal, onFailure } = this.#options;
+    await sleep(this.#options.clock, this.#pauseAfter(thrown), this.#options.signal);
+  }
+
+  /** Counts a failure and returns the pause, which grows with the failures of the whole round, not of one call. */
+  #pauseAfter(thrown: unknown): number {
+    const { random, maxFailures, signal, onFailure } = this.#options;
     signal.throwIfAborted();
     const error = asRingtideError(thrown);
     this.#failures++;
     const most = this.isOfPart(error) ? Math.min(ATTEMPTS_OF_REFUSED, maxFailures) : maxFailures;
     if (isForPeople(error) || this.#failures >= most) throw error;
     // Half of the pause is random: after a restart of the centre, a thousand senders come back.
-    const longestMs = Math.min(FIRST_PAUSE_MS * 2 ** (this.#failures - 1), LONGEST_PAUSE_MS);
+    const longestMs = Math.min(BACKOFF.firstPauseMs * 2 ** (this.#failures - 1), BACKOFF.longestPauseMs);
     const pauseMs = longestMs / 2 + randomBelow(random, longestMs / 2 + 1);
     onFailure(error);
-    await sleep(clock, pauseMs, signal);
+    return pauseMs;
   }
 
   /** Repeats the work until it succeeds. */
-  async run<T>(work: () => Promise<T>): Promise<T> {
-    for (;;) {
-      try {
-        return await work();
-      } catch (error) {
-        await this.failed(error);
-      }
-    }
+  run<T>(work: () => Promise<T>): Promise<T> {
+    const { clock, signal } = this.#options;
+    return retry(work, { clock, signal, ...BACKOFF, onFailure: (error) => this.#pauseAfter(error) });
   }
 }
