@@ -63,16 +63,17 @@ module.exports = {
     },
     {
       name: "no-circular",
+      comment: "files do not import each other in a cycle, not even for types",
       severity: "error",
       from: {},
-      to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } },
+      to: { circular: true },
     },
     {
-      name: "no-circular-types",
-      comment: "in these packages types run one way, too",
+      name: "no-internal-in-client-library",
+      comment: "the internal entry of client stays out of the published library and its types",
       severity: "error",
-      from: { path: "^packages/(query|session|server)/src/" },
-      to: { circular: true },
+      from: { path: "^packages/client/src/(?!internal/)" },
+      to: { path: "^packages/client/src/internal/" },
     },
     {
       name: "no-testkit-in-production",

@@ -29,28 +29,53 @@ it("every folder of a large package has a level", () => {
   }
 });
 
-it("the structure check refuses an import against the order of the folders, also one of a type", async () => {
+/** Runs the structure check on a tree of these files, given as path and text, and returns its violations. */
+async function violationsIn(files: Readonly<Record<string, string>>) {
   const root = mkdtempSync(join(tmpdir(), "ringtide-structure-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const fileOf = (room: string) => (room.endsWith(".ts") ? room : `${room}/planted.ts`);
-  const plant = (path: string, text: string) => {
+  for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
-  };
+  }
+  cpSync(join(ROOT, "tsconfig.base.json"), join(root, "tsconfig.base.json"));
+  const program = join(ROOT, "node_modules/.bin/depcruise");
+  const flags = [".", "--config", join(ROOT, ".dependency-cruiser.cjs"), "--output-type", "json"];
+  const { stdout } = await promisify(execFile)(program, flags, { cwd: root });
+  type Violation = { from: string; to: string; rule: { name: string } };
+  return (JSON.parse(stdout) as { summary: { violations: Violation[] } }).summary.violations;
+}
+
+it("the structure check refuses an import against the order of the folders, also one of a type", async () => {
+  const fileOf = (room: string) => (room.endsWith(".ts") ? room : `${room}/planted.ts`);
+  const files: Record<string, string> = {};
   const wrong = ROOMS.flatMap(([name, levels]) => {
     const [first = "", second = "", ...higher] = levels.map(([rooms = ""]) => fileOf(rooms.replace(/[|].*/, "")));
     const source = `packages/${name}/src`;
     const top = higher.at(-1) ?? "";
-    plant(`${source}/${top}`, "export type A = number;\nexport const a = 1;\n");
+    files[`${source}/${top}`] = "export type A = number;\nexport const a = 1;\n";
     const up = (path: string) => relative(dirname(path), top).replace(/^(?=\w)/, "./");
-    plant(`${source}/${first}`, `import type { A } from "${up(first)}";\nexport type B = A;\n`);
-    plant(`${source}/${second}`, `import { a } from "${up(second)}";\nexport const b = a;\n`);
+    files[`${source}/${first}`] = `import type { A } from "${up(first)}";\nexport type B = A;\n`;
+    files[`${source}/${second}`] = `import { a } from "${up(second)}";\nexport const b = a;\n`;
     return [first, second].map((from) => `${source}/${from} imports ${source}/${top}`);
   });
-  cpSync(join(ROOT, "tsconfig.base.json"), join(root, "tsconfig.base.json"));
-  const program = join(ROOT, "node_modules/.bin/depcruise");
-  const flags = ["packages", "--config", join(ROOT, ".dependency-cruiser.cjs"), "--output-type", "json"];
-  const { stdout } = await promisify(execFile)(program, flags, { cwd: root });
-  const { violations } = (JSON.parse(stdout) as { summary: { violations: { from: string; to: string }[] } }).summary;
+  const violations = await violationsIn(files);
   expect(violations.map(({ from, to }) => `${from} imports ${to}`).sort()).toEqual(wrong.sort());
+});
+
+it("the structure check refuses a cycle of type imports, and internal code in the client library", async () => {
+  const cycle = (folder: string) => ({
+    [`${folder}/a.ts`]: 'import type { B } from "./b.ts";\nexport type A = B[];\n',
+    [`${folder}/b.ts`]: 'import type { A } from "./a.ts";\nexport type B = { a?: A };\n',
+  });
+  const violations = await violationsIn({
+    ...cycle("packages/raft/src"),
+    ...cycle("test/support"),
+    "packages/client/src/index.ts": 'export type { A } from "./internal/index.ts";\n',
+    "packages/client/src/internal/index.ts": "export type A = number;\n",
+  });
+  expect(violations.map(({ from, rule }) => `${rule.name} in ${dirname(from)}`).sort()).toEqual([
+    "no-circular in packages/raft/src",
+    "no-circular in test/support",
+    "no-internal-in-client-library in packages/client/src",
+  ]);
 });
