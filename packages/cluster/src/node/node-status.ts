@@ -5,25 +5,25 @@ import type { Scrub } from "../repair/scrub.ts";
 import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import { askStatus } from "../transport/ask-status.ts";
-import type { ClusterStart, Links } from "./node-links.ts";
+import type { ClusterStart, NodeServices } from "./node-services.ts";
 
 /** What a node tells of itself, and what the others tell. */
 export class NodeStatuses {
   readonly #start: ClusterStart;
-  readonly #links: Links;
+  readonly #services: NodeServices;
   readonly #scrub: Pick<Scrub, "behindMs">;
   readonly #suspects: Pick<SuspectReplicas, "gaveUncompared">;
   readonly #progress: Pick<ProgressNotes, "unsaved">;
 
   constructor(
     start: ClusterStart,
-    links: Links,
+    services: NodeServices,
     scrub: Pick<Scrub, "behindMs">,
     suspects: Pick<SuspectReplicas, "gaveUncompared">,
     progress: Pick<ProgressNotes, "unsaved">,
   ) {
     this.#start = start;
-    this.#links = links;
+    this.#services = services;
     this.#scrub = scrub;
     this.#suspects = suspects;
     this.#progress = progress;
@@ -31,10 +31,10 @@ export class NodeStatuses {
 
   own(): NodeStatus {
     const { self, diskWatch, log, options, ages } = this.#start;
-    const { health, replicas, snapshots, fitness, membership, sourceContacts, senderTroubles } = this.#links;
+    const { health, replicas, snapshots, fitness, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const sources = sourceContacts.list;
-    const exportPrograms = this.#links.exportPrograms.status;
+    const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;
     const { freeBytes } = diskWatch;
     const doors = options.doorAddresses?.() ?? {};
@@ -75,7 +75,7 @@ export class NodeStatuses {
   /** Undefined for a member that does not answer within a second. */
   async all(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     const { self, options } = this.#start;
-    const { membership, transport } = this.#links;
+    const { membership, transport } = this.#services;
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, NodeStatus | undefined]> => {
       return [id, id === self ? this.own() : await askStatus(transport, id, options.ports.logger)];
     });

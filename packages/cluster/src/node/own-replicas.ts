@@ -5,7 +5,7 @@ import { leaveLeadership } from "../group/leadership.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { ClusterStart } from "./node-links.ts";
+import type { ClusterStart } from "./node-services.ts";
 
 interface OwnReplicasParts extends ClusterStart {
   readonly replicas: Replicas;

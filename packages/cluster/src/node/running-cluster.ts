@@ -41,7 +41,7 @@ import type { Transport } from "../transport/transport.ts";
 import { AddressBook } from "./address-book.ts";
 import { GroupTicker } from "./group-ticker.ts";
 import type { LostGroup } from "./lost-groups.ts";
-import { type ClusterStart, type Links, linkUp } from "./node-links.ts";
+import { type ClusterStart, createServices, type NodeServices } from "./node-services.ts";
 import { NodeStatuses } from "./node-status.ts";
 import { OwnReplicas } from "./own-replicas.ts";
 import { PlanFollower } from "./plan-follower.ts";
@@ -82,7 +82,7 @@ export class RunningCluster implements ClusterFront {
   readonly stateReports: StateReports;
   readonly progressNotes: ProgressNotes;
   readonly #start: ClusterStart;
-  readonly #links: Links;
+  readonly #services: NodeServices;
   readonly #replicas: Replicas;
   readonly #meta: MetaGroup;
   readonly #own: OwnReplicas;
@@ -98,11 +98,11 @@ export class RunningCluster implements ClusterFront {
   readonly #replaced: ReplacedDirectory;
   #nextQuietMs = 0;
 
-  private constructor(start: ClusterStart, links: Links, meta: MetaGroup, suspects: SuspectReplicas) {
+  private constructor(start: ClusterStart, services: NodeServices, meta: MetaGroup, suspects: SuspectReplicas) {
     const { options, self } = start;
-    const { time, peers, transport, snapshots, replicas } = links;
+    const { time, peers, transport, snapshots, replicas } = services;
     this.#start = start;
-    this.#links = links;
+    this.#services = services;
     this.#replicas = replicas;
     this.#meta = meta;
     this.record = start.record;
@@ -113,52 +113,52 @@ export class RunningCluster implements ClusterFront {
     this.snapshots = snapshots;
     this.rangeLinks = snapshots.ranges;
     this.backupLinks = snapshots.backups;
-    this.sourceContacts = links.sourceContacts;
-    this.senderTroubles = links.senderTroubles;
-    this.exportPrograms = links.exportPrograms;
+    this.sourceContacts = services.sourceContacts;
+    this.senderTroubles = services.senderTroubles;
+    this.exportPrograms = services.exportPrograms;
     this.metaState = meta.state;
-    links.membership.follow(meta.state);
-    this.coordinator = new Coordinator({ ...start, ...links, metaState: this.metaState });
+    services.membership.follow(meta.state);
+    this.coordinator = new Coordinator({ ...start, ...services, metaState: this.metaState });
     const { metaState, coordinator } = this;
-    const parts = { ...start, ...links, ...options.ports, metaState, state: metaState, coordinator, suspects };
+    const parts = { ...start, ...services, ...options.ports, metaState, state: metaState, coordinator, suspects };
     this.metaFreshness = new MetaFreshness(parts);
     this.expiry = new Expiry(parts);
     this.queries = new NodeQueries(parts);
     this.data = this.#dataRouter(parts);
     this.addressBook = new AddressBook({ ...parts, nodeUuid: start.identity.now.nodeUuid });
-    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, links, suspects) });
+    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, services, suspects) });
     this.#follower = new PlanFollower({ ...parts, own: this.#own });
     this.#members = new MembersTask(parts);
-    const isMember = (uuid: string) => memberOf(links.membership.list, uuid) !== undefined;
+    const isMember = (uuid: string) => memberOf(services.membership.list, uuid) !== undefined;
     this.#replaced = new ReplacedDirectory({ ...options, ...options.ports, isMember });
     this.#scrub = new Scrub({ ...options, ...parts });
     this.progressNotes = new ProgressNotes(parts);
-    this.#statuses = new NodeStatuses(start, links, this.#scrub, suspects, this.progressNotes);
-    this.examination = new Examination(start, links);
+    this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes);
+    this.examination = new Examination(start, services);
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
     this.stateReports = new StateReports(parts);
     const reporting = { ...options, ...parts, reports: this.stateReports };
     this.jobs = new Jobs({ ...reporting, compareSoon: () => this.#states.compareSoon() });
     this.#states = new StateWatch({ ...reporting, comparison: this.comparison });
-    const proofOf = (member: NodeId) => (member === self ? links.health.proof() : peers.proofOf(member));
+    const proofOf = (member: NodeId) => (member === self ? services.health.proof() : peers.proofOf(member));
     this.#tasks.push(...leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }));
     this.#ticker = new GroupTicker({
       ...parts,
       pace: options,
-      others: () => links.membership.others,
+      others: () => services.membership.others,
       onSilence: (peer, port) => replicas.wake(peer, port),
       tickGroups: () => this.#tick(),
     });
   }
 
-  #dataGroupHost(start: ClusterStart, links: Links, suspects: SuspectReplicas): DataGroupHost {
+  #dataGroupHost(start: ClusterStart, services: NodeServices, suspects: SuspectReplicas): DataGroupHost {
     const { options } = start;
-    const { replicas } = links;
+    const { replicas } = services;
     const { metaState, coordinator } = this;
     return {
       ...start,
-      ...links,
+      ...services,
       agreed: metaState,
       metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
@@ -190,16 +190,16 @@ export class RunningCluster implements ClusterFront {
 
   /** Opens the replicas of this node from its disk and connects to the other members. `start` begins the tick. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
-    const links = linkUp(start);
+    const services = createServices(start);
     await start.diskWatch.start();
-    await links.snapshots.start();
-    const meta = await MetaGroup.open({ ...start, ...links });
-    links.replicas.add(meta);
+    await services.snapshots.start();
+    const meta = await MetaGroup.open({ ...start, ...services });
+    services.replicas.add(meta);
     const suspects = await SuspectReplicas.load({
       ...start.options.ports,
       path: `${start.options.dataDirectory}/doubts.json`,
     });
-    const cluster = new RunningCluster(start, links, meta, suspects);
+    const cluster = new RunningCluster(start, services, meta, suspects);
     cluster.#guardStates();
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
@@ -208,12 +208,12 @@ export class RunningCluster implements ClusterFront {
 
   /** The members of the cluster, as far as this node knows. */
   get members(): readonly NodeRecord[] {
-    return this.#links.membership.list;
+    return this.#services.membership.list;
   }
 
   /** True for a node that was a member and is none any more. */
   isRemoved(node: NodeId): boolean {
-    return this.#links.membership.isRemoved(node);
+    return this.#services.membership.isRemoved(node);
   }
 
   /** Opens this node's replica of a data group from its disk. It catches up with the others while the node runs. */
@@ -333,7 +333,7 @@ export class RunningCluster implements ClusterFront {
    */
   async drain(): Promise<void> {
     const { ports, electionMaxMs } = this.#start.options;
-    this.#links.health.drains = true;
+    this.#services.health.drains = true;
     const leaving = Array.from(this.#replicas, ({ raft }) =>
       leaveLeadership(raft, ports.clock, this.peers, electionMaxMs),
     );
@@ -342,7 +342,7 @@ export class RunningCluster implements ClusterFront {
 
   /** This node takes leaderships again. */
   undrain(): void {
-    this.#links.health.drains = false;
+    this.#services.health.drains = false;
     for (const { raft } of this.#replicas) raft.declineLeadership(false);
   }
 

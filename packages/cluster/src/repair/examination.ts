@@ -1,6 +1,6 @@
 import { asRingtideError, type GroupNumber, type NodeId, PathPattern, sleep } from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
-import type { ClusterStart, Links } from "../node/node-links.ts";
+import type { ClusterStart, NodeServices } from "../node/node-services.ts";
 import { askJson } from "../transport/json-call.ts";
 
 /** What a node finds when it compares a replica's list of data files with what is on the disk. */
@@ -27,17 +27,17 @@ const BETWEEN_LOOKS_MS = 1000;
 /** Compares lists of data files, on this node and on the others. Reads no data. */
 export class Examination {
   readonly #start: ClusterStart;
-  readonly #links: Pick<Links, "membership" | "transport" | "replicas">;
+  readonly #services: Pick<NodeServices, "membership" | "transport" | "replicas">;
 
-  constructor(start: ClusterStart, links: Pick<Links, "membership" | "transport" | "replicas">) {
+  constructor(start: ClusterStart, services: Pick<NodeServices, "membership" | "transport" | "replicas">) {
     this.#start = start;
-    this.#links = links;
+    this.#services = services;
   }
 
   /** Undefined for a node that does not answer, or is older than this question. */
   async all(question: ExamineQuestion): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
     const { self, options } = this.#start;
-    const { membership, transport } = this.#links;
+    const { membership, transport } = this.#services;
     const ask = (id: NodeId) =>
       askJson<readonly ExaminedReplica[]>(transport.bulkConnection(id), "Examine", question, TIMEOUT_MS);
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, readonly ExaminedReplica[] | undefined]> => {
@@ -56,7 +56,7 @@ export class Examination {
     const pattern = storageGroup === undefined ? undefined : new PathPattern(storageGroup);
     const { clock } = this.#start.options.ports;
     const looks = [];
-    for (const { raft, storage, snapshot } of this.#links.replicas) {
+    for (const { raft, storage, snapshot } of this.#services.replicas) {
       if (storage === undefined || raft.stopped !== undefined || raft.isSuspended) continue;
       if (pattern !== undefined && storage.schema.matchDevices(pattern)[Symbol.iterator]().next().done) continue;
       const { directory } = snapshot;

@@ -63,7 +63,7 @@ export interface TransportOptions {
 const MAX_BATCH_BYTES = 1024 * 1024;
 
 /** The links to one internal port of a peer, and to the heartbeat port beside it. */
-interface PortLinks {
+interface PortChannels {
   readonly connection: Connection;
   readonly raft: Outbox<Message>;
   readonly heartbeats: Outbox<Message>;
@@ -72,10 +72,10 @@ interface PortLinks {
 }
 
 /** The links to one peer. Each kind of traffic has its own connection, so that big messages never delay heartbeats. */
-interface PeerLinks {
+interface PeerChannels {
   /** The addresses as text. */
   readonly address: string;
-  readonly ports: Readonly<Record<GroupPort, PortLinks>>;
+  readonly ports: Readonly<Record<GroupPort, PortChannels>>;
   /**
    * For reads, at the data port. Node's HTTP/2 does not read while it cannot write. Two nodes that both send much over
    * one connection would wait for each other.
@@ -94,7 +94,7 @@ const SERVICES: Readonly<Record<GroupPort, string>> = { meta: META_SERVICE, data
  */
 export class Transport {
   readonly #options: TransportOptions;
-  readonly #peers = new Map<NodeId, PeerLinks>();
+  readonly #peers = new Map<NodeId, PeerChannels>();
   /** Streams that peers opened, by kind. */
   readonly #accepted = new Map<string, { readonly from: NodeId; readonly stream: MessageStream }>();
   readonly #malformed;
@@ -111,12 +111,12 @@ export class Transport {
   setMembers(members: readonly NodeRecord[]): void {
     const others = members.filter(({ id, isLost }) => id !== this.#options.self && isLost !== true);
     const addresses = new Map(others.map(({ id, addresses }) => [id, addressText(addresses)]));
-    for (const [id, links] of this.#peers) {
-      if (addresses.get(id) === links.address) continue;
+    for (const [id, channels] of this.#peers) {
+      if (addresses.get(id) === channels.address) continue;
       this.#peers.delete(id);
-      links.close();
+      channels.close();
     }
-    for (const member of others) if (!this.#peers.has(member.id)) this.#peers.set(member.id, this.#link(member));
+    for (const member of others) if (!this.#peers.has(member.id)) this.#peers.set(member.id, this.#openPeer(member));
     for (const [kind, { from, stream }] of this.#accepted) {
       if (members.some(({ id }) => id === from)) continue;
       this.#accepted.delete(kind);
@@ -126,10 +126,10 @@ export class Transport {
 
   /** Queues a message. Heartbeats and votes leave for the heartbeat port. */
   send(message: Message): void {
-    const links = this.#peers.get(message.to)?.ports[portOf(message.group)];
-    if (links === undefined) return;
-    if (isHeartbeat(message)) links.heartbeats.send(message);
-    else links.raft.send(message);
+    const channels = this.#peers.get(message.to)?.ports[portOf(message.group)];
+    if (channels === undefined) return;
+    if (isHeartbeat(message)) channels.heartbeats.send(message);
+    else channels.raft.send(message);
   }
 
   /** True while appends of this group have not left for the peer. */
@@ -156,11 +156,11 @@ export class Transport {
     return this.#require(peer).ports[portOf(group)].forwarder;
   }
 
-  #require(peer: NodeId): PeerLinks {
-    const links = this.#peers.get(peer);
-    if (links === undefined)
+  #require(peer: NodeId): PeerChannels {
+    const channels = this.#peers.get(peer);
+    if (channels === undefined)
       throw new RingtideError("NET_UNREACHABLE", `node ${this.#options.self} knows no address of node ${peer}`);
-    return links;
+    return channels;
   }
 
   /**
@@ -179,14 +179,14 @@ export class Transport {
       for (const { heartbeats } of [ports.meta, ports.data]) if (heartbeats.lastSentMs <= dueMs) heartbeats.sendEmpty();
   }
 
-  #link(member: MemberRecord): PeerLinks {
+  #openPeer(member: MemberRecord): PeerChannels {
     const { dataPort } = member.addresses;
     const address = addressText(member.addresses);
-    const ports = { meta: this.#linkPort(member, "meta"), data: this.#linkPort(member, "data") };
+    const ports = { meta: this.#openPort(member, "meta"), data: this.#openPort(member, "data") };
     const reads = this.#connect(member, DATA_SERVICE, dataPort);
     const bulk = this.#connect(member, DATA_SERVICE, dataPort);
     const close = () => {
-      for (const link of [ports.meta, ports.data, reads, bulk]) link.close();
+      for (const channel of [ports.meta, ports.data, reads, bulk]) channel.close();
     };
     return { address, ports, reads, bulk, close };
   }
@@ -196,12 +196,12 @@ export class Transport {
     return net.connect({ host, port }, { service, metadata, maxMessageBytes, connectTimeoutMs });
   }
 
-  #linkPort(member: MemberRecord, port: GroupPort): PortLinks {
+  #openPort(member: MemberRecord, port: GroupPort): PortChannels {
     const { clock } = this.#options;
     const number = port === "meta" ? member.addresses.metaPort : member.addresses.dataPort;
     const connection = this.#connect(member, SERVICES[port], number);
     const heartbeatConnection = this.#connect(member, HEARTBEAT_SERVICE, number + 1);
-    const links = {
+    const channels = {
       raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch),
       heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", (batch) =>
         this.#encodeHeartbeats(member.id, batch),
@@ -209,9 +209,9 @@ export class Transport {
       forwarder: new Forwarder(() => connection.duplex("Forward"), clock),
     };
     const close = () => {
-      for (const link of [...Object.values(links), connection, heartbeatConnection]) link.close();
+      for (const channel of [...Object.values(channels), connection, heartbeatConnection]) channel.close();
     };
-    return { ...links, connection, close };
+    return { ...channels, connection, close };
   }
 
   #outbox(
@@ -335,14 +335,14 @@ export class Transport {
   /** A node that came back waits for its leaders: ends the pauses of the links to it. */
   #peerIsThere(peer: NodeId): void {
     const ports = this.#peers.get(peer)?.ports;
-    for (const links of [ports?.meta, ports?.data]) {
-      links?.raft.peerIsThere();
-      links?.heartbeats.peerIsThere();
+    for (const channels of [ports?.meta, ports?.data]) {
+      channels?.raft.peerIsThere();
+      channels?.heartbeats.peerIsThere();
     }
   }
 
   close(): void {
-    for (const links of this.#peers.values()) links.close();
+    for (const channels of this.#peers.values()) channels.close();
   }
 }
 

@@ -34,7 +34,7 @@ export interface ClusterStart {
 }
 
 /** Makes what a node needs before its first replica: its health, the links to the other members, and snapshots. */
-export function linkUp({ options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart) {
+export function createServices({ options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart) {
   const { ports, maxEntryBytes, diskReserveBytes } = options;
   const membership = new Membership(self, identity);
   const health = new NodeHealth({ ...options, ...ports, log, syncs, diskWatch });
@@ -116,4 +116,4 @@ function removal({ ports, onRemoved }: ClusterOptions, identity: IdentityFile): 
   };
 }
 
-export type Links = ReturnType<typeof linkUp>;
+export type NodeServices = ReturnType<typeof createServices>;
