@@ -21,7 +21,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import { type Applied, COMPARE_INTERVAL_MS, type GroupRequest, RequestKind } from "../base/request.ts";
 import { encodeFeedQuestion, type RangeState, stateIn } from "../data/feed-question.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
-import { committedMembers } from "../group/read-rounds.ts";
+import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";

@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import { decodeMessage, encodeMessage, ReadIndexRequest, ReadIndexResponse } from "@ringtide/proto";
 import type { RaftGroup } from "../group/raft-group.ts";
-import { appliedWithin } from "../group/read-rounds.ts";
+import { appliedWithin } from "../group/read-barrier.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
 import type { Consistency, OnServed, Served } from "./group-reader.ts";

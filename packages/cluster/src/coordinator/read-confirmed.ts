@@ -1,6 +1,6 @@
 import { type Clock, yieldTurn } from "@ringtide/common";
 import type { RaftGroup } from "../group/raft-group.ts";
-import { confirmHere } from "../group/read-rounds.ts";
+import { confirmHere } from "../group/read-barrier.ts";
 
 interface Confirmation {
   readonly raft: RaftGroup;

@@ -25,7 +25,7 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import { type Applied, COMPARE_INTERVAL_MS } from "../base/request.ts";
 import type { GroupShares } from "../group/group-host.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
-import { confirmHere } from "../group/read-rounds.ts";
+import { confirmHere } from "../group/read-barrier.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
 import { Cleaning } from "./cleaning.ts";

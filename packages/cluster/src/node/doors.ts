@@ -7,7 +7,6 @@ import {
   type NodeId,
   RingtideError,
   type ServiceHandlers,
-  seedText,
 } from "@ringtide/common";
 import {
   BlockDigestsRequest,
@@ -25,7 +24,6 @@ import {
   ReadIndexResponse,
   ReadRequest,
 } from "@ringtide/proto";
-import { MAX_BODY_BYTES } from "@ringtide/raftlog";
 import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { type FormationRecord, memberOf } from "../base/members.ts";
@@ -37,6 +35,7 @@ import type { ContentQuestion } from "../repair/comparison.ts";
 import type { ExamineQuestion } from "../repair/examination.ts";
 import type { JobQuestion } from "../repair/jobs.ts";
 import type { LossQuestion } from "../repair/losses.ts";
+import { MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { serveForward } from "../transport/forwarder.ts";
 import { answerJson } from "../transport/json-call.ts";
 import { admitNode } from "./admission.ts";
@@ -55,31 +54,6 @@ function lostReplica(group: GroupNumber): RingtideError {
 
 export function isLostReplica(error: RingtideError, group: GroupNumber): boolean {
   return error.details["lostGroup"] === group;
-}
-
-/** Room for the framing of an entry, and for several entries in a batch. */
-const BATCH_ROOM_BYTES = 4 * 1024 * 1024;
-
-/**
- * Largest message on the internal ports. It does not depend on the configured size of entries, so that all nodes agree
- * on it.
- */
-export const MAX_MESSAGE_BYTES = MAX_BODY_BYTES + BATCH_ROOM_BYTES;
-
-/** Identifies this node in each internal call. */
-export function callMetadata(
-  clusterUuid: string,
-  self: NodeId,
-  nodeUuid: string,
-  { internalSecret, addresses }: Pick<ClusterOptions, "internalSecret" | "addresses">,
-): Record<string, string> {
-  return {
-    "ringtide-cluster": clusterUuid,
-    "ringtide-node": String(self),
-    "ringtide-uuid": nodeUuid,
-    "ringtide-address": seedText(addresses),
-    "ringtide-secret": internalSecret,
-  };
 }
 
 /**

@@ -16,8 +16,8 @@ import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
 import { askOfLosses } from "../repair/losses.ts";
 import { Snapshots } from "../snapshot/snapshots.ts";
+import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { type PeerAges, Transport } from "../transport/transport.ts";
-import { callMetadata, MAX_MESSAGE_BYTES } from "./doors.ts";
 import { Membership } from "./membership.ts";
 
 /** What a node has once its cluster has formed: its stores and its place in the cluster. */

@@ -13,7 +13,7 @@ import type { ClusterData, ClusterFront } from "../front.ts";
 import { currentShares } from "../group/group-host.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { leaveLeadership } from "../group/leadership.ts";
-import { committedMembers } from "../group/read-rounds.ts";
+import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { BackupLinks } from "../hard-links/backup-links.ts";
 import type { RangeLinks } from "../hard-links/range-links.ts";
@@ -134,7 +134,7 @@ export class RunningCluster implements ClusterFront {
     this.#scrub = new Scrub({ ...options, ...parts });
     this.progressNotes = new ProgressNotes(parts);
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes);
-    this.examination = new Examination(start, services);
+    this.examination = new Examination(parts);
     this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
     this.comparison = new Comparison(parts);
     this.stateReports = new StateReports(parts);

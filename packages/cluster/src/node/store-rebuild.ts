@@ -23,7 +23,8 @@ import { storedMetaGroup } from "../meta/meta-store.ts";
 import { MetaState } from "../meta/state.ts";
 import { SnapshotPuller } from "../snapshot/puller.ts";
 import { RENEW_MS } from "../snapshot/snapshots.ts";
-import { callMetadata, type InternalDoors, isLostReplica, MAX_MESSAGE_BYTES } from "./doors.ts";
+import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
+import { type InternalDoors, isLostReplica } from "./doors.ts";
 import type { NodeStore } from "./node-store.ts";
 
 interface StoreRebuildOptions {

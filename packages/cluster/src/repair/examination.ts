@@ -1,7 +1,27 @@
-import { asRingtideError, type GroupNumber, type NodeId, PathPattern, sleep } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  type Disk,
+  type GroupNumber,
+  type Logger,
+  type NodeId,
+  PathPattern,
+  sleep,
+} from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
-import type { ClusterStart, NodeServices } from "../node/node-services.ts";
+import type { Replicas } from "../group/replicas.ts";
 import { askJson } from "../transport/json-call.ts";
+import type { Transport } from "../transport/transport.ts";
+
+interface ExaminationParts {
+  readonly self: NodeId;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly membership: { readonly list: readonly { readonly id: NodeId }[] };
+  readonly transport: Pick<Transport, "bulkConnection">;
+  readonly replicas: Replicas;
+}
 
 /** What a node finds when it compares a replica's list of data files with what is on the disk. */
 export interface ExaminedReplica {
@@ -26,18 +46,15 @@ const BETWEEN_LOOKS_MS = 1000;
 
 /** Compares lists of data files, on this node and on the others. Reads no data. */
 export class Examination {
-  readonly #start: ClusterStart;
-  readonly #services: Pick<NodeServices, "membership" | "transport" | "replicas">;
+  readonly #parts: ExaminationParts;
 
-  constructor(start: ClusterStart, services: Pick<NodeServices, "membership" | "transport" | "replicas">) {
-    this.#start = start;
-    this.#services = services;
+  constructor(parts: ExaminationParts) {
+    this.#parts = parts;
   }
 
   /** Undefined for a node that does not answer, or is older than this question. */
   async all(question: ExamineQuestion): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
-    const { self, options } = this.#start;
-    const { membership, transport } = this.#services;
+    const { self, logger, membership, transport } = this.#parts;
     const ask = (id: NodeId) =>
       askJson<readonly ExaminedReplica[]>(transport.bulkConnection(id), "Examine", question, TIMEOUT_MS);
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, readonly ExaminedReplica[] | undefined]> => {
@@ -45,7 +62,7 @@ export class Examination {
         return [id, id === self ? await this.own(question) : await ask(id)];
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        options.ports.logger.warn("a member does not examine its files", { node: id, code, reason: message });
+        logger.warn("a member does not examine its files", { node: id, code, reason: message });
         return [id, undefined];
       }
     });
@@ -54,9 +71,9 @@ export class Examination {
 
   async own({ storageGroup }: ExamineQuestion): Promise<readonly ExaminedReplica[]> {
     const pattern = storageGroup === undefined ? undefined : new PathPattern(storageGroup);
-    const { clock } = this.#start.options.ports;
+    const { clock } = this.#parts;
     const looks = [];
-    for (const { raft, storage, snapshot } of this.#services.replicas) {
+    for (const { raft, storage, snapshot } of this.#parts.replicas) {
       if (storage === undefined || raft.stopped !== undefined || raft.isSuspended) continue;
       if (pattern !== undefined && storage.schema.matchDevices(pattern)[Symbol.iterator]().next().done) continue;
       const { directory } = snapshot;
@@ -82,7 +99,7 @@ export class Examination {
   }
 
   async #look(storage: ReplicaStorage, directory: string) {
-    const { disk } = this.#start.options.ports;
+    const { disk } = this.#parts;
     const names = new Set((await disk.list(directory)).filter(isDataFileName));
     const wrong: string[] = [];
     const files = storage.files();

@@ -15,7 +15,6 @@ import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine"
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { Membership } from "../node/membership.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import { askJson } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -25,7 +24,7 @@ interface LossesParts {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly membership: Pick<Membership, "list">;
+  readonly membership: { readonly list: readonly { readonly id: NodeId }[] };
   readonly transport: Pick<Transport, "bulkConnection">;
   readonly replicas: Replicas;
   readonly snapshots: Pick<Snapshots, "lost">;

@@ -1,0 +1,28 @@
+import { type NodeId, seedText } from "@ringtide/common";
+import { MAX_BODY_BYTES } from "@ringtide/raftlog";
+import type { ClusterOptions } from "../base/options.ts";
+
+/** Room for the framing of an entry, and for several entries in a batch. */
+const BATCH_ROOM_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Largest message on the internal ports. It does not depend on the configured size of entries, so that all nodes agree
+ * on it.
+ */
+export const MAX_MESSAGE_BYTES = MAX_BODY_BYTES + BATCH_ROOM_BYTES;
+
+/** Identifies this node in each internal call. */
+export function callMetadata(
+  clusterUuid: string,
+  self: NodeId,
+  nodeUuid: string,
+  { internalSecret, addresses }: Pick<ClusterOptions, "internalSecret" | "addresses">,
+): Record<string, string> {
+  return {
+    "ringtide-cluster": clusterUuid,
+    "ringtide-node": String(self),
+    "ringtide-uuid": nodeUuid,
+    "ringtide-address": seedText(addresses),
+    "ringtide-secret": internalSecret,
+  };
+}
