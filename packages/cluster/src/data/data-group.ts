@@ -93,6 +93,8 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly directory: string;
   readonly policy: LogRetention & FilePolicy;
   readonly snapshots: SnapshotNeeds;
+  /** A data file of the group is damaged. */
+  readonly requestRepair: (group: GroupNumber) => void;
   readonly self: NodeId;
   readonly leadership: Leadership;
   readonly fitness: Fitness;
@@ -403,11 +405,11 @@ export class DataGroup implements GroupReplica {
     this.storage.onDamage(() => {
       this.#known.clear();
       this.#noteDamage();
-      this.#parts.snapshots.damaged(this.group);
+      this.#parts.requestRepair(this.group);
       this.#parts.leadership.tick();
     });
     this.#noteDamage();
-    if (this.#isDamaged) this.#parts.snapshots.damaged(this.group);
+    if (this.#isDamaged) this.#parts.requestRepair(this.group);
   }
 
   #noteDamage(): void {

@@ -26,7 +26,7 @@ export interface DataGroupHost
   extends GroupHost,
     Pick<
       DataGroupParts,
-      "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta" | "metaFreshness" | "ensureSeries"
+      "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta" | "metaFreshness" | "ensureSeries" | "requestRepair"
     > {
   readonly indexCache: IndexCache;
   readonly cleaningTurns: CleaningTurns;

@@ -31,8 +31,6 @@ export interface SnapshotNeeds {
   offered(group: GroupNumber, from: NodeId, index: number): void;
   /** Entries after this index must stay in the group's log. Undefined: no snapshot needs them. */
   pinnedIndex(group: GroupNumber): number | undefined;
-  /** A data file of the group is damaged. */
-  damaged(group: GroupNumber): void;
 }
 
 /** The options of RaftGroup and Leadership that are the same for all groups of a node. */

@@ -28,6 +28,13 @@ export class Replicas {
     });
   }
 
+  /** Like `require`. If the replica has stopped, throws the error that stopped it. */
+  requireRunning(group: GroupNumber): GroupReplica {
+    const found = this.require(group);
+    if (found.raft.stopped !== undefined) throw found.raft.stopped;
+    return found;
+  }
+
   /** Ordered by group number, so the meta group comes first. */
   all(): readonly GroupReplica[] {
     return Array.from(this.#byGroup.values()).sort((a, b) => a.raft.group - b.raft.group);

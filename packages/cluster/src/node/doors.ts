@@ -236,12 +236,13 @@ export class InternalDoors {
         FilePart: (bytes, caller, signal) => {
           const { cluster } = this.#member(caller);
           const request = decodeMessage(FilePartRequest, bytes, "request for a file");
-          return cluster.snapshots.part(request, AbortSignal.any([signal, this.#stopping.signal]));
+          const source = request.snapshotIndex === 0 ? cluster.dataFiles : cluster.snapshots;
+          return source.part(request, AbortSignal.any([signal, this.#stopping.signal]));
         },
         BlockDigests: (bytes, caller, signal) => {
           const { cluster } = this.#member(caller);
           const request = decodeMessage(BlockDigestsRequest, bytes, "request for the digests of a file");
-          return cluster.snapshots.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
+          return cluster.dataFiles.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
         },
         Read: (bytes, caller, signal) => {
           const { cluster, from } = this.#member(caller);

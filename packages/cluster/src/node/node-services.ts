@@ -14,11 +14,10 @@ import { NodeHealth } from "../health/node-health.ts";
 import { Peers } from "../health/peers.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
-import { askOfLosses } from "../repair/losses.ts";
-import { Snapshots } from "../snapshot/snapshots.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { type PeerAges, Transport } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
+import { ReplicaFiles, type StateGuard } from "./replica-files.ts";
 
 /** What a node has once its cluster has formed: its stores and its place in the cluster. */
 export interface ClusterStart {
@@ -34,8 +33,11 @@ export interface ClusterStart {
 }
 
 /** Makes what a node needs before its first replica: its health, the links to the other members, and snapshots. */
-export function createServices({ options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart) {
-  const { ports, maxEntryBytes, diskReserveBytes } = options;
+export function createServices(
+  { options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart,
+  guard: StateGuard,
+) {
+  const { ports, maxEntryBytes } = options;
   const membership = new Membership(self, identity);
   const health = new NodeHealth({ ...options, ...ports, log, syncs, diskWatch });
   const time = new ClusterTime({ ...options, ...ports, self, members: () => membership.ids });
@@ -62,22 +64,12 @@ export function createServices({ options, record, self, identity, ages, log, dis
     onRemoved: removal(options, identity),
   });
   transport.setMembers(membership.list);
-  const snapshots = new Snapshots({
-    ...options,
-    ...ports,
-    self,
-    replicas,
-    fitness,
-    connectionTo: (peer) => transport.bulkConnection(peer),
-    roomBytes: () => diskWatch.freeBytes - diskReserveBytes,
-    diskLevel: () => diskWatch.level,
-    sendSalvaged: async (to, spare) => void (await askOfLosses(transport.bulkConnection(to), { do: "take", spare })),
-  });
+  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, diskWatch }, guard);
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
   return {
-    ...{ membership, health, time, peers, fitness, replicas, transport, snapshots, turns },
+    ...{ membership, health, time, peers, fitness, replicas, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };
 }

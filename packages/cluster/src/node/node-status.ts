@@ -31,7 +31,7 @@ export class NodeStatuses {
 
   own(): NodeStatus {
     const { self, diskWatch, log, options, ages } = this.#start;
-    const { health, replicas, snapshots, fitness, membership, sourceContacts, senderTroubles } = this.#services;
+    const { health, replicas, files, fitness, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
@@ -52,12 +52,12 @@ export class NodeStatuses {
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
       ...(exportPrograms !== undefined && { exportPrograms }),
       scrubBehindMs: this.#scrub.behindMs,
-      ...(snapshots.aside.count > 0 && { statesAside: snapshots.aside.count }),
+      ...(files.aside.count > 0 && { statesAside: files.aside.count }),
       ...(olderCopies.length > 0 && { olderCopies }),
       ...(unsavedProgress.length > 0 && { unsavedProgress }),
       replicas: replicas.all().map((replica) => {
         const { group } = replica.raft;
-        const incoming = snapshots.incoming(group);
+        const incoming = files.snapshots.incoming(group);
         const { stateDigests = [], isFlushing = false, pendingCompactions = 0 } = replica.storage ?? {};
         return {
           ...replica.status(),
@@ -66,7 +66,7 @@ export class NodeStatuses {
           ...(stateDigests.length > 0 && { stateDigests }),
           ...(this.#suspects.gaveUncompared(group) && { gaveUncompared: true }),
           ...(incoming !== undefined && { incoming }),
-          ...(fitness.differs(group) && { differs: snapshots.aside.isOut(group) ? "out" : "mending" }),
+          ...(fitness.differs(group) && { differs: files.aside.isOut(group) ? "out" : "mending" }),
         };
       }),
     };

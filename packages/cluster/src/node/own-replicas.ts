@@ -7,7 +7,7 @@ import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { ClusterStart } from "./node-services.ts";
 
-interface OwnReplicasParts extends ClusterStart {
+interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "kv" | "log"> {
   readonly replicas: Replicas;
   readonly peers: Peers;
   readonly state: MetaState;

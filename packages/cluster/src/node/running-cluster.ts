@@ -5,12 +5,12 @@ import { type FormationRecord, memberOf, type NodeRecord } from "../base/members
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
-import { DataRouter, type DataRouterParts } from "../coordinator/data-router.ts";
+import { DataRouter } from "../coordinator/data-router.ts";
 import { MetaFreshness } from "../coordinator/meta-freshness.ts";
 import { NodeQueries } from "../coordinator/node-queries.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
 import type { ClusterData, ClusterFront } from "../front.ts";
-import { currentShares } from "../group/group-host.ts";
+import { currentShares, type GroupHost } from "../group/group-host.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { leaveLeadership } from "../group/leadership.ts";
 import { committedMembers } from "../group/read-barrier.ts";
@@ -25,6 +25,7 @@ import type { SourceContacts } from "../health/source-contacts.ts";
 import { MetaGroup } from "../meta/meta-group.ts";
 import type { MetaState } from "../meta/state.ts";
 import { Comparison } from "../repair/comparison.ts";
+import type { DataFileSource } from "../repair/data-file-source.ts";
 import { Examination } from "../repair/examination.ts";
 import { Jobs } from "../repair/jobs.ts";
 import { Losses } from "../repair/losses.ts";
@@ -65,6 +66,7 @@ export class RunningCluster implements ClusterFront {
   readonly snapshots: Snapshots;
   readonly rangeLinks: RangeLinks;
   readonly backupLinks: BackupLinks;
+  readonly dataFiles: DataFileSource;
   readonly metaState: MetaState;
   readonly coordinator: Coordinator;
   readonly metaFreshness: MetaFreshness;
@@ -99,8 +101,10 @@ export class RunningCluster implements ClusterFront {
   #nextQuietMs = 0;
 
   private constructor(start: ClusterStart, services: NodeServices, meta: MetaGroup, suspects: SuspectReplicas) {
-    const { options, self } = start;
-    const { time, peers, transport, snapshots, replicas } = services;
+    const { options, self, identity, kv, log } = start;
+    const { state } = meta;
+    const { disk, clock, logger, metrics, compute, random } = options.ports;
+    const { time, peers, transport, files, replicas, membership, fitness, health } = services;
     this.#start = start;
     this.#services = services;
     this.#replicas = replicas;
@@ -110,43 +114,58 @@ export class RunningCluster implements ClusterFront {
     this.time = time;
     this.peers = peers;
     this.transport = transport;
-    this.snapshots = snapshots;
-    this.rangeLinks = snapshots.ranges;
-    this.backupLinks = snapshots.backups;
+    this.snapshots = files.snapshots;
+    this.rangeLinks = files.rangeLinks;
+    this.backupLinks = files.backupLinks;
+    this.dataFiles = files.source;
     this.sourceContacts = services.sourceContacts;
     this.senderTroubles = services.senderTroubles;
     this.exportPrograms = services.exportPrograms;
-    this.metaState = meta.state;
-    services.membership.follow(meta.state);
-    this.coordinator = new Coordinator({ ...start, ...services, metaState: this.metaState });
-    const { metaState, coordinator } = this;
-    const parts = { ...start, ...services, ...options.ports, metaState, state: metaState, coordinator, suspects };
-    this.metaFreshness = new MetaFreshness(parts);
-    this.expiry = new Expiry(parts);
-    this.queries = new NodeQueries(parts);
-    this.data = this.#dataRouter(parts);
-    this.addressBook = new AddressBook({ ...parts, nodeUuid: start.identity.now.nodeUuid });
-    this.#own = new OwnReplicas({ ...parts, host: this.#dataGroupHost(start, services, suspects) });
-    this.#follower = new PlanFollower({ ...parts, own: this.#own });
-    this.#members = new MembersTask(parts);
-    const isMember = (uuid: string) => memberOf(services.membership.list, uuid) !== undefined;
-    this.#replaced = new ReplacedDirectory({ ...options, ...options.ports, isMember });
-    this.#scrub = new Scrub({ ...options, ...parts });
-    this.progressNotes = new ProgressNotes(parts);
+    this.metaState = state;
+    membership.follow(state);
+    const coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
+    this.coordinator = coordinator;
+    const statuses = () => this.clusterStatus();
+    const common = { self, options, clock, logger, coordinator, state, metaState: state };
+    this.metaFreshness = new MetaFreshness({ ...common, peers });
+    this.expiry = new Expiry({ ...common, time });
+    this.queries = new NodeQueries({ ...common, transport });
+    this.data = new DataRouter({
+      ...common,
+      metrics,
+      time,
+      clusterStatus: statuses,
+      schemaOf: (group) => replicas.get(group)?.storage?.schema,
+      reader: coordinator.reader,
+      expiry: this.expiry,
+    });
+    this.addressBook = new AddressBook({ ...common, membership, transport, peers, nodeUuid: identity.now.nodeUuid });
+    const host = this.#dataGroupHost(start, services, suspects);
+    this.#own = new OwnReplicas({ ...common, kv, log, replicas, peers, host });
+    this.#follower = new PlanFollower({ ...common, membership, identity, transport, own: this.#own });
+    this.#members = new MembersTask({ ...common, replicas });
+    const { dataDirectory, logDirectory, scrubRoundMs } = options;
+    const isMember = (uuid: string) => memberOf(membership.list, uuid) !== undefined;
+    this.#replaced = new ReplacedDirectory({ disk, clock, logger, dataDirectory, logDirectory, isMember });
+    this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
+    this.progressNotes = new ProgressNotes(common);
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes);
-    this.examination = new Examination(parts);
-    this.losses = new Losses({ ...parts, statuses: () => this.clusterStatus() });
-    this.comparison = new Comparison(parts);
-    this.stateReports = new StateReports(parts);
-    const reporting = { ...options, ...parts, reports: this.stateReports };
-    this.jobs = new Jobs({ ...reporting, compareSoon: () => this.#states.compareSoon() });
-    this.#states = new StateWatch({ ...reporting, comparison: this.comparison });
-    const proofOf = (member: NodeId) => (member === self ? services.health.proof() : peers.proofOf(member));
-    this.#tasks.push(...leaderTasks({ ...parts, proofOf, statuses: () => this.clusterStatus() }));
+    const { snapshots, aside, fileRepair, repairRate, lostFiles } = files;
+    const repair = { ...common, disk, replicas, membership, transport, peers, fitness, suspects, snapshots, aside };
+    this.examination = new Examination(repair);
+    this.losses = new Losses({ ...repair, lostFiles, statuses });
+    this.comparison = new Comparison(repair);
+    const reports = new StateReports(repair);
+    this.stateReports = reports;
+    const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
+    this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.#states.compareSoon() });
+    this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
+    const proofOf = (member: NodeId) => (member === self ? health.proof() : peers.proofOf(member));
+    this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf, statuses }));
     this.#ticker = new GroupTicker({
-      ...parts,
+      ...{ clock, logger, peers, transport, health, replicas },
       pace: options,
-      others: () => services.membership.others,
+      others: () => membership.others,
       onSilence: (peer, port) => replicas.wake(peer, port),
       tickGroups: () => this.#tick(),
     });
@@ -154,11 +173,12 @@ export class RunningCluster implements ClusterFront {
 
   #dataGroupHost(start: ClusterStart, services: NodeServices, suspects: SuspectReplicas): DataGroupHost {
     const { options } = start;
-    const { replicas } = services;
+    const { replicas, time, files } = services;
     const { metaState, coordinator } = this;
     return {
-      ...start,
-      ...services,
+      ...groupHost(start, services),
+      time,
+      requestRepair: (group) => files.fileRepair.request(group),
       agreed: metaState,
       metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
@@ -180,27 +200,30 @@ export class RunningCluster implements ClusterFront {
   }
 
   /** A state is compared before it leaves the node, unless a person has called it good. */
-  #guardStates(): void {
-    this.snapshots.confirmState = async (group, timeoutMs) =>
-      (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
-    this.snapshots.beforeGiving = async (group) => {
-      if (!(await this.jobs.isCalledGood(group))) await this.#states.beforeSnapshot(group);
-    };
+  async confirmState(group: GroupNumber, timeoutMs: number): Promise<boolean> {
+    return (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
+  }
+
+  async #beforeGiving(group: GroupNumber): Promise<void> {
+    if (!(await this.jobs.isCalledGood(group))) await this.#states.beforeSnapshot(group);
   }
 
   /** Opens the replicas of this node from its disk and connects to the other members. `start` begins the tick. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
-    const services = createServices(start);
+    // Only requests reach these two, and the node serves none before `cluster` exists.
+    const services = createServices(start, {
+      confirmState: (group, timeoutMs) => cluster.confirmState(group, timeoutMs),
+      beforeGiving: (group) => cluster.#beforeGiving(group),
+    });
     await start.diskWatch.start();
-    await services.snapshots.start();
-    const meta = await MetaGroup.open({ ...start, ...services });
+    await services.files.start();
+    const meta = await MetaGroup.open(groupHost(start, services));
     services.replicas.add(meta);
     const suspects = await SuspectReplicas.load({
       ...start.options.ports,
       path: `${start.options.dataDirectory}/doubts.json`,
     });
-    const cluster = new RunningCluster(start, services, meta, suspects);
-    cluster.#guardStates();
+    const cluster: RunningCluster = new RunningCluster(start, services, meta, suspects);
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
     return cluster;
@@ -246,7 +269,7 @@ export class RunningCluster implements ClusterFront {
     this.time.tick();
     this.metaFreshness.tick();
     this.expiry.tick();
-    this.snapshots.tick();
+    this.#services.files.tick();
     this.#follower.tick();
     this.#members.tick();
     this.#states.tick();
@@ -316,12 +339,6 @@ export class RunningCluster implements ClusterFront {
     return this.#statuses.own();
   }
 
-  #dataRouter(parts: Omit<DataRouterParts, "reader" | "expiry" | "clusterStatus" | "schemaOf">): DataRouter {
-    const clusterStatus = () => this.clusterStatus();
-    const schemaOf = (group: GroupNumber) => this.#replicas.get(group)?.storage?.schema;
-    return new DataRouter({ ...parts, clusterStatus, schemaOf, reader: this.coordinator.reader, expiry: this.expiry });
-  }
-
   /** Status of every member. Undefined for a member that does not answer within a second. */
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     return this.#statuses.all();
@@ -359,11 +376,16 @@ export class RunningCluster implements ClusterFront {
     await this.jobs.close();
     await this.#follower.close();
     await this.#own.idle();
-    await this.snapshots.close();
+    await this.#services.files.close();
     await this.#replaced.close();
     await this.#start.ages.close();
     this.transport.close();
     for (const replica of this.#replicas.all()) await replica.close();
     await log.close();
   }
+}
+
+function groupHost({ options, record, self, kv, log, diskWatch }: ClusterStart, services: NodeServices): GroupHost {
+  const { turns, transport, peers, fitness, files } = services;
+  return { options, record, self, kv, log, diskWatch, turns, transport, peers, fitness, snapshots: files.snapshots };
 }

@@ -15,10 +15,9 @@ import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine"
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { MetaState } from "../meta/state.ts";
-import type { Snapshots } from "../snapshot/snapshots.ts";
 import { askJson } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { SalvagedFile } from "./lost-files.ts";
+import type { LostFiles, SalvagedFile } from "./lost-files.ts";
 
 interface LossesParts {
   readonly self: NodeId;
@@ -27,7 +26,7 @@ interface LossesParts {
   readonly membership: { readonly list: readonly { readonly id: NodeId }[] };
   readonly transport: Pick<Transport, "bulkConnection">;
   readonly replicas: Replicas;
-  readonly snapshots: Pick<Snapshots, "lost">;
+  readonly lostFiles: Pick<LostFiles, "take" | "salvage">;
   readonly metaState: MetaState;
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
 }
@@ -194,16 +193,16 @@ export class Losses {
 
   /** Serves questions of other nodes. */
   async answer(question: LossQuestion): Promise<unknown> {
-    const { lost } = this.#parts.snapshots;
+    const { lostFiles } = this.#parts;
     switch (question.do) {
       case "look":
         return this.#lookHere(question.file);
       case "take":
-        await lost.take(question.spare);
+        await lostFiles.take(question.spare);
         return {};
       case "salvage": {
         const { group, file } = question;
-        const report = await lost.salvage(group, file, question);
+        const report = await lostFiles.salvage(group, file, question);
         return { ...report, group, losses: report.losses.map(sentLoss) } satisfies GroupLoss;
       }
     }

@@ -12,10 +12,12 @@ import type { Snapshots } from "../snapshot/snapshots.ts";
 import { isKnownDamage } from "./file-check.ts";
 import type { Damage, Finding, Job, JobPart, JobState, Place, Work } from "./job.ts";
 import { type ReadingParts, readAgain, readAll, untilRepaired } from "./reading.ts";
+import type { RepairRate } from "./repair-rate.ts";
 import { expectNext, type ReplacingParts, replaceAll, untilAgreed } from "./replacing.ts";
 
 export interface OwnPartParts extends ReadingParts, ReplacingParts {
-  readonly snapshots: ReadingParts["snapshots"] & ReplacingParts["snapshots"] & Pick<Snapshots, "limit" | "keepState">;
+  readonly snapshots: ReplacingParts["snapshots"] & Pick<Snapshots, "keepState">;
+  readonly repairRate: Pick<RepairRate, "limit">;
   readonly logger: Logger;
   readonly dataDirectory: string;
 }
@@ -113,14 +115,14 @@ export class OwnPart {
   }
 
   #presentState(finding: Finding): Damage {
-    const { replicas, snapshots } = this.#parts;
+    const { replicas, fileRepair } = this.#parts;
     const { what, group = META_GROUP, text, isMended = false } = finding;
     if (what !== "file") return { ...finding, isMended };
     const replica = replicas.get(group);
     if (this.#lookingAgain !== undefined) return { ...finding, isMended: false };
     // A replica that has moved to another node has left no file here.
     if (replica === undefined || !isKnownDamage(replica, text)) return { ...finding, isMended: true };
-    const trouble = snapshots.troubleWith(text)?.message;
+    const trouble = fileRepair.troubleWith(text)?.message;
     return { ...finding, isMended: false, ...(trouble !== undefined && { trouble }) };
   }
 
@@ -161,7 +163,7 @@ export class OwnPart {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { clock, logger, snapshots } = this.#parts;
+    const { clock, logger, repairRate } = this.#parts;
     while (!signal.aborted) {
       try {
         await this.#steps(signal);
@@ -173,7 +175,7 @@ export class OwnPart {
         this.#waitsFor = message;
         await sleep(clock, RETRY_MS, signal).catch(() => undefined);
       } finally {
-        snapshots.limit(undefined);
+        repairRate.limit(undefined);
       }
     }
   }
@@ -195,7 +197,7 @@ export class OwnPart {
       passed: (place, doneBytes, found) => this.#passed(place, doneBytes, found),
     };
     work.waitsFor(undefined);
-    this.#parts.snapshots.limit(job.bytesPerSecond);
+    this.#parts.repairRate.limit(job.bytesPerSecond);
     if (job.nodes.includes(this.#parts.self)) {
       if (job.kind === "full") await replaceAll(work, this.#parts);
       else await readAll(work, this.#parts);

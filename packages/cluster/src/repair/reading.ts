@@ -12,13 +12,13 @@ import {
 import type { RaftLog } from "@ringtide/raftlog";
 import { DIGEST_WHOLE_FILE, digestFile } from "@ringtide/tsfile";
 import type { Replicas } from "../group/replicas.ts";
-import type { Snapshots } from "../snapshot/snapshots.ts";
 import { findDamage, isKnownDamage } from "./file-check.ts";
+import type { FileRepair } from "./file-repair.ts";
 import { type Finding, isAfter, type Job, type Place, type Work } from "./job.ts";
 
 export interface ReadingParts {
   readonly replicas: Replicas;
-  readonly snapshots: Pick<Snapshots, "troubleWith" | "retryRepair">;
+  readonly fileRepair: Pick<FileRepair, "troubleWith" | "retry">;
   readonly kv: Pick<Kv, "findDamage">;
   readonly log: Pick<RaftLog, "findDamage" | "sizeBytes">;
   readonly disk: Disk;
@@ -96,14 +96,14 @@ function digester({ disk, compute }: ReadingParts, rate: ByteRate | undefined, s
 }
 
 /** Waits until all damaged files are mended, or cannot be. A full disk is waited for, and other nodes for a minute. */
-export async function untilRepaired(work: Work, { replicas, snapshots, clock }: ReadingParts): Promise<void> {
+export async function untilRepaired(work: Work, { replicas, fileRepair, clock }: ReadingParts): Promise<void> {
   const waitDeadline = new Deadline(clock, MAX_WAIT_MS);
   const damagedNow = () =>
     filesOf(replicas, work.job).filter(({ group, name }) => isKnownDamage(replicas.require(group), name));
-  for (const { group, name } of damagedNow()) snapshots.retryRepair(group, name);
+  for (const { group, name } of damagedNow()) fileRepair.retry(group, name);
   for (;;) {
     const damaged = damagedNow();
-    const troubles = damaged.map(({ name }) => snapshots.troubleWith(name));
+    const troubles = damaged.map(({ name }) => fileRepair.troubleWith(name));
     const isFinal = (trouble: RingtideError | undefined) =>
       trouble !== undefined && trouble.code !== "DISK_FULL" && (trouble.code === "DISK_CORRUPT" || waitDeadline.isOver);
     if (troubles.every(isFinal)) break;

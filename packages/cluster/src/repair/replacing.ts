@@ -14,11 +14,13 @@ import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Work } from "./job.ts";
+import type { SetAside } from "./set-aside.ts";
 
 export interface ReplacingParts {
   readonly self: NodeId;
   readonly replicas: Replicas;
-  readonly snapshots: Pick<Snapshots, "replaceState" | "incoming" | "pullTrouble" | "aside">;
+  readonly snapshots: Pick<Snapshots, "replaceState" | "incoming" | "pullTrouble">;
+  readonly aside: SetAside;
   readonly fitness: Fitness;
   readonly peers: Pick<Peers, "isAlive">;
   readonly clock: Clock;
@@ -132,7 +134,7 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
     const waitDeadline = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
     while (!(await isSettled(work, parts, replica, waitDeadline))) await sleep(parts.clock, COMPARE_MS, work.signal);
     if (work.job.from !== undefined) await parts.suspects.calledGood(group);
-    if (!parts.snapshots.aside.isOut(group)) await untilBack(work, parts, replica);
+    if (!parts.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
 }
@@ -161,7 +163,7 @@ async function isSettled(
   replica: GroupReplica,
   waitDeadline: Deadline,
 ): Promise<boolean> {
-  const { self, snapshots, reports } = parts;
+  const { self, aside, reports } = parts;
   const { from } = work.job;
   const { group } = replica.raft;
   const { voters } = replica.raft.status().configuration;
@@ -170,7 +172,7 @@ async function isSettled(
   const difference = stateDifference(reported, group, voters);
   if (difference === undefined) return true;
   if (difference.hasMajority) {
-    if (standingOf(self, reported, group, voters).is !== "differs" || snapshots.aside.isOut(group)) return true;
+    if (standingOf(self, reported, group, voters).is !== "differs" || aside.isOut(group)) return true;
     work.waitsFor(`${groupName(group)} gets the state of the majority`);
     return false;
   }
@@ -187,7 +189,7 @@ async function isSettled(
     work.waitsFor(`node ${earlier} gets ${groupName(group)} from node ${from} first`);
     return false;
   }
-  await snapshots.aside.keep(group, replica.snapshot.exporter);
+  await aside.keep(group, replica.snapshot.exporter);
   await replace(work, parts, replica, (missingBytes) => work.left(missingBytes));
   await untilBack(work, parts, replica);
   return true;

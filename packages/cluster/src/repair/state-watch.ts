@@ -26,6 +26,7 @@ import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
+import type { SetAside } from "./set-aside.ts";
 import type { StateReports } from "./state-reports.ts";
 import type { SuspectReplicas } from "./suspect-replicas.ts";
 
@@ -36,7 +37,8 @@ interface StateWatchParts {
   readonly comparison: Pick<Comparison, "last" | "now">;
   readonly peers: Pick<Peers, "isAlive">;
   readonly fitness: Fitness;
-  readonly snapshots: Pick<Snapshots, "replaceState" | "aside">;
+  readonly snapshots: Pick<Snapshots, "replaceState">;
+  readonly aside: SetAside;
   readonly suspects: SuspectReplicas;
   readonly metaState: Pick<MetaState, "table" | "membersOf">;
   readonly clock: Clock;
@@ -84,7 +86,7 @@ export class StateWatch {
     this.#parts = parts;
     this.#suspects = parts.suspects;
     this.#nextMs = parts.clock.monotonicMs() + SOON_MS;
-    for (const group of parts.snapshots.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
+    for (const group of parts.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
   }
 
   /** Groups whose replicas differed when they were last compared, on any node. */
@@ -121,7 +123,7 @@ export class StateWatch {
   }
 
   async #compare(): Promise<void> {
-    const { replicas, snapshots, logger } = this.#parts;
+    const { replicas, aside, logger } = this.#parts;
     const differing = new Set<GroupNumber>();
     const groups = new Set(Array.from(replicas, ({ raft }) => raft.group));
     const comparable = Array.from(replicas).flatMap((replica) => {
@@ -145,7 +147,7 @@ export class StateWatch {
       if (replicas.get(group) === undefined && !this.#parts.metaState.membersOf(group).includes(this.#parts.self))
         this.#suspects.drop(group);
     await this.#suspects.save();
-    await snapshots.aside.forgetOthers(groups);
+    await aside.forgetOthers(groups);
     this.#differing = differing;
   }
 
@@ -192,11 +194,10 @@ export class StateWatch {
     { raft: { group }, snapshot }: Pick<GroupReplica, "raft" | "snapshot">,
     voters: readonly NodeId[],
   ): Promise<void> {
-    const { fitness, snapshots, clock } = this.#parts;
+    const { fitness, snapshots, aside, clock } = this.#parts;
     const telling = this.#weigh(states, group, voters);
     await this.#suspects.save();
     const standing = await this.#standing(telling, group, voters);
-    const { aside } = snapshots;
     if (standing.is === "agrees") {
       this.#suspects.forget(group);
       this.#nextContentMs.delete(group);
@@ -244,12 +245,12 @@ export class StateWatch {
    * replica that was out of service before is compared again.
    */
   async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
-    const { self, snapshots, logger } = this.#parts;
+    const { self, aside, logger } = this.#parts;
     const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
     // Copies of one state have the same content too.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
-    const wasOut = snapshots.aside.unusable.includes(group);
+    const wasOut = aside.unusable.includes(group);
     const content = await this.#content(group, voters, wasOut);
     if (content === undefined) return standing;
     const { is, in: kinds, from } = content;

@@ -21,7 +21,7 @@ function lossesIn(groups: readonly number[], salvaged: (group: number, lossId: s
   };
   const status = { replicas: groups.map((group) => ({ group, role: "leader" })) };
   return new Losses({
-    ...{ self: 1, clock: systemClock, logger: nullLogger, replicas, snapshots: { lost } },
+    ...{ self: 1, clock: systemClock, logger: nullLogger, replicas, lostFiles: lost },
     membership: { list: [{ id: 1 }] },
     metaState: { clusterVersion: 3, membersOf: () => [1] },
     statuses: async () => new Map([[1, status]]),

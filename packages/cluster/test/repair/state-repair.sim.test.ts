@@ -207,7 +207,7 @@ it("goes on giving its files to programs after a snapshot for the only other rep
   await nodes.pass(20_000);
   await write();
   await close();
-  expect(await nodes.during(node(1).cluster.snapshots.confirmState(GROUP, 10_000))).toBe(true);
+  expect(await nodes.during(node(1).cluster.confirmState(GROUP, 10_000))).toBe(true);
 });
 
 it("gives snapshots again after the node was called good, though it once gave one that nobody could compare", async () => {
@@ -233,7 +233,7 @@ it("gives snapshots again after the node was called good, though it once gave on
 
   await nodes.during(nodes.start(2));
   await nodes.until("node 2 has caught up", () => states() === 1, 120_000);
-  expect(await nodes.during(node(1).cluster.snapshots.confirmState(GROUP, 5000))).toBe(true);
+  expect(await nodes.during(node(1).cluster.confirmState(GROUP, 5000))).toBe(true);
 });
 
 describe("a wrong replica, and one that got its state while nobody could compare it", () => {
@@ -273,8 +273,7 @@ describe("a wrong replica, and one that got its state while nobody could compare
         .cluster.localStatus()
         .replicas.filter(({ gaveUncompared }) => gaveUncompared),
     ).toEqual([]);
-    for (const id of [1, 2, 3])
-      expect(await nodes.during(node(id).cluster.snapshots.confirmState(GROUP, 5000))).toBe(true);
+    for (const id of [1, 2, 3]) expect(await nodes.during(node(id).cluster.confirmState(GROUP, 5000))).toBe(true);
   });
 
   it("do not clear each other while the third one is away", async () => {

@@ -1,0 +1,121 @@
+import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import type { ClusterOptions } from "../base/options.ts";
+import type { Replicas } from "../group/replicas.ts";
+import { BackupLinks } from "../hard-links/backup-links.ts";
+import { RangeLinks } from "../hard-links/range-links.ts";
+import type { DiskWatch } from "../health/disk-watch.ts";
+import type { Fitness } from "../health/fitness.ts";
+import { DataFileSource } from "../repair/data-file-source.ts";
+import { FileRepair } from "../repair/file-repair.ts";
+import { askOfLosses } from "../repair/losses.ts";
+import { LostFiles } from "../repair/lost-files.ts";
+import { RepairRate } from "../repair/repair-rate.ts";
+import { SetAside } from "../repair/set-aside.ts";
+import { Snapshots } from "../snapshot/snapshots.ts";
+import type { Transport } from "../transport/transport.ts";
+
+/** Compares a replica with the others before its files leave the node. */
+export interface StateGuard {
+  /** Called before a program gets files of a replica; see `StateWatch.confirm`. */
+  readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
+  /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
+  readonly beforeGiving: (group: GroupNumber) => Promise<void>;
+}
+
+interface ReplicaFilesParts {
+  readonly options: ClusterOptions;
+  readonly self: NodeId;
+  readonly replicas: Replicas;
+  readonly fitness: Fitness;
+  readonly transport: Pick<Transport, "bulkConnection">;
+  readonly diskWatch: DiskWatch;
+}
+
+const UPKEEP_INTERVAL_MS = 1000;
+
+/** Creates, starts, ticks and closes the parts of a node that transfer, repair or hard-link the files of replicas. */
+export class ReplicaFiles {
+  readonly snapshots: Snapshots;
+  readonly rangeLinks: RangeLinks;
+  readonly backupLinks: BackupLinks;
+  readonly aside: SetAside;
+  readonly repairRate: RepairRate;
+  readonly fileRepair: FileRepair;
+  readonly lostFiles: LostFiles;
+  readonly source: DataFileSource;
+  readonly #parts: ReplicaFilesParts;
+  readonly #closed = new AbortController();
+  #nextUpkeepMs = 0;
+
+  constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving }: StateGuard) {
+    this.#parts = parts;
+    const { options, self, replicas, fitness, transport, diskWatch } = parts;
+    const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
+    const { disk, clock, compute, logger, metrics } = options.ports;
+    const roomBytes = () => diskWatch.freeBytes - diskReserveBytes;
+    const diskLevel = () => diskWatch.level;
+    const connectionTo = (peer: NodeId) => transport.bulkConnection(peer);
+    const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
+    const onRotten = (group: GroupNumber, name: string) => this.#verify(group, name);
+    const links = { disk, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes };
+    this.rangeLinks = new RangeLinks({ ...links, directory: `${dataDirectory}/sync-client` });
+    const backups = { directory: `${dataDirectory}/backup-links`, snapshotBytesPerSecond, onRotten };
+    this.backupLinks = new BackupLinks({ ...links, ...backups });
+    this.aside = new SetAside({ disk, clock, logger, diskLevel, directory: `${dataDirectory}/aside` });
+    this.repairRate = new RepairRate(clock);
+    const transfer = { disk, clock, logger, replicas, connectionTo, roomBytes, passed };
+    const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
+    const snapshots = new Snapshots({ ...transfer, ...limits, dataDirectory, beforeGiving, onRotten });
+    this.snapshots = snapshots;
+    const repair = { ...transfer, self, compute, directory: `${dataDirectory}/repair`, partTimeoutMs: readTimeoutMs };
+    this.fileRepair = new FileRepair({
+      ...repair,
+      metrics,
+      // The damaged data is in no log any more.
+      onMerged: (group, by) => snapshots.replaceDamaged(group, by),
+      snapshotTrouble: (group) => (snapshots.incoming(group) === undefined ? snapshots.pullTrouble(group) : undefined),
+    });
+    this.lostFiles = new LostFiles({
+      ...repair,
+      give: async (to, spare) => void (await askOfLosses(connectionTo(to), { do: "take", spare })),
+    });
+    this.source = new DataFileSource({ self, compute, replicas, snapshots });
+  }
+
+  async start(): Promise<void> {
+    for (const part of [this.snapshots, this.fileRepair, this.rangeLinks, this.backupLinks, this.aside])
+      await part.start();
+  }
+
+  /**
+   * Checks the replica's own data file after its copy in a snapshot turned out damaged. If it is damaged too, it is
+   * repaired.
+   */
+  #verify(group: GroupNumber, name: string): void {
+    const { options, replicas } = this.#parts;
+    const { logger } = options.ports;
+    replicas
+      .get(group)
+      ?.storage?.verify(this.#closed.signal, { name })
+      .catch((error: unknown) => {
+        logger.warn("a data file could not be verified", { group: groupName(group), name, reason: String(error) });
+      });
+  }
+
+  /** Called on each tick of the node. */
+  tick(): void {
+    const nowMs = this.#parts.options.ports.clock.monotonicMs();
+    if (nowMs < this.#nextUpkeepMs) return;
+    this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
+    for (const part of [this.fileRepair, this.snapshots, this.rangeLinks, this.backupLinks, this.aside]) part.tick();
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
+    await this.snapshots.closeIncoming();
+    await this.fileRepair.close();
+    await this.lostFiles.close();
+    await this.snapshots.closeOutgoing();
+    for (const part of [this.rangeLinks, this.backupLinks, this.aside]) await part.close();
+  }
+}

@@ -1,0 +1,20 @@
+import { ByteRate, type Clock } from "@ringtide/common";
+
+/** The rate limit that a job puts on the bytes that this node receives to repair or replace replicas. */
+export class RepairRate {
+  readonly #clock: Clock;
+  #rate: ByteRate | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The most that may come in a second to repair or replace replicas. Undefined: as much as can. */
+  limit(bytesPerSecond: number | undefined): void {
+    this.#rate = bytesPerSecond === undefined ? undefined : new ByteRate(this.#clock, bytesPerSecond);
+  }
+
+  async passed(bytes: number, signal: AbortSignal): Promise<void> {
+    await this.#rate?.passed(bytes, signal);
+  }
+}
