@@ -3,7 +3,6 @@ import {
   type Clock,
   Deadline,
   type Disk,
-  Exclusive,
   type GroupNumber,
   groupName,
   hasCode,
@@ -17,6 +16,7 @@ import { FileReader, readAt } from "@ringtide/tsfile";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
+import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { linksWithoutRoom } from "./kept-files.ts";
 
 export interface BackupLinksOptions {
@@ -50,12 +50,10 @@ interface LinkRequest extends OfLinks {
   readonly index: number;
 }
 
-interface Held extends OfLinks {
-  readonly directory: string;
+interface Held extends OfLinks, LinkDirectory {
   /** The size of each data file, by name. */
   readonly files: ReadonlyMap<string, number>;
   readonly state: FileIdentity;
-  touchedMs: number;
 }
 
 /** A replica that takes longer to close its file is behind, and another one is asked. */
@@ -70,15 +68,17 @@ const MAX_RUNS = 8;
  */
 export class BackupLinks {
   readonly #options: BackupLinksOptions;
-  readonly #held = new Set<Held>();
-  /** Links are made and removed one after the other. */
-  readonly #changes = new Exclusive();
+  readonly #held: HeldLinks<Held>;
   readonly #rate: ByteRate;
   readonly #closed = new AbortController();
   #made = 0;
 
   constructor(options: BackupLinksOptions) {
     this.#options = options;
+    const { disk, clock, logger } = options;
+    const onRemovalFailure = ({ directory }: Held, error: unknown) =>
+      logger.warn("links of a backup could not be removed", { directory, reason: String(error) });
+    this.#held = new HeldLinks({ disk, clock, keepMs: BACKUP_LINKS_MS, onRemovalFailure });
     this.#rate = new ByteRate(options.clock, options.snapshotBytesPerSecond);
   }
 
@@ -96,7 +96,7 @@ export class BackupLinks {
     const { group } = request;
     const deadline = new Deadline(this.#options.clock, LINK_MS);
     const storage = await this.#storageAt(request, deadline);
-    const { held, linked } = await this.#changes.run(() => this.#export(request, storage));
+    const { held, linked } = await this.#held.change(() => this.#export(request, storage));
     try {
       if (!(await this.#options.confirmState(group, deadline.leftMs)))
         throw new RingtideError(
@@ -128,7 +128,7 @@ export class BackupLinks {
   async #export({ run, group }: OfLinks, storage: ReplicaStorage) {
     const { disk, clock, logger } = this.#options;
     this.#closed.signal.throwIfAborted();
-    const runs = new Set(this.#held.values().map((held) => held.run));
+    const runs = new Set(this.#held.all.map((held) => held.run));
     if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups run already`);
     const before = this.#find({ run, group });
     if (before !== undefined) this.#drop(before, "newer ones take their place");
@@ -172,18 +172,18 @@ export class BackupLinks {
   }
 
   #find({ run, group }: OfLinks): Held | undefined {
-    return this.#held.values().find((held) => held.run === run && held.group === group);
+    return this.#held.all.find((held) => held.run === run && held.group === group);
   }
 
   /** The next bytes of a linked file. DISK_NOT_FOUND when the links have fallen. */
   async read(request: OfLinks & { readonly name: string; readonly offset: number }): Promise<Uint8Array> {
     const { group, name, offset } = request;
-    const { disk, clock } = this.#options;
+    const { disk } = this.#options;
     const held = this.#find(request);
     const sizeBytes = name === held?.state.name ? held.state.sizeBytes : held?.files.get(name);
     if (held === undefined || sizeBytes === undefined)
       throw new RingtideError("DISK_NOT_FOUND", `the links of ${groupName(group)} have fallen`);
-    held.touchedMs = clock.monotonicMs();
+    this.#held.touch(held);
     const length = Math.max(0, Math.min(BACKUP_READ_BYTES, sizeBytes - offset));
     await this.#rate.passed(length, this.#closed.signal);
     const path = `${held.directory}/${name}`;
@@ -205,44 +205,39 @@ export class BackupLinks {
 
   /** The run goes on. */
   keep(run: number): void {
-    for (const held of this.#held) if (held.run === run) held.touchedMs = this.#options.clock.monotonicMs();
+    for (const held of this.#held.all) if (held.run === run) this.#held.touch(held);
   }
 
   hasLinksOf(run: number): boolean {
-    return this.#held.values().some((held) => held.run === run);
+    return this.#held.all.some((held) => held.run === run);
   }
 
   /** The run has ended. Resolves when its links are gone. */
   unlink(run: number): Promise<void> {
-    for (const held of this.#held) if (held.run === run) this.#drop(held, "the backup has ended");
-    return this.#changes.run(async () => undefined);
+    for (const held of this.#held.all) if (held.run === run) this.#drop(held, "the backup has ended");
+    return this.#held.idle();
   }
 
   /** Called regularly. Drops links that nobody needs, or that keep files which the disk has no room for. */
   tick(): void {
-    const { clock, fitness } = this.#options;
-    for (const held of this.#held) {
-      if (clock.monotonicMs() - held.touchedMs >= BACKUP_LINKS_MS) this.#drop(held, "their program is gone");
+    const { fitness } = this.#options;
+    for (const held of this.#held.all) {
+      if (this.#held.isExpired(held)) this.#drop(held, "their program is gone");
       else if (fitness.differs(held.group)) this.#drop(held, "the replica differs from the others");
     }
-    for (const held of linksWithoutRoom(this.#held, this.#options))
+    for (const held of linksWithoutRoom(this.#held.all, this.#options))
       this.#drop(held, "room is short, and the group has replaced the files");
   }
 
   #drop(held: Held, reason: string): void {
-    const { disk, logger } = this.#options;
-    if (!this.#held.delete(held)) return;
-    logger.info("links of a backup dropped", { group: groupName(held.group), reason });
-    this.#changes
-      .run(() => disk.removeDir(held.directory))
-      .catch((error: unknown) => {
-        logger.warn("links of a backup could not be removed", { directory: held.directory, reason: String(error) });
-      });
+    if (!this.#held.has(held)) return;
+    this.#options.logger.info("links of a backup dropped", { group: groupName(held.group), reason });
+    this.#held.drop(held);
   }
 
   /** Resolves when nothing is linked or removed any more. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    return this.#changes.run(async () => undefined);
+    return this.#held.idle();
   }
 }

@@ -2,7 +2,6 @@ import {
   type Clock,
   Deadline,
   type Disk,
-  Exclusive,
   type GroupNumber,
   groupName,
   hasCode,
@@ -14,6 +13,7 @@ import { type Border, isSameBorder, type ReplicaStorage } from "@ringtide/engine
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
+import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { linksWithoutRoom } from "./kept-files.ts";
 
 export interface RangeLinksOptions {
@@ -48,7 +48,7 @@ export interface LinkedRange {
   readonly bytes: number;
 }
 
-interface Held extends RangeRequest, LinkedRange {
+interface Held extends RangeRequest, LinkedRange, LinkDirectory {
   /** The size of each data file, by name. */
   readonly files: ReadonlyMap<string, number>;
   /** It has other files once a snapshot has replaced its state. */
@@ -57,7 +57,6 @@ interface Held extends RangeRequest, LinkedRange {
   readonly epoch: number;
   /** The replica was compared after they were made. */
   isConfirmed: boolean;
-  touchedMs: number;
 }
 
 /** Links are dropped when nobody has asked for them for this long. */
@@ -72,13 +71,15 @@ const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
  */
 export class RangeLinks {
   readonly #options: RangeLinksOptions;
-  readonly #held = new Map<string, Held>();
-  /** Links are made and removed one after the other. */
-  readonly #changes = new Exclusive();
+  readonly #held: HeldLinks<Held>;
   readonly #closed = new AbortController();
 
   constructor(options: RangeLinksOptions) {
     this.#options = options;
+    const { disk, clock, logger } = options;
+    const onRemovalFailure = ({ directory }: Held, error: unknown) =>
+      logger.warn("links of a range could not be removed", { directory, reason: String(error) });
+    this.#held = new HeldLinks({ disk, clock, keepMs: KEEP_MS, onRemovalFailure });
   }
 
   /** Removes links from before the restart. */
@@ -107,7 +108,7 @@ export class RangeLinks {
       const { storage } = replicas.require(request.group);
       if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no ranges");
       try {
-        const held = await this.#changes.run(() => this.#linked(request, path, storage));
+        const held = await this.#held.change(() => this.#linked(request, path, storage));
         await this.#confirm(held, deadline);
         return { directory: held.directory, bytes: held.bytes };
       } catch (error) {
@@ -147,10 +148,10 @@ export class RangeLinks {
     const known = this.#held.get(directory);
     const isSameState = known?.storage === storage && known.epoch === storage.epoch;
     if (isSameState && known.feed === feed && isSameBorder(known.end, end)) {
-      known.touchedMs = clock.monotonicMs();
+      this.#held.touch(known);
       return known;
     }
-    await this.#remove(directory);
+    await this.#held.remove(directory);
     const { epoch } = storage;
     await storage.exportRange(feed, end, directory);
     const names = (await disk.list(directory)).filter((name) => name.endsWith(".tsfile"));
@@ -159,7 +160,7 @@ export class RangeLinks {
     const bytes = files.values().reduce((sum, size) => sum + size, 0);
     const touchedMs = clock.monotonicMs();
     const held = { ...request, directory, bytes, files, storage, epoch, isConfirmed: false, touchedMs };
-    this.#held.set(directory, held);
+    this.#held.add(held);
     logger.info("range linked", { group: groupName(group), copy: request.copy, end: end.index, bytes });
     return held;
   }
@@ -167,16 +168,11 @@ export class RangeLinks {
   /** The links are not needed any more. False when there are none. */
   unlink(request: Pick<RangeRequest, "group" | "copy">): Promise<boolean> {
     const path = this.#pathOf(request);
-    return this.#changes.run(async () => {
-      const isHeld = this.#held.has(path);
-      await this.#remove(path);
+    return this.#held.change(async () => {
+      const isHeld = this.#held.get(path) !== undefined;
+      await this.#held.remove(path);
       return isHeld;
     });
-  }
-
-  async #remove(directory: string): Promise<void> {
-    this.#held.delete(directory);
-    await this.#options.disk.removeDir(directory);
   }
 
   #pathOf({ group, copy }: Pick<RangeRequest, "group" | "copy">): string {
@@ -190,43 +186,37 @@ export class RangeLinks {
 
   /** The program still copies a range of this feed. */
   keep(feed: number, group: GroupNumber): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    for (const held of this.#held.values()) if (held.feed === feed && held.group === group) held.touchedMs = nowMs;
+    for (const held of this.#held.all) if (held.feed === feed && held.group === group) this.#held.touch(held);
   }
 
   /** Called regularly. Drops links that nobody needs, or that keep files which the disk has no room for. */
   tick(): void {
-    for (const held of this.#held.values()) {
+    for (const held of this.#held.all) {
       const reason = this.#reasonToDrop(held);
       if (reason !== undefined) this.#drop(held, reason);
     }
-    for (const held of linksWithoutRoom(this.#held.values(), this.#options))
+    for (const held of linksWithoutRoom(this.#held.all, this.#options))
       this.#drop(held, "room is short, and the group has replaced the files");
   }
 
   #drop(held: Held, reason: string): void {
-    const { logger } = this.#options;
-    this.#held.delete(held.directory);
-    logger.info("links of a range dropped", { group: groupName(held.group), copy: held.copy, reason });
-    // Another call may have made new ones meanwhile.
-    const drop = async () => (this.#held.has(held.directory) ? undefined : this.#remove(held.directory));
-    this.#changes.run(drop).catch((error: unknown) => {
-      logger.warn("links of a range could not be removed", { directory: held.directory, reason: String(error) });
-    });
+    this.#options.logger.info("links of a range dropped", { group: groupName(held.group), copy: held.copy, reason });
+    this.#held.drop(held);
   }
 
-  #reasonToDrop({ group, storage, epoch, touchedMs }: Held): string | undefined {
-    const { clock, replicas, fitness } = this.#options;
+  #reasonToDrop(held: Held): string | undefined {
+    const { group, storage, epoch } = held;
+    const { replicas, fitness } = this.#options;
     const now = replicas.get(group)?.storage;
     if (now === undefined) return "this node has no replica of the group any more";
     if (now.epoch !== epoch) return "the group has split";
     if (now !== storage || fitness.differs(group)) return "the state of the replica is replaced";
-    return clock.monotonicMs() - touchedMs >= KEEP_MS ? "nobody has asked for them for ten minutes" : undefined;
+    return this.#held.isExpired(held) ? "nobody has asked for them for ten minutes" : undefined;
   }
 
   /** Resolves when nothing is linked or removed any more. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    return this.#changes.run(async () => undefined);
+    return this.#held.idle();
   }
 }

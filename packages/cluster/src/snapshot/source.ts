@@ -12,6 +12,7 @@ import type { SnapshotManifest } from "@ringtide/engine";
 import { createDigest } from "@ringtide/tsfile";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import { type FileRange, readChunks } from "./file-stream.ts";
+import { HeldLinks, type LinkDirectory } from "./held-links.ts";
 
 export interface SnapshotSourceOptions {
   readonly disk: Disk;
@@ -30,10 +31,9 @@ export interface SnapshotSourceOptions {
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
 
-interface Held {
+interface Held extends LinkDirectory {
+  readonly group: GroupNumber;
   readonly manifest: SnapshotManifest;
-  readonly directory: string;
-  touchedMs: number;
   readers: number;
 }
 
@@ -49,20 +49,25 @@ const MAX_READERS = 8;
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
-  readonly #held = new Map<GroupNumber, Held>();
+  readonly #held: HeldLinks<Held>;
   /** Snapshots that are being made. They will be at `fromIndex` or later. */
   readonly #opening = new Map<GroupNumber, { readonly held: Promise<Held>; readonly fromIndex: number }>();
   readonly #rate: ByteRate;
   #readers = 0;
-  /**
-   * Settles when the directories of dropped snapshots are removed. A new snapshot of the same group uses the same
-   * directory.
-   */
-  #removals: Promise<void> = Promise.resolve();
 
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
     this.#rate = new ByteRate(options.clock, options.bytesPerSecond);
+    const { disk, clock, logger, keepMs } = options;
+    const onRemovalFailure = ({ group }: Held, error: unknown) => {
+      const { code, message } = asRingtideError(error);
+      logger.warn("an old snapshot could not be removed", { code, group: groupName(group), reason: message });
+    };
+    this.#held = new HeldLinks({ disk, clock, keepMs, onRemovalFailure });
+  }
+
+  #heldOf(group: GroupNumber): Held | undefined {
+    return this.#held.get(`${this.#options.directory}/${group}`);
   }
 
   /** Removes snapshots from before the restart. */
@@ -85,11 +90,11 @@ export class SnapshotSource {
   ): Promise<SnapshotManifest> {
     let opening = this.#opening.get(group);
     if (opening === undefined) {
-      const held = this.#held.get(group);
+      const held = this.#heldOf(group);
       const nowMs = this.#options.clock.monotonicMs();
       const isOfUse = held !== undefined && held.manifest.index + 1 >= firstIndex;
       if (isOfUse && held.manifest.index >= fromIndex) {
-        held.touchedMs = nowMs;
+        this.#held.touch(held);
         return held.manifest;
       }
       if (isOfUse && (held.readers > 0 || nowMs - held.touchedMs < IN_USE_MS))
@@ -109,19 +114,20 @@ export class SnapshotSource {
   async #export(group: GroupNumber, exporter: SnapshotExporter): Promise<Held> {
     const { disk, clock, logger } = this.#options;
     const directory = `${this.#options.directory}/${group}`;
-    await this.#removals;
+    // A new snapshot of the same group uses the same directory.
+    await this.#held.idle();
     await disk.removeDir(directory);
     await disk.mkdir(directory);
     const manifest = await exporter.exportSnapshot(directory);
-    const held = { manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
-    this.#held.set(group, held);
+    const held = { group, manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
+    this.#held.add(held);
     logger.info("snapshot made", { group: groupName(group), index: manifest.index, files: manifest.files.length });
     return held;
   }
 
   /** DISK_NOT_FOUND when the snapshot is not held. */
   #require(group: GroupNumber, index: number): Held {
-    const held = this.#held.get(group);
+    const held = this.#heldOf(group);
     if (held?.manifest.index === index) return held;
     throw new RingtideError(
       "DISK_NOT_FOUND",
@@ -131,7 +137,7 @@ export class SnapshotSource {
 
   /** Keeps the snapshot, because its receiver still needs it. DISK_NOT_FOUND when it is not held. */
   renew(group: GroupNumber, index: number): void {
-    this.#require(group, index).touchedMs = this.#options.clock.monotonicMs();
+    this.#held.touch(this.#require(group, index));
   }
 
   /**
@@ -158,7 +164,7 @@ export class SnapshotSource {
       // anyway.
       const digest = offset === 0 ? await createDigest() : undefined;
       for await (const chunk of this.send(`${held.directory}/${name}`, { offset }, signal)) {
-        held.touchedMs = this.#options.clock.monotonicMs();
+        this.#held.touch(held);
         digest?.update(chunk);
         yield chunk;
       }
@@ -170,7 +176,7 @@ export class SnapshotSource {
 
   /** Drops the snapshot. The next one is made when the file is repaired. */
   #rotten(group: GroupNumber, held: Held, name: string): RingtideError {
-    if (this.#held.get(group) === held) this.letGo(group);
+    if (this.#held.has(held)) this.letGo(group);
     this.#options.onRotten(group, name);
     return new RingtideError(
       "DISK_CORRUPT",
@@ -192,38 +198,28 @@ export class SnapshotSource {
 
   /** Number of snapshots that are held or being made for replicas that catch up. */
   get count(): number {
-    return this.#held.size + this.#opening.size;
+    return this.#held.all.length + this.#opening.size;
   }
 
   /** Entries after this index must stay in the group's log. Undefined: no snapshot needs them. */
   pinnedIndex(group: GroupNumber): number | undefined {
-    return this.#held.get(group)?.manifest.index ?? this.#opening.get(group)?.fromIndex;
+    return this.#heldOf(group)?.manifest.index ?? this.#opening.get(group)?.fromIndex;
   }
 
   /** Called regularly. Drops snapshots that nobody needs any more. */
   tick(): void {
-    const { clock, keepMs } = this.#options;
-    const nowMs = clock.monotonicMs();
-    for (const [group, held] of this.#held)
-      if (held.readers === 0 && nowMs - held.touchedMs >= keepMs) this.letGo(group);
+    for (const held of this.#held.all) if (held.readers === 0 && this.#held.isExpired(held)) this.letGo(held.group);
   }
 
   /** Drops the group's snapshot, if there is one. Nobody can read from it any more, and the log after it is free. */
   letGo(group: GroupNumber): void {
-    const { disk, logger } = this.#options;
-    const held = this.#held.get(group);
+    const held = this.#heldOf(group);
     if (held === undefined) return;
-    this.#held.delete(group);
-    logger.info("snapshot let go", { group: groupName(group), index: held.manifest.index });
-    this.#removals = this.#removals
-      .then(() => disk.removeDir(held.directory))
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("an old snapshot could not be removed", { code, group: groupName(group), reason: message });
-      });
+    this.#options.logger.info("snapshot let go", { group: groupName(group), index: held.manifest.index });
+    this.#held.drop(held);
   }
 
-  async close(): Promise<void> {
-    await this.#removals;
+  close(): Promise<void> {
+    return this.#held.idle();
   }
 }
