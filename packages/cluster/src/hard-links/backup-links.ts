@@ -1,40 +1,16 @@
-import {
-  ByteRate,
-  type Clock,
-  Deadline,
-  type Disk,
-  type GroupNumber,
-  groupName,
-  hasCode,
-  type Logger,
-  RingtideError,
-  sleep,
-} from "@ringtide/common";
+import { ByteRate, Deadline, type GroupNumber, groupName, hasCode, RingtideError, sleep } from "@ringtide/common";
 import { dataFilesOf, type FileIdentity, type ReplicaStorage, stateFileOf } from "@ringtide/engine";
 import { BACKUP_LINKS_MS, BACKUP_READ_BYTES, type LinkedFile, type LinkedGroup } from "@ringtide/proto";
 import { FileReader, readAt } from "@ringtide/tsfile";
-import type { DiskLevel } from "../base/proof-of-life.ts";
-import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
-import { linksWithoutRoom } from "./kept-files.ts";
+import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
-export interface BackupLinksOptions {
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly replicas: Replicas;
-  readonly fitness: Pick<Fitness, "requireTrue" | "differs">;
-  /** See `StateWatch.confirm`. */
-  readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
+export interface BackupLinksOptions extends LinksOptions {
   /** A linked file is not what its replica knows of it. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
   /** Holds nothing but these links. It is emptied at the start. */
   readonly directory: string;
   readonly snapshotBytesPerSecond: number;
-  readonly diskLevel: () => DiskLevel;
-  /** Free disk space. */
-  readonly roomBytes: () => number;
 }
 
 /** Names the links that one run of a backup has of one group. */

@@ -1,6 +1,7 @@
-import type { GroupNumber } from "@ringtide/common";
+import type { Clock, Disk, GroupNumber, Logger } from "@ringtide/common";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
+import type { Fitness } from "../health/fitness.ts";
 
 /** Hard links of data files. */
 interface Links {
@@ -9,8 +10,15 @@ interface Links {
   readonly files: ReadonlyMap<string, number>;
 }
 
-interface Room {
+/** The dependencies that `RangeLinks` and `BackupLinks` share. */
+export interface LinksOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
   readonly replicas: Replicas;
+  readonly fitness: Pick<Fitness, "requireTrue" | "differs">;
+  /** See `StateWatch.confirm`. */
+  readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   readonly diskLevel: () => DiskLevel;
   /** Free disk space. */
   readonly roomBytes: () => number;
@@ -20,7 +28,7 @@ interface Room {
 const KEPT_SHARE = 1 / 8;
 
 /** The links that have to go, because they keep files which their groups have replaced and the disk has no room for. */
-export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: Room): readonly T[] {
+export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksOptions): readonly T[] {
   const limitBytes = room.diskLevel() > 0 ? 0 : room.roomBytes() * KEPT_SHARE;
   const kept = Array.from(all, (links) => ({ links, bytes: keptBytes(links, room.replicas) }));
   let totalBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);

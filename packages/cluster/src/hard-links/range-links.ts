@@ -1,34 +1,11 @@
-import {
-  type Clock,
-  Deadline,
-  type Disk,
-  type GroupNumber,
-  groupName,
-  hasCode,
-  type Logger,
-  RingtideError,
-  sleep,
-} from "@ringtide/common";
+import { Deadline, type GroupNumber, groupName, hasCode, RingtideError, sleep } from "@ringtide/common";
 import { type Border, isSameBorder, type ReplicaStorage } from "@ringtide/engine";
-import type { DiskLevel } from "../base/proof-of-life.ts";
-import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
-import { linksWithoutRoom } from "./kept-files.ts";
+import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
-export interface RangeLinksOptions {
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly replicas: Replicas;
-  readonly fitness: Pick<Fitness, "requireTrue" | "differs">;
-  /** See `StateWatch.confirm`. */
-  readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
+export interface RangeLinksOptions extends LinksOptions {
   /** The programs have their own files in it, beside the links. */
   readonly directory: string;
-  readonly diskLevel: () => DiskLevel;
-  /** Free disk space. */
-  readonly roomBytes: () => number;
 }
 
 /** Asks for the range of a feed in one group. */
