@@ -53,7 +53,7 @@ export const ELASTIC_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "removed-node-goes-on",
-    file: "packages/cluster/src/node/node-links.ts",
+    file: "packages/cluster/src/node/node-services.ts",
     pattern: "() => onRemoved?.(asRingtideError(error)),",
     replacement: "() => undefined,",
     what: "a node that hears that it was removed does not stop",

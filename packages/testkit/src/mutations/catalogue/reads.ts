@@ -33,7 +33,7 @@ export const READ_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "strong-read-does-not-wait-for-applied",
-    file: "packages/cluster/src/group/read-rounds.ts",
+    file: "packages/cluster/src/group/read-barrier.ts",
     pattern: "  await appliedWithin(raft, clock, index, deadline.leftMs, signal);\n",
     replacement: "  if (index < 0) await appliedWithin(raft, clock, index, deadline.leftMs, signal);\n",
     what: "a confirmed read looks at what is applied, which may lag behind what it has to see",
