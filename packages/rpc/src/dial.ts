@@ -107,8 +107,12 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
     const begin = (): void => {
       session = openSession(peer, socket);
       // When the session is open, these events no longer matter here: each call notices them itself.
-      session.on("error", (error) => fail(`cannot be reached: ${error.message}`));
-      session.on("close", () => fail(socket === undefined ? "closed the connection" : CLOSED_AFTER_HANDSHAKE));
+      session.on("error", (error: NodeJS.ErrnoException) =>
+        fail(`cannot be reached: ${error.message}`, { errno: error.code }),
+      );
+      session.on("close", () =>
+        socket === undefined ? fail("closed the connection", { closedByPeer: true }) : fail(CLOSED_AFTER_HANDSHAKE),
+      );
       // TLS sockets stay half-open, so the session does not close when the peer refuses our certificate.
       const onEnd = (): void => fail(CLOSED_AFTER_HANDSHAKE);
       socket?.once("end", onEnd);
@@ -188,5 +192,5 @@ function handshakeError(tls: CallTls, peer: string, error: NodeJS.ErrnoException
   // Ports without TLS close the connection, or answer in their own protocol.
   const isCutOff = ["ECONNRESET", "EPIPE", "ERR_SSL_WRONG_VERSION_NUMBER"].includes(code);
   const text = `${peer} cannot be reached: ${handshakeText(error)}`;
-  return new RingtideError("NET_UNREACHABLE", text, { details: { isCutOff } });
+  return new RingtideError("NET_UNREACHABLE", text, { details: { isCutOff, errno: error.code } });
 }

@@ -116,15 +116,15 @@ export class TargetCluster {
 
 /** A port that is closed, lets others in, or is for something else is a common mistake. */
 function explained(error: RingtideError, address: Address): RingtideError {
-  const { code, message } = error;
+  const { code, message, details } = error;
   const told = (text: string) => new RingtideError(code, text, { cause: error });
   if (lacksMethod(error, "/Greet"))
     return told(
       `${addressText(address)} is no port for other clusters: server_port has to be the sync_server_port there`,
     );
   if (code !== "NET_UNREACHABLE") return error;
-  if (message.includes("ECONNREFUSED")) return told(`${message}: is_sync_enable opens the sync_server_port there`);
-  if (message.includes("ECONNRESET") || message.endsWith("closed the connection"))
+  if (details["errno"] === "ECONNREFUSED") return told(`${message}: is_sync_enable opens the sync_server_port there`);
+  if (details["errno"] === "ECONNRESET" || details["closedByPeer"] === true)
     return told(`${message}: ip_white_list there may lack this machine`);
   return error;
 }
