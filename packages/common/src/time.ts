@@ -1,5 +1,6 @@
 import { hasCode, RingtideError } from "./errors.ts";
 import { type Clock, sleep, type Timer, yieldTurn } from "./ports/index.ts";
+import { type RetryOptions, retry } from "./retry.ts";
 
 /** The unit of a cluster's timestamps. */
 export type Precision = "ms" | "us" | "ns";
@@ -159,11 +160,7 @@ export class Deadline {
   }
 }
 
-export interface RoomWaitOptions {
-  readonly clock: Clock;
-  /** The pause after the first attempt. Each later pause is twice as long, up to `longestPauseMs`. */
-  readonly firstPauseMs: number;
-  readonly longestPauseMs: number;
+export interface RoomWaitOptions extends Pick<RetryOptions, "clock" | "firstPauseMs" | "longestPauseMs"> {
   /** Called when work begins to wait while no other work waits. */
   readonly onFull?: (error: RingtideError) => void;
 }
@@ -189,18 +186,15 @@ export class RoomWait {
   async repeat<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const { clock, firstPauseMs, longestPauseMs, onFull } = this.#options;
     let isWaiting = false;
+    const onFailure = (error: unknown, pauseMs: number) => {
+      if (!hasCode(error, "DISK_FULL")) throw error;
+      signal?.throwIfAborted();
+      if (!isWaiting && ++this.#waiting === 1) onFull?.(error);
+      isWaiting = true;
+      return pauseMs;
+    };
     try {
-      for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
-        try {
-          return await work();
-        } catch (error) {
-          if (!hasCode(error, "DISK_FULL")) throw error;
-          signal?.throwIfAborted();
-          if (!isWaiting && ++this.#waiting === 1) onFull?.(error);
-          isWaiting = true;
-        }
-        await sleep(clock, pauseMs, signal);
-      }
+      return await retry(work, { clock, firstPauseMs, longestPauseMs, signal, onFailure });
     } finally {
       if (isWaiting) this.#waiting--;
     }
