@@ -1,8 +1,8 @@
 import { parseArgs } from "node:util";
 import { runCommand } from "../robustness/support/arguments.ts";
-import { CLIENTS, type Client, type Target } from "./support/clients.ts";
+import { CLIENTS } from "./support/clients.ts";
 import { LocalCluster } from "./support/cluster.ts";
-import { needTools } from "./support/kits.ts";
+import { type Client, needTools, type Target } from "./support/kits.ts";
 import { type Result, runClient } from "./support/run-client.ts";
 import { ACCOUNT } from "./support/secured.ts";
 

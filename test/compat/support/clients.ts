@@ -1,27 +1,6 @@
 import { join } from "node:path";
 import { GO_CLIENTS } from "./go-kit.ts";
-import { cliKit, csvKit, HERE, javaKit, pythonKit } from "./kits.ts";
-
-/** Where a client finds the nodes. */
-export interface Target {
-  /** HOST:PORT of each node. */
-  readonly addresses: readonly string[];
-  /** HOST:PORT of the first node's own port for clients. */
-  readonly rpc?: string;
-  /** Process of the first node, if the run may kill it. */
-  readonly pid?: number;
-}
-
-export interface Client {
-  readonly name: string;
-  /** Gets the published client and builds the checks. Returns the command that runs them. */
-  readonly build: () => Promise<readonly string[]>;
-  readonly argumentsFor: (target: Target, group: string) => readonly string[];
-  /** It kills the first node. */
-  readonly kills?: true;
-  /** It runs Ringtide's own programs too. */
-  readonly needsRpc?: true;
-}
+import { type Client, cliKit, csvKit, HERE, javaKit, pythonKit, type Target } from "./kits.ts";
 
 /** HOST PORT GROUP */
 function place({ addresses: [first = ""] }: Target, group: string): readonly string[] {

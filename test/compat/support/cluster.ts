@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atExit } from "../../robustness/support/at-exit.ts";
 import { PROJECT, runScript } from "../../support/scripts.ts";
-import type { Target } from "./clients.ts";
+import type { Target } from "./kits.ts";
 import { close, encryption, openTunnel } from "./secured.ts";
 
 interface Node {

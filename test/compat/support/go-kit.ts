@@ -3,8 +3,7 @@ import { cpSync, globSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { PROJECT } from "../../support/scripts.ts";
-import type { Client } from "./clients.ts";
-import { HERE } from "./kits.ts";
+import { type Client, HERE } from "./kits.ts";
 
 const run = promisify(execFile);
 

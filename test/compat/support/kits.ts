@@ -4,6 +4,27 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { PROJECT } from "../../support/scripts.ts";
 
+/** Where a client finds the nodes. */
+export interface Target {
+  /** HOST:PORT of each node. */
+  readonly addresses: readonly string[];
+  /** HOST:PORT of the first node's own port for clients. */
+  readonly rpc?: string;
+  /** Process of the first node, if the run may kill it. */
+  readonly pid?: number;
+}
+
+export interface Client {
+  readonly name: string;
+  /** Gets the published client and builds the checks. Returns the command that runs them. */
+  readonly build: () => Promise<readonly string[]>;
+  readonly argumentsFor: (target: Target, group: string) => readonly string[];
+  /** It kills the first node. */
+  readonly kills?: true;
+  /** It runs Ringtide's own programs too. */
+  readonly needsRpc?: true;
+}
+
 export const HERE = join(PROJECT, "test/compat");
 const CACHE = join(PROJECT, "node_modules/.cache/compat");
 const TOOLS = { java: "-version", javac: "-version", mvn: "-v", python3: "--version", go: "version" };
