@@ -5,7 +5,7 @@ import { once } from "node:events";
 const CHECKS: Readonly<Record<string, string>> = {
   "types and promises": "oxlint --type-aware --type-check",
   "format and lint": "biome ci --error-on-warnings .",
-  structure: "depcruise packages bench test --config .dependency-cruiser.cjs",
+  structure: "depcruise packages bench scripts test --config .dependency-cruiser.cjs",
   "unused code": "knip --no-config-hints",
   "rules of the repository": "vitest run --project rules",
 };
