@@ -1,9 +1,8 @@
 import { asRingtideError, type ErrorCode, RingtideError } from "@ringtide/common";
 import { type DialectName, refusedIn } from "@ringtide/session";
+import { applyReplacement } from "./apply-errors.ts";
 import type { Address, Status } from "./generated/messages.ts";
-import { withSentence } from "./sentences.ts";
-import { seriesSentence } from "./series-sentences.ts";
-import { templateStatus } from "./template-statuses.ts";
+import { ruleReplacement, withSentence } from "./sentences.ts";
 
 const SUCCESS_CODE = 200;
 export const SUCCESS: Status = { code: SUCCESS_CODE, message: "" };
@@ -94,23 +93,17 @@ const CODES: Readonly<Record<DialectName, Codes>> = {
 };
 
 /** Programs look for these words of IoTDB's messages. */
-const WORDS: Partial<Record<ErrorCode, (message: string, path: unknown) => string>> = {
-  SQL_SYNTAX: (message) => `Error occurred while parsing SQL to physical plan: ${message}`,
-  SQL_SEMANTIC: (message) => `Error occurred while parsing SQL to physical plan: ${withSentence(message)}`,
-  SERIES_EXISTS: (message) => message.replace(/^(.+) exists(?: as an alias)?$/, "Path [$1] already exist"),
-  ALIAS_EXISTS: seriesSentence,
-  PROPERTY_INVALID: (message) => withSentence(seriesSentence(message)),
-  DEADBAND_INVALID: seriesSentence,
-  PATH_NOT_FOUND: (message, path) => (typeof path === "string" ? `Path [${path}] does not exist` : message),
+const WORDS: Partial<Record<ErrorCode, (error: RingtideError) => string>> = {
+  SQL_SYNTAX: ({ message }) => `Error occurred while parsing SQL to physical plan: ${message}`,
+  SQL_SEMANTIC: (error) => `Error occurred while parsing SQL to physical plan: ${withSentence(error)}`,
+  PROPERTY_INVALID: withSentence,
+  PATH_NOT_FOUND: ({ message, details: { path } }) =>
+    typeof path === "string" ? `Path [${path}] does not exist` : message,
   UNAUTHENTICATED: () => "Authentication failed.",
-  NO_PERMISSION: (message) =>
-    `No permissions for this operation${message.replace(/^.*?the privilege (\w+).*$/s, ", please add privilege $1")}`,
-  READ_ONLY: (message) => `Database is read-only, and does not accept non-query operation now: ${message}`,
-  CONTINUOUS_QUERY_EXISTS: (message) =>
-    message.replace(/^continuous query (.+) exists already$/s, "CQ $1 has already been created."),
-  CONTINUOUS_QUERY_NOT_FOUND: (message) =>
-    message.replace(/^there is no continuous query (.+)$/s, "CQ $1 doesn't exist."),
-  QUERY_TOO_LARGE: (message) => `Error occurred in query process: ${message}`,
+  NO_PERMISSION: ({ message, details: { privilege } }) =>
+    `No permissions for this operation${typeof privilege === "string" ? `, please add privilege ${privilege}` : message}`,
+  READ_ONLY: ({ message }) => `Database is read-only, and does not accept non-query operation now: ${message}`,
+  QUERY_TOO_LARGE: ({ message }) => `Error occurred in query process: ${message}`,
 };
 
 /** A target of INTO that has another type is a mistake in the statement there. */
@@ -134,12 +127,15 @@ export class Statuses {
 
   of(error: unknown): Status {
     const known = asIotdbHasIt(asRingtideError(error));
-    const { code, message, details, spec } = known;
-    const ofTemplate = templateStatus(known, this.#codes === LATER);
-    if (ofTemplate !== undefined) return ofTemplate;
+    const { code, message, spec } = known;
+    const theirs = ruleReplacement(known) ?? applyReplacement(known);
+    if (theirs?.codes !== undefined) {
+      const [earlier, later] = theirs.codes;
+      return { code: this.#codes === LATER ? later : earlier, message: theirs.message };
+    }
     return {
       code: refusedIn(error) === undefined ? this.#codes.ofError(known) : this.#codes.partlyRefused,
-      message: WORDS[code]?.(message, details["path"]) ?? message,
+      message: theirs?.message ?? WORDS[code]?.(known) ?? message,
       ...(spec.retryable && spec.outcomeKnown && { needsRetry: true }),
     };
   }

@@ -14,12 +14,21 @@ it("a status asks for the request again only where nothing was done, and where t
 });
 
 it("a message begins with IoTDB's sentence for the case, where programs look for one", () => {
-  const messageOf = (message: string) =>
-    new Statuses("iotdb-0.13").of(new RingtideError("SQL_SEMANTIC", message)).message;
+  const messageOf = (message: string, details = {}) =>
+    new Statuses("iotdb-0.13").of(new RingtideError("SQL_SEMANTIC", message, { details })).message;
   const start = "Error occurred while parsing SQL to physical plan: ";
   const ours = "SOFFSET 5 is behind the last column: the result has 2";
-  expect(messageOf(ours)).toBe(
+  expect(messageOf(ours, { rule: "columnOffsetRange", skipped: 5, columns: 2 })).toBe(
     `${start}The value of SOFFSET (5) is equal to or exceeds the number of sequences (2) that can actually be returned. ${ours}`,
   );
   expect(messageOf("something else")).toBe(`${start}something else`);
+});
+
+it("keeps the message of an error that wraps another and adds to it", () => {
+  const details = { rule: "encodingOfType", path: "root.a.s", encoding: "RLE", type: "TEXT" };
+  const cause = new RingtideError("PROPERTY_INVALID", "wrong encoding", { details });
+  const wrapped = new RingtideError(cause.code, "wrong encoding, after 5 points", { details, cause });
+  const statuses = new Statuses("iotdb-1");
+  expect(statuses.of(cause).message).toBe("encoding RLE does not support TEXT");
+  expect(statuses.of(wrapped).message).toBe(wrapped.message);
 });

@@ -1,5 +1,5 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { hasCode, knows, type RequestId, RingtideError } from "@ringtide/common";
+import { type BrokenRule, hasCode, knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
@@ -70,7 +70,9 @@ export function checkEncoding(path: string, type: string, encoding: string): voi
   const fitting = encodingsFor(type);
   if (encoding === "" || fitting.includes(encoding)) return;
   const message = `${path}: the encoding ${encoding} does not fit ${type}, which takes ${fitting.join(", ")}`;
-  throw new RingtideError("PROPERTY_INVALID", message, { details: { path } });
+  throw new RingtideError("PROPERTY_INVALID", message, {
+    details: { rule: "encodingOfType", path, encoding, type } satisfies BrokenRule,
+  });
 }
 
 function settingsOf({ path, settings: written }: CreateTimeseriesStatement): Pairs | undefined {
@@ -78,23 +80,29 @@ function settingsOf({ path, settings: written }: CreateTimeseriesStatement): Pai
   // Later releases of IoTDB say DEADBAND for LOSS.
   const settings = new Map(written.map(([key, value]) => [key.toUpperCase().replace(/^DEADBAND$/, "LOSS"), value]));
   if (settings.get("LOSS")?.toUpperCase() !== "SDT") return settings;
-  const reason = deadbandFault(settings);
-  if (reason !== undefined) throw new RingtideError("DEADBAND_INVALID", `${path}: ${reason}`, { details: { path } });
+  checkDeadband(path, settings);
   return settings.set("LOSS", "SDT");
 }
 
-function deadbandFault(settings: Pairs): string | undefined {
+/** DEADBAND_INVALID unless the settings of LOSS=SDT are complete and in range. */
+function checkDeadband(path: string, settings: Pairs): void {
+  type Broken = Extract<BrokenRule, { rule: "deadbandSetting" }>;
+  const invalid = (setting: Broken["setting"], problem: Broken["problem"], reason: string) =>
+    new RingtideError("DEADBAND_INVALID", `${path}: ${setting} ${reason}`, {
+      details: { rule: "deadbandSetting", path, setting, problem } satisfies Broken,
+    });
   const deviation = settings.get("COMPDEV");
-  if (deviation === undefined) return "COMPDEV is missing";
-  if (deviation.trim() === "" || Number.isNaN(Number(deviation))) return "COMPDEV is no number";
-  if (Number(deviation) < 0) return "COMPDEV is negative";
+  if (deviation === undefined) throw invalid("COMPDEV", "missing", "is missing");
+  if (deviation.trim() === "" || Number.isNaN(Number(deviation))) throw invalid("COMPDEV", "malformed", "is no number");
+  if (Number(deviation) < 0) throw invalid("COMPDEV", "negative", "is negative");
   const times = { COMPMINTIME: 0n, COMPMAXTIME: 2n ** 63n - 1n };
   for (const key of ["COMPMINTIME", "COMPMAXTIME"] as const) {
     const text = settings.get(key);
     if (text === undefined) continue;
-    if (!/^[+-]?\d{1,19}$/.test(text)) return `${key} is no whole number`;
+    if (!/^[+-]?\d{1,19}$/.test(text)) throw invalid(key, "malformed", "is no whole number");
     times[key] = BigInt(text);
-    if (times[key] < 0n) return `${key} is negative`;
+    if (times[key] < 0n) throw invalid(key, "negative", "is negative");
   }
-  return times.COMPMAXTIME > times.COMPMINTIME ? undefined : "COMPMAXTIME is not above COMPMINTIME";
+  if (times.COMPMAXTIME <= times.COMPMINTIME)
+    throw invalid("COMPMAXTIME", "notAboveMinimum", "is not above COMPMINTIME");
 }

@@ -16,7 +16,7 @@ import { placeOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { nodesOfTarget } from "./targets.ts";
 import { parseTimestamp } from "./times.ts";
-import { DurationText, Fault, K } from "./tokens.ts";
+import { DurationText, K, refuse } from "./tokens.ts";
 
 export interface WrittenSpan {
   readonly duration: Duration;
@@ -62,21 +62,21 @@ export function roughTicks({ months, ticks }: Duration, precision: Precision): b
   return ticks + BigInt(months) * MONTH_MS * TICKS_PER_MS[precision];
 }
 
-function refuse(place: Place, message: string): never {
-  throw new Fault("SQL_SEMANTIC", place, message);
-}
-
 /** Builds the statement, with the defaults of the client's release. */
 export function buildContinuousQuery(written: WrittenQuery, options: ParseOptions): CreateContinuousQueryStatement {
   const { resample, discards, body, place } = written;
   const { schedules } = options.syntax ?? OWN_SYNTAX;
   const select = body.kind === "select" ? body : body.select;
   const spans = spansOf(written, select.groupBy?.interval, options);
-  if (body.kind === "select") refuse(place, "a continuous query needs INTO");
+  if (body.kind === "select") refuse(place, "a continuous query needs INTO", { rule: "continuousWithoutInto" });
   if (select.groupBy !== undefined && select.groupBy.start !== RANGE_OF_RUN.start)
-    refuse(place, "GROUP BY has no range in a continuous query, because each run has its own: GROUP BY (1h)");
+    refuse(place, "GROUP BY has no range in a continuous query, because each run has its own: GROUP BY (1h)", {
+      rule: "continuousGroupByRange",
+    });
   if (hasTime(select.where))
-    refuse(place, "WHERE cannot be about time in a continuous query: RANGE says what each run reads");
+    refuse(place, "WHERE cannot be about time in a continuous query: RANGE says what each run reads", {
+      rule: "continuousTimeFilter",
+    });
   const isEarlier = schedules === "earlier" && resample.range === undefined;
   if (isEarlier && body.into.form === "series") checkEarlier(select, place);
   const origin = schedules === "own" ? parseTimestamp(OWN_BOUNDARY, options) : 0n;
@@ -100,10 +100,17 @@ function spansOf(
   const { length, range } = resample;
   const ticks = (span: Duration) => roughTicks(span, precision);
   const every = resample.every?.duration ?? interval;
-  if (every === undefined) refuse(place, "a continuous query needs RESAMPLE EVERY, or GROUP BY with an interval");
+  if (every === undefined)
+    refuse(place, "a continuous query needs RESAMPLE EVERY, or GROUP BY with an interval", {
+      rule: "continuousWithoutInterval",
+    });
   const least = LEAST_EVERY_MS * TICKS_PER_MS[precision];
   if (ticks(every) < least)
-    refuse(resample.every?.place ?? place, `EVERY is ${every.ticks} ${precision}, and has to be at least ${least}`);
+    refuse(resample.every?.place ?? place, `EVERY is ${every.ticks} ${precision}, and has to be at least ${least}`, {
+      rule: "continuousShortInterval",
+      every: String(every.ticks),
+      minimum: String(least),
+    });
   if (length !== undefined && range !== undefined) refuse(range.start.place, "FOR and RANGE say the same: use one");
   const start = length ?? range?.start;
   if (start === undefined) {
@@ -112,11 +119,15 @@ function spansOf(
     return { every, startBefore: { own: longer, earlier: windows, later: every }[syntax.schedules], endBefore: NONE };
   }
   const [startBefore, endBefore] = [start.duration, range?.end?.duration ?? NONE];
-  if (ticks(startBefore) === 0n) refuse(start.place, "the range of a run is empty");
+  if (ticks(startBefore) === 0n) refuse(start.place, "the range of a run is empty", { rule: "continuousEmptyRange" });
   if (ticks(startBefore) <= ticks(endBefore))
-    refuse(start.place, "RANGE ends before it begins: both count back from the time of the run, the longer one first");
+    refuse(start.place, "RANGE ends before it begins: both count back from the time of the run, the longer one first", {
+      rule: "continuousReversedRange",
+    });
   if (range !== undefined && ticks(startBefore) < ticks(every))
-    refuse(start.place, "RANGE is shorter than EVERY, so rows between two runs would be left out");
+    refuse(start.place, "RANGE is shorter than EVERY, so rows between two runs would be left out", {
+      rule: "continuousShortRange",
+    });
   return { every, startBefore, endBefore };
 }
 
@@ -126,10 +137,10 @@ function hasTime(expression: Expression | undefined): boolean {
 
 /** What release 0.13 refuses. */
 function checkEarlier({ items, from: [from], groupByLevels }: SelectStatement, place: Place): void {
-  if (items.length > 1) refuse(place, "such a continuous query takes one aggregate");
+  if (items.length > 1) refuse(place, "such a continuous query takes one aggregate", { rule: "continuousItemCount" });
   const level = groupByLevels?.at(-1) ?? 0;
   if (from !== undefined && level >= nodesOfTarget(from.text).length)
-    refuse(from.place, `LEVEL ${level} is below the path of FROM`);
+    refuse(from.place, `LEVEL ${level} is below the path of FROM`, { rule: "continuousLevel" });
 }
 
 function newName(token: IToken): string {

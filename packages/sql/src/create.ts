@@ -4,7 +4,7 @@ import { seriesIn, timeLimitOf } from "./expressions.ts";
 import { exactPathOf, measurementOf, type Operand, placeOf, timeOf, typedLiteralOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { shiftTime, ticksOf } from "./times.ts";
-import { Fault, K, quote } from "./tokens.ts";
+import { Fault, K, quote, refuse } from "./tokens.ts";
 
 /** A row as written. */
 export interface Row {
@@ -123,7 +123,7 @@ function narrow(range: TimeRange, condition: Expression, place: Place): void {
       range.to = tighter(range.to, comparison === "<" ? shiftTime(time, -1n) : time, -1, place);
     }
   } else {
-    throw new Fault("SQL_SEMANTIC", place, "DELETE takes one range of time: <, <=, =, >= and > joined by AND");
+    refuse(place, "DELETE takes one range of time: <, <=, =, >= and > joined by AND", { rule: "deleteRange" });
   }
 }
 

@@ -8,7 +8,7 @@ import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from 
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "./operand.ts";
 import { keepIn } from "./row-windows.ts";
 import { parseInt64 } from "./times.ts";
-import { DoubleQuoted, Fault, quote, SingleQuoted } from "./tokens.ts";
+import { DoubleQuoted, excerpt, Fault, quote, SingleQuoted } from "./tokens.ts";
 
 /** `'k'='2'` in a call. */
 export interface WrittenParameter {
@@ -30,13 +30,14 @@ export function functionAt(word: IToken): FunctionName {
   if (name !== undefined) return name;
   const place = placeOf(word);
   const typed = word.image;
+  const broken = { rule: "unknownFunction", quoted: excerpt(typed) } as const;
   if (typed.toLowerCase() === "last") {
     const hint = "the last point of a series is SELECT LAST s1 FROM …";
-    throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}; ${hint}`);
+    throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}; ${hint}`, [], broken);
   }
   const similar = similarFunctions(typed);
   const hint = similar.length === 0 ? "SHOW FUNCTIONS lists all" : `did you mean ${similar.join(" or ")}?`;
-  throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}: ${hint}`, similar);
+  throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}: ${hint}`, similar, broken);
 }
 
 /** Names with at most two letters wrong, and those that begin or end alike. */

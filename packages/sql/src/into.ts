@@ -1,11 +1,11 @@
-import { PathPattern, splitPath } from "@ringtide/common";
+import { PathPattern, type QueryRule, splitPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
 import { isAggregated } from "./items.ts";
 import { placeOf } from "./operand.ts";
 import type { Syntax } from "./syntax.ts";
 import { hasPlaceholder, levelsIn, nodesOfTarget, SAME } from "./targets.ts";
-import { Fault, locate, quote } from "./tokens.ts";
+import { Fault, locate, quote, refuse } from "./tokens.ts";
 
 /** `[ALIGNED] path[(name, …)]` as it was written. */
 export interface WrittenTarget {
@@ -19,9 +19,7 @@ export interface WrittenInto {
   readonly targets: readonly WrittenTarget[];
 }
 
-function refuse(place: Place, message: string): never {
-  throw new Fault("SQL_SEMANTIC", place, message);
-}
+const AGGREGATES = "aggregates without windows";
 
 /** Builds the statement. Throws for what is wrong whatever series there are. */
 export function buildSelectInto(select: SelectStatement, written: WrittenInto, syntax: Syntax): SelectIntoStatement {
@@ -32,7 +30,11 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
     throw new Fault("SQL_SYNTAX", placeOf(other.path), "INTO takes series, or devices with (measurements), not both");
   const into = hasLists ? intoDevices(select, written, syntax) : intoSeries(select, written, syntax);
   const clause = refusedClause(select, into, syntax);
-  if (clause !== undefined) refuse(place, `such an INTO cannot stand with ${clause}`);
+  if (clause !== undefined) {
+    const broken: QueryRule =
+      clause === AGGREGATES ? { rule: "intoWithAggregates" } : { rule: "intoWithClause", clause };
+    refuse(place, `such an INTO cannot stand with ${clause}`, broken);
+  }
   return { kind: "selectInto", select, into };
 }
 
@@ -45,7 +47,7 @@ function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: 
   if (form === "devices") return undefined;
   if (select.alignByDevice) return "ALIGN BY DEVICE";
   if (!limitsInto) return undefined;
-  if (select.groupBy === undefined && select.items.some(isAggregated)) return "aggregates without windows";
+  if (select.groupBy === undefined && select.items.some(isAggregated)) return AGGREGATES;
   return select.descending ? "ORDER BY TIME DESC" : undefined;
 }
 
@@ -53,19 +55,23 @@ function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: 
 function intoSeries(select: SelectStatement, { place, targets }: WrittenInto, { limitsInto }: Syntax): Into {
   const [from, second] = select.from;
   if (from === undefined || second !== undefined)
-    refuse(second?.place ?? place, "INTO with a list of series takes one path after FROM");
+    refuse(second?.place ?? place, "INTO with a list of series takes one path after FROM", { rule: "intoFromPaths" });
   const late = targets.find(({ isAligned }, at) => isAligned && at > 0);
   if (late !== undefined)
     throw new Fault("SQL_SYNTAX", placeOf(late.path), "ALIGNED stands once, in front of a list of series");
   const { length } = select.items;
-  if (limitsInto && targets.length !== length) refuse(place, `INTO names ${targets.length} series for ${length} items`);
+  if (limitsInto && targets.length !== length)
+    refuse(place, `INTO names ${targets.length} series for ${length} items`, { rule: "intoSeriesCount" });
   const depth = select.groupByLevels?.at(-1) ?? new PathPattern(from.text).nodes.length - 1;
   const above = ["root", ...Array.from({ length: depth }, (_, at) => `\${${at + 1}}`)];
   const series = targets.map(({ path }) => {
     const nodes = nodesIn(path);
     if (nodes.includes(SAME)) refuse(placeOf(path), ":: stands only in targets with (measurements)");
     const level = nodes.flatMap(levelsIn).find((one) => one < 1 || one > depth);
-    if (level !== undefined) refuse(placeOf(path), `\${${level}} is none of the ${depth} levels of FROM or GROUP BY`);
+    if (level !== undefined)
+      refuse(placeOf(path), `\${${level}} is none of the ${depth} levels of FROM or GROUP BY`, {
+        rule: "placeholderBeyondFrom",
+      });
     return nodes[0] === "root" ? nodes : [...above, ...nodes];
   });
   return { form: "series", isAligned: targets[0]?.isAligned === true, series };
@@ -80,18 +86,27 @@ function intoDevices(select: SelectStatement, { place, targets }: WrittenInto, {
   const { alignByDevice, items } = select;
   const isComputed = items.some(({ expression }) => expression.kind !== "series");
   if (limitsInto && isComputed && (inMeasurements || (inDevices && !alignByDevice)))
-    refuse(place, "these placeholders stand for series, and SELECT has what is computed of them");
+    refuse(place, "these placeholders stand for series, and SELECT has what is computed of them", {
+      rule: "placeholderWithExpression",
+    });
   const single = alignByDevice ? withPlaceholders : inMeasurements ? devices : [];
   if (single.some(({ measurements }) => measurements.length > 1))
-    refuse(place, "INTO does not tell which column goes where: beside a placeholder, a list has no other measurement");
+    refuse(place, "INTO does not tell which column goes where: beside a placeholder, a list has no other measurement", {
+      rule: "intoAmbiguous",
+    });
   if (inDevices && (inMeasurements || alignByDevice) && devices.length > 1)
-    refuse(place, "INTO does not tell which column goes where: a target with such placeholders has to be the only one");
+    refuse(
+      place,
+      "INTO does not tell which column goes where: a target with such placeholders has to be the only one",
+      { rule: "intoAmbiguous" },
+    );
   return { form: "devices", devices };
 }
 
 function deviceOf({ isAligned, path, measurements }: WrittenTarget): IntoDevice {
   const nodes = nodesIn(path);
-  if (nodes.slice(0, -1).includes(SAME)) refuse(placeOf(path), ":: stands at the end of a device only");
+  if (nodes.slice(0, -1).includes(SAME))
+    refuse(placeOf(path), ":: stands at the end of a device only", { rule: "placeholderPosition" });
   return {
     isAligned,
     device: nodes[0] === "root" || nodes[0] === SAME ? nodes : ["root", ...nodes],
@@ -108,7 +123,10 @@ function nodesIn(token: IToken): readonly string[] {
   const place = placeOf(token);
   const text = token.image.replace(/^root(?=\.|$)/i, "root");
   const odd = /\$\{(?!\d{1,4}\})[^}.]*\}/.exec(text);
-  if (odd !== null) refuse(place, `${quote(odd[0])} is no placeholder: it has the number of a level, such as \${1}`);
+  if (odd !== null)
+    refuse(place, `${quote(odd[0])} is no placeholder: it has the number of a level, such as \${1}`, {
+      rule: "placeholderSyntax",
+    });
   locate(place, () => splitPath(`root.${text.replaceAll(/\$\{\d+\}/g, "x")}`));
   return nodesOfTarget(text);
 }

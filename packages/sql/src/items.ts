@@ -4,11 +4,7 @@ import { inputOf } from "./calls.ts";
 import { seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
-import { Fault, quote } from "./tokens.ts";
-
-function refuse(place: Place, message: string): never {
-  throw new Fault("SQL_SEMANTIC", place, message);
-}
+import { quote, refuse } from "./tokens.ts";
 
 /** What an item of SELECT gives. A value alone is the name of a series: `SELECT 5`. */
 export function selectedOf(operand: Operand, options: ParseOptions): Expression {
@@ -72,6 +68,7 @@ export function checkRows(items: readonly Pick<SelectItem, "expression">[]): voi
     refuse(
       placeOf(source),
       `series and aggregates cannot be selected together, because their rows are different: ${nameOf(series)} has its own, and ${nameOf(aggregate)} is made of many`,
+      { rule: "seriesWithAggregates" },
     );
   };
   for (const { expression } of items) forEachSource(expression, see);

@@ -8,7 +8,8 @@ import { Fault } from "./tokens.ts";
  * password cannot reveal a part of it.
  */
 
-const HIDDEN = "'***'";
+const MASK = "***";
+const HIDDEN = `'${MASK}'`;
 
 /** Beginnings of statements that have no password. */
 const WITHOUT_PASSWORD =
@@ -34,7 +35,11 @@ export function withoutPasswordsIn(text: string, fault: Fault, { escapesQuotes }
   const isBehind = length > 0 && offset >= password.offset + password.text.length;
   // Messages have all that they quote of the statement between apostrophes.
   const message = (isBehind ? "behind the password: " : "") + fault.message.replace(/'.*'/s, HIDDEN);
-  return [shown, new Fault(fault.code, { offset: start, length: shown.length - start }, message, fault.expected)];
+  const broken = fault.broken && "quoted" in fault.broken ? { ...fault.broken, quoted: MASK } : fault.broken;
+  return [
+    shown,
+    new Fault(fault.code, { offset: start, length: shown.length - start }, message, fault.expected, broken),
+  ];
 }
 
 /** The first password in a text of one or more statements. */

@@ -4,7 +4,7 @@ import { seriesIn } from "./expressions.ts";
 import { MaintenanceRules } from "./maintenance-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import type { Search } from "./search.ts";
-import { CloseRound, Equal, Fault, K, OpenRound, Operator, Prefix, quote } from "./tokens.ts";
+import { CloseRound, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";
 
 /** Rules of the WHERE of SHOW and COUNT. */
 export class SearchRules extends MaintenanceRules {
@@ -70,7 +70,7 @@ export class SearchRules extends MaintenanceRules {
       const type = DATA_TYPES.find((one) => one === name.toUpperCase());
       if (type !== undefined) return { kind: "type", type };
       const message = `${quote(name)} is no type to search for: there are ${DATA_TYPES.join(", ")}`;
-      throw new Fault("SQL_SEMANTIC", placeOf(this.LA(0)), message);
+      return refuse(placeOf(this.LA(0)), message, { rule: "unknownType", quoted: excerpt(name) });
     });
   });
 

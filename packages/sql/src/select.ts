@@ -16,7 +16,7 @@ import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
 import { checkTagItems } from "./tag-groups.ts";
 import { ticksOf } from "./times.ts";
-import { Fault, quote } from "./tokens.ts";
+import { Fault, quote, refuse } from "./tokens.ts";
 import { seriesOutside, withoutAliases, withWindowEnds } from "./window-items.ts";
 
 export interface CountClause<Kind> {
@@ -155,10 +155,6 @@ function isDescending(orderBy: readonly OrderItem[], alignByDevice: boolean): bo
   return first?.expression.kind === "time" && first.descending;
 }
 
-function refuse(place: Place, message: string): never {
-  throw new Fault("SQL_SEMANTIC", place, message);
-}
-
 function checkOnce(clauses: readonly Clause[]): void {
   const seen = new Set<string>();
   for (const { kind, place } of clauses) {
@@ -216,7 +212,8 @@ function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Cla
   const other = clauses.find((clause) => !fits(clause));
   if (other !== undefined) {
     const name = other.kind === "groupByTime" ? CLAUSE_NAMES.groupByLevel : CLAUSE_NAMES[other.kind];
-    refuse(other.place, `GROUP BY TAGS cannot stand with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`);
+    const message = `GROUP BY TAGS cannot stand with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`;
+    refuse(other.place, message, { rule: "tagsWithClause", clause: name });
   }
   checkTagItems(items, keys, place);
 }

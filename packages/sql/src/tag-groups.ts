@@ -1,12 +1,16 @@
 import type { Place, SelectItem } from "./ast.ts";
 import { isAggregate } from "./functions.ts";
-import { Fault, quote } from "./tokens.ts";
+import { excerpt, quote, refuse } from "./tokens.ts";
 
 /** GROUP BY TAGS: the keys, each once. */
 export function checkTagKeys(keys: readonly string[], place: Place): readonly string[] {
   const seen = new Set<string>();
   for (const key of keys) {
-    if (seen.has(key)) throw new Fault("SQL_SEMANTIC", place, `GROUP BY TAGS names the key ${quote(key)} twice`);
+    if (seen.has(key))
+      refuse(place, `GROUP BY TAGS names the key ${quote(key)} twice`, {
+        rule: "tagsDuplicateKey",
+        quoted: excerpt(key),
+      });
     seen.add(key);
   }
   return keys;
@@ -20,8 +24,11 @@ export function checkTagItems(items: readonly SelectItem[], keys: readonly strin
       isAggregate(expression.function) &&
       (expression.typed === "__endTime" || expression.inputs.every(({ kind }) => kind === "series"));
     if (!isPlain)
-      throw new Fault("SQL_SEMANTIC", place, "GROUP BY TAGS takes aggregates of series, not what is computed");
+      refuse(place, "GROUP BY TAGS takes aggregates of series, not what is computed", { rule: "tagsWithExpression" });
     if (alias !== undefined && keys.includes(alias))
-      throw new Fault("SQL_SEMANTIC", place, `GROUP BY TAGS has a column for the key ${quote(alias)} already`);
+      refuse(place, `GROUP BY TAGS has a column for the key ${quote(alias)} already`, {
+        rule: "tagsKeyAsAlias",
+        quoted: excerpt(alias),
+      });
   }
 }

@@ -1,4 +1,4 @@
-import { isNode, nameOfNode, QUOTED_CHAR, quotedNode, RingtideError } from "@ringtide/common";
+import { type BrokenRule, isNode, nameOfNode, QUOTED_CHAR, quotedNode, RingtideError } from "@ringtide/common";
 import type { Into } from "./ast.ts";
 
 /** In a target: the same as the source has here. In a device, also all that follows. */
@@ -42,7 +42,9 @@ export function filledNode(node: string, source: readonly string[]): string {
   const nodeAt = (level: number) => {
     const found = level > 0 ? source[level] : undefined;
     if (found !== undefined && found !== "*") return found;
-    throw new RingtideError("SQL_SEMANTIC", `\${${level}} names no level of ${source.join(".")}`);
+    throw new RingtideError("SQL_SEMANTIC", `\${${level}} names no level of ${source.join(".")}`, {
+      details: { rule: "placeholderBeyondSource" } satisfies BrokenRule,
+    });
   };
   if (node === `\${${first}}`) return nodeAt(first);
   const name = nameOfNode(node).replaceAll(LEVEL, (_, level: string) => nameOfNode(nodeAt(Number(level))));

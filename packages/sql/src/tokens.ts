@@ -1,4 +1,4 @@
-import { type ErrorCode, RingtideError } from "@ringtide/common";
+import { type ErrorCode, type QueryRule, RingtideError } from "@ringtide/common";
 import { createToken, type IToken, type TokenType } from "chevrotain";
 import type { Place } from "./ast.ts";
 
@@ -16,13 +16,21 @@ export class Fault extends Error {
   readonly place: Place;
   /** What could have stood there, in the user's words. */
   readonly expected: readonly string[];
+  /** Becomes part of the error's details. */
+  readonly broken: QueryRule | undefined;
 
-  constructor(code: ErrorCode, place: Place, message: string, expected: readonly string[] = []) {
+  constructor(code: ErrorCode, place: Place, message: string, expected: readonly string[] = [], broken?: QueryRule) {
     super(message);
     this.code = code;
     this.place = place;
     this.expected = expected;
+    this.broken = broken;
   }
+}
+
+/** Rejects a statement that parses but is not valid. */
+export function refuse(place: Place, message: string, broken?: QueryRule): never {
+  throw new Fault("SQL_SEMANTIC", place, message, [], broken);
 }
 
 /** Runs a step. When it throws a RingtideError, throws a Fault with this place instead. */
@@ -60,13 +68,18 @@ export function explain(text: string, fault: Fault): RingtideError {
   const carets = "^".repeat(Math.max(1, Math.min(length, to - offset)));
   const pointer = " ".repeat(prefix.length + offset - from) + carets;
   return new RingtideError(fault.code, `line ${line}:${column}: ${fault.message}\n${shown}\n${pointer}`, {
-    details: { line, column, offset, length, expected: [...fault.expected] },
+    details: { line, column, offset, length, expected: [...fault.expected], ...fault.broken },
   });
 }
 
 /** A piece of the statement in quotes, short enough for a message. */
 export function quote(text: string): string {
-  return `'${printable(shorten(text))}'`;
+  return `'${excerpt(text)}'`;
+}
+
+/** The text that `quote` puts between the quotes. */
+export function excerpt(text: string): string {
+  return printable(shorten(text));
 }
 
 /** Control characters would move a terminal's cursor away from the caret. */

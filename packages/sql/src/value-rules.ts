@@ -20,6 +20,7 @@ import {
   OpenRound,
   Plus,
   RootPath,
+  refuse,
   SingleQuoted,
   SuffixPath,
   VOCABULARY,
@@ -90,7 +91,10 @@ export class ValueRules extends EmbeddedActionsParser {
     return this.ACTION(() => {
       const count = operand.kind === "integer" ? Number(operand.text) : Number.NaN;
       if (count >= minimum && count <= MAX_COUNT) return count;
-      throw new Fault("SQL_SEMANTIC", operand.place, `${clause} takes a whole number from ${minimum} to ${MAX_COUNT}`);
+      return refuse(operand.place, `${clause} takes a whole number from ${minimum} to ${MAX_COUNT}`, {
+        rule: "countRange",
+        clause,
+      });
     });
   });
 

@@ -1,4 +1,4 @@
-import { knows, PathPattern, RingtideError } from "@ringtide/common";
+import { type BrokenRule, knows, PathPattern, RingtideError } from "@ringtide/common";
 import type { Search } from "@ringtide/sql";
 import type { Operation } from "../model.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
@@ -46,7 +46,8 @@ async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply
   const groups = new Set(run.cluster.groupsOf([new PathPattern("root.**")]));
   if (await hasRows(run.openAll([...groups], anyValue))) return;
   const message = `no series has a tag ${key}`;
-  if (requiresTagKey) throw new RingtideError("PROPERTY_INVALID", message);
+  if (requiresTagKey)
+    throw new RingtideError("PROPERTY_INVALID", message, { details: { rule: "unknownTag", key } satisfies BrokenRule });
   run.notes.push(message);
 }
 

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { type BrokenRule, RingtideError } from "@ringtide/common";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import { projected } from "./columns.ts";
 import { rowsWithoutNull } from "./without-null.ts";
@@ -30,5 +30,7 @@ export function chooseColumns(
 /** SQL_SEMANTIC when SOFFSET leaves none of the columns. */
 export function checkColumnOffset(offset: number, columns: number): void {
   if (offset < columns) return;
-  throw new RingtideError("SQL_SEMANTIC", `SOFFSET ${offset} is behind the last column: the result has ${columns}`);
+  throw new RingtideError("SQL_SEMANTIC", `SOFFSET ${offset} is behind the last column: the result has ${columns}`, {
+    details: { rule: "columnOffsetRange", skipped: offset, columns } satisfies BrokenRule,
+  });
 }

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { type BrokenRule, RingtideError } from "@ringtide/common";
 import type { AggregateName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { projectColumns } from "../columns.ts";
@@ -66,7 +66,9 @@ export async function* noBatches(): AsyncGenerator<ColumnBatch> {
 
 export function checkAlias(alias: string | undefined, columns: number): void {
   if (alias !== undefined && columns > 1)
-    throw new RingtideError("SQL_SEMANTIC", `alias '${alias}' would name ${columns} columns`);
+    throw new RingtideError("SQL_SEMANTIC", `alias '${alias}' would name ${columns} columns`, {
+      details: { rule: "ambiguousAlias", alias } satisfies BrokenRule,
+    });
 }
 
 /** Finds columns by function, item and key. */

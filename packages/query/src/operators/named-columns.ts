@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { type BrokenRule, RingtideError } from "@ringtide/common";
 import { type PlannedColumn, type PlannedKey, type RowColumn, WHOLE } from "../model.ts";
 import type { SortKey } from "./sort-keys.ts";
 
@@ -18,7 +18,9 @@ export function nullablePlaces(
   return named.flatMap((column) => {
     const places = placesOf(columns, column);
     if (places.length > 0 && places.every((at) => shown.has(columns[at]?.key ?? ""))) return places;
-    throw new RingtideError("SQL_SEMANTIC", `WITHOUT NULL: ${column.text} is no column of the result`);
+    throw new RingtideError("SQL_SEMANTIC", `WITHOUT NULL: ${column.text} is no column of the result`, {
+      details: { rule: "withoutNullColumn" } satisfies BrokenRule,
+    });
   });
 }
 

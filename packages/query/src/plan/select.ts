@@ -1,4 +1,4 @@
-import { assert, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
+import { assert, type BrokenRule, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
 import {
   type Expression,
   isAggregate,
@@ -204,6 +204,6 @@ export function aggregateItems({ items }: Source): AggregateItem[] {
   );
 }
 
-export function semantic(message: string): RingtideError {
-  return new RingtideError("SQL_SEMANTIC", message);
+export function semantic(message: string, broken?: BrokenRule): RingtideError {
+  return new RingtideError("SQL_SEMANTIC", message, { details: { ...broken } });
 }

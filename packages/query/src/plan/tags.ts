@@ -24,9 +24,12 @@ export function tagPlan(
     if (expression.kind === "call" && isAggregate(expression.function) && isCollected(expression.function))
       throw new RingtideError("UNSUPPORTED", `GROUP BY TAGS cannot join ${expression.function} of several series`);
   if (answers.restrictsTags && seriesIn(where).length > 0)
-    throw semantic("GROUP BY TAGS takes conditions on time only from this client");
+    throw semantic("GROUP BY TAGS takes conditions on time only from this client", { rule: "tagsWithValueFilter" });
   if (answers.restrictsTags && (limit !== undefined || offset > 0))
-    throw semantic("GROUP BY TAGS cannot stand with LIMIT or OFFSET for this client");
+    throw semantic("GROUP BY TAGS cannot stand with LIMIT or OFFSET for this client", {
+      rule: "tagsWithClause",
+      clause: limit === undefined ? "OFFSET" : "LIMIT",
+    });
   const unnamed = items.map(({ expression }) => ({ expression, alias: undefined }));
   const plan = planOf({ ...statement, items: unnamed, groupByLevels: [0], offset: 0, limit: undefined }, cluster, {
     ...options,

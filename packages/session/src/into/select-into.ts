@@ -1,5 +1,14 @@
 import { type ClusterFront, type ExpiredRows, requireWritable } from "@ringtide/cluster";
-import { assert, Pacer, PathPattern, RingtideError, randomId, splitPath, splitSeries } from "@ringtide/common";
+import {
+  assert,
+  type BrokenRule,
+  Pacer,
+  PathPattern,
+  RingtideError,
+  randomId,
+  splitPath,
+  splitSeries,
+} from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
 import { type SelectIntoStatement, seriesIn } from "@ringtide/sql";
@@ -159,12 +168,14 @@ async function fitToSeries(
     const { path, column } = target;
     const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
     const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
-    // Without rights on the whole device, aliases do not count.
+    // Without rights on the whole device, aliases do not count. `iotdb/src/apply-errors.ts` matches this message.
     if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
       throw new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } });
     target.measurement = series.measurement;
     if (written.has(series.path))
-      throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`);
+      throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`, {
+        details: { rule: "intoDuplicateTarget" } satisfies BrokenRule,
+      });
     written.add(series.path);
     if (column.isMissing) continue;
     const [have, want] = [typeName(seriesTypeOf(column)), typeName(seriesTypeOf(series))];

@@ -1,4 +1,4 @@
-import { type Pacer, RingtideError, splitSeries } from "@ringtide/common";
+import { type BrokenRule, type Pacer, RingtideError, splitSeries } from "@ringtide/common";
 import type { ResultColumn, ResultSources, SourcedColumn } from "@ringtide/query";
 import {
   filledNode,
@@ -36,12 +36,12 @@ export const TARGET_BYTES = 512;
 
 type Source = Pick<Target, "sourceDevice" | "column" | "place">;
 
-function semantic(message: string): RingtideError {
-  return new RingtideError("SQL_SEMANTIC", message);
+function semantic(message: string, details: BrokenRule): RingtideError {
+  return new RingtideError("SQL_SEMANTIC", message, { details });
 }
 
 export function namedTwice(path: string): RingtideError {
-  return semantic(`INTO names ${path} twice: each column needs a series of its own`);
+  return semantic(`INTO names ${path} twice: each column needs a series of its own`, { rule: "intoDuplicateTarget" });
 }
 
 /** The targets in the order of devices and columns. SQL_SEMANTIC unless each column has one of its own. */
@@ -56,7 +56,8 @@ export async function targetsOf(
     if (pacer.isDue) await pacer.pace();
     const { path, device, isAligned } = target;
     if (targets.has(path)) throw namedTwice(path);
-    if (aligned.get(device) === !isAligned) throw semantic(`INTO names ${device} with ALIGNED and without`);
+    if (aligned.get(device) === !isAligned)
+      throw semantic(`INTO names ${device} with ALIGNED and without`, { rule: "intoMixedAlignment" });
     targets.set(path, target);
     aligned.set(device, isAligned);
   }
@@ -85,7 +86,9 @@ function* ofSeries(
   const hasWildcards = from.some((node) => node.includes("*"));
   const isForAll = series.length === 1 && first.some(hasPlaceholder) && (hasWildcards || columns.length === 0);
   if (!isForAll && series.length !== columns.length)
-    throw semantic(`INTO names ${series.length} series for ${columns.length} items that were found`);
+    throw semantic(`INTO names ${series.length} series for ${columns.length} items that were found`, {
+      rule: "intoSeriesCount",
+    });
   for (const [place, column] of columns.entries()) {
     const nodes = filledNodes(series[place] ?? first, hasWildcards ? seriesOf(column) : from);
     yield targetAt({ sourceDevice: undefined, column, place }, nodes, isAligned);
@@ -96,7 +99,9 @@ function* byTime(items: readonly IntoDevice[], columns: readonly SourcedColumn[]
   const named = items.flatMap((item) => item.measurements.map((name) => ({ item, name })));
   const hasPlaceholders = named.some(({ name }) => hasPlaceholder(name));
   if (hasPlaceholders && named.length !== 1 && named.length !== columns.length)
-    throw semantic(`INTO does not tell which column goes where: ${columns.length} columns, ${named.length} targets`);
+    throw semantic(`INTO does not tell which column goes where: ${columns.length} columns, ${named.length} targets`, {
+      rule: "intoAmbiguous",
+    });
   if (!hasPlaceholders) requireCount(named.length, columns.length);
   for (const [place, column] of columns.entries()) {
     const { item, name } = named[place % named.length] as (typeof named)[number];
@@ -111,7 +116,9 @@ function* byDevice(
 ): Generator<Target> {
   const isForAll = items.some(({ device }) => device.some(hasPlaceholder));
   if (!isForAll && items.length !== devices.length)
-    throw semantic(`INTO names ${items.length} devices for ${devices.length} that were found`);
+    throw semantic(`INTO names ${items.length} devices for ${devices.length} that were found`, {
+      rule: "intoDeviceCount",
+    });
   for (const [number, sourceDevice] of devices.entries()) {
     const item = items[isForAll ? 0 : number] as IntoDevice;
     const { measurements } = item;
@@ -126,7 +133,8 @@ function* byDevice(
 }
 
 function requireCount(named: number, columns: number): void {
-  if (named !== columns) throw semantic(`INTO names ${named} measurements for ${columns} columns`);
+  if (named !== columns)
+    throw semantic(`INTO names ${named} measurements for ${columns} columns`, { rule: "intoMeasurementCount" });
 }
 
 function seriesOf({ series }: SourcedColumn): readonly string[] {

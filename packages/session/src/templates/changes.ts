@@ -8,6 +8,8 @@ import {
   useOfTemplate,
 } from "@ringtide/cluster";
 import {
+  type BrokenRule,
+  type ErrorCode,
   hasCode,
   isNode,
   isPrefixPath,
@@ -90,9 +92,10 @@ export class TemplateChanges {
       const set = templates.setOn(device);
       if (set === undefined) continue;
       if (writes.templatesAreStrict || set.template.series.some((one) => one.measurement === measurement))
-        throw new RingtideError(
+        throw templateError(
           "TEMPLATE_CONFLICT",
           `${path} cannot be created: template ${set.template.name} is set on ${set.path}`,
+          { rule: "seriesUnderTemplate", series: path, template: set.template.name, setOn: set.path },
         );
     }
   }
@@ -148,7 +151,11 @@ export class TemplateChanges {
     const found = await firstFound(this.#options, seriesBelow(path), isInTheWay);
     if (found === undefined) return;
     const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "a series";
-    throw new RingtideError("TEMPLATE_CONFLICT", `template ${name} cannot be set on ${path}: ${shown} is in the way`);
+    throw templateError("TEMPLATE_CONFLICT", `template ${name} cannot be set on ${path}: ${shown} is in the way`, {
+      rule: "templateOverSeries",
+      template: name,
+      setOn: path,
+    });
   }
 
   /**
@@ -179,7 +186,10 @@ export class TemplateChanges {
     const device = await firstFound(this.#options, devicesUsing(name, path, 1));
     if (device === undefined) return;
     const shown = this.#may(session, "READ_TIMESERIES", device) ? device : "a device that you may not read";
-    throw new RingtideError("TEMPLATE_IN_USE", `${shown} uses template ${name}: DEACTIVATE it first`);
+    throw templateError("TEMPLATE_IN_USE", `${shown} uses template ${name}: DEACTIVATE it first`, {
+      rule: "templateInUse",
+      device: shown,
+    });
   }
 
   /** A repeat creates nothing, so it needs no number. Counts series. */
@@ -188,7 +198,10 @@ export class TemplateChanges {
     const uses = devices.map((device) => {
       const use = templates.setOn(device);
       if (use !== undefined) return [use.owner, use.whole] as const;
-      throw new RingtideError("TEMPLATE_NOT_SET", `no template is set on ${device} or above it`);
+      throw templateError("TEMPLATE_NOT_SET", `no template is set on ${device} or above it`, {
+        rule: "noTemplateOnDevice",
+        device,
+      });
     });
     // The statement may name only a nested part, and creates the series of the whole device.
     const needs = uses.map(([path]): Need => ({ privilege: "CREATE_TIMESERIES", path }));
@@ -196,7 +209,10 @@ export class TemplateChanges {
     const created = await this.#create(uses);
     const used = uses.find(([, { series }]) => series.length > 0);
     if (created === 0 && used !== undefined && dialect.writes.templatesAreStrict)
-      throw new RingtideError("TEMPLATE_IN_USE", `${used[0]} uses template ${used[1].name} already`);
+      throw templateError("TEMPLATE_IN_USE", `${used[0]} uses template ${used[1].name} already`, {
+        rule: "templateInUse",
+        device: used[0],
+      });
     return created;
   }
 
@@ -230,9 +246,13 @@ export class TemplateChanges {
     if (template !== undefined) {
       const paths = metaState.templates.pathsOf(requireTemplate(metaState.templates.named(template), template).name);
       if (!paths.some((path) => patterns.some((pattern) => mayMeet(pattern, path))))
-        throw new RingtideError("TEMPLATE_NOT_SET", `template ${template} is set neither on, above nor below ${named}`);
+        throw templateError("TEMPLATE_NOT_SET", `template ${template} is set neither on, above nor below ${named}`, {
+          rule: "templateNotOnDevices",
+          template,
+          devices: named,
+        });
     }
-    throw new RingtideError("TEMPLATE_NOT_SET", `no device of ${named} uses the template`);
+    throw templateError("TEMPLATE_NOT_SET", `no device of ${named} uses the template`, { rule: "templateNotActive" });
   }
 
   /** Adds the devices that have the nested series, to patterns that do not stand for what is below them. */
@@ -256,6 +276,11 @@ export class TemplateChanges {
   }
 }
 
+function templateError(code: ErrorCode, message: string, details: BrokenRule): RingtideError {
+  return new RingtideError(code, message, { details });
+}
+
+/** The message equals that of the meta group, because `iotdb/src/apply-errors.ts` matches both. Do not reword it. */
 export function requireTemplate(template: Template | undefined, name: string): Template {
   if (template === undefined) throw new RingtideError("TEMPLATE_NOT_FOUND", `there is no template ${name}`);
   return template;
