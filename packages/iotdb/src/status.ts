@@ -101,7 +101,7 @@ const WORDS: Partial<Record<ErrorCode, (error: RingtideError) => string>> = {
     typeof path === "string" ? `Path [${path}] does not exist` : message,
   UNAUTHENTICATED: () => "Authentication failed.",
   NO_PERMISSION: ({ message, details: { privilege } }) =>
-    `No permissions for this operation${typeof privilege === "string" ? `, please add privilege ${privilege}` : message}`,
+    `No permissions for this operation, ${typeof privilege === "string" ? `please add privilege ${privilege}` : message}`,
   READ_ONLY: ({ message }) => `Database is read-only, and does not accept non-query operation now: ${message}`,
   QUERY_TOO_LARGE: ({ message }) => `Error occurred in query process: ${message}`,
 };

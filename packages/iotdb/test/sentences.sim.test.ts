@@ -45,6 +45,7 @@ beforeAll(async () => {
     ...machine.process,
     cluster: node?.cluster,
     precision: "ms",
+    schemaExportDirectory: "/exports",
     defaultZone: "UTC",
     defaultConsistency: "strong",
     allQueriesMemoryBytes: 4 * config.queryMemoryBytes,
@@ -339,4 +340,8 @@ it("names the privilege that a user is missing", async () => {
   expect(await statusOf("DELETE TIMESERIES root.a.d.s", "iotdb-1", "anna")).toBe(
     "803 No permissions for this operation, please add privilege DELETE_TIMESERIES",
   );
+});
+
+it("separates IoTDB's sentence from a denial that names no privilege", async () => {
+  expect(await statusOf("EXPORT SCHEMA '/elsewhere'", "iotdb-0.13")).toBe("602 No permissions for this operation, …");
 });
