@@ -1,5 +1,6 @@
 import { asRingtideError } from "@ringtide/common";
 import { Fault, type Method, openCall } from "@ringtide/thrift";
+import type { Calls } from "./call-types.ts";
 import type { ClientConnection } from "./connection.ts";
 import {
   ExecuteResponse,
@@ -17,18 +18,6 @@ import { queryCalls } from "./query-calls.ts";
 import { schemaCalls } from "./schema-calls.ts";
 import { sessionCalls } from "./session-calls.ts";
 import { templateCalls } from "./template-calls.ts";
-
-type Methods = typeof METHODS;
-type ArgumentsOf<M> = M extends Method<infer Arguments, infer _> ? Arguments : never;
-type ResultOf<M> = M extends Method<infer _, infer Result> ? Result : never;
-
-/** A function for each method. An error becomes the status of the answer. */
-export type Calls = {
-  readonly [Name in keyof Methods]: (
-    args: ArgumentsOf<Methods[Name]>,
-    client: ClientConnection,
-  ) => ResultOf<Methods[Name]> | Promise<ResultOf<Methods[Name]>>;
-};
 
 const CALLS: Calls = { ...sessionCalls, ...queryCalls, ...insertCalls, ...schemaCalls, ...templateCalls };
 
@@ -53,8 +42,8 @@ export async function answer(message: Uint8Array, client: ClientConnection): Pro
   const call = openCall(message, LEAST_MEMORY_BYTES + MEMORY_FACTOR * message.length);
   if (!Object.hasOwn(METHODS, call.name))
     return call.refuse(Fault.UNKNOWN_METHOD, `Invalid method name: '${call.name}'`);
-  const method = METHODS[call.name as keyof Methods] as Method<object, unknown>;
-  const perform = CALLS[call.name as keyof Methods] as (args: object, client: ClientConnection) => unknown;
+  const method = METHODS[call.name as keyof Calls] as Method<object, unknown>;
+  const perform = CALLS[call.name as keyof Calls] as (args: object, client: ClientConnection) => unknown;
   let args: object;
   try {
     args = call.read(method.arguments);

@@ -1,7 +1,7 @@
 import type { Written } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import { partlyRefused, type SentRows } from "@ringtide/session";
-import type { Calls } from "./calls.ts";
+import type { Calls } from "./call-types.ts";
 import { decompressTablet } from "./compressed/tablet.ts";
 import type { ClientConnection } from "./connection.ts";
 import type { Status } from "./generated/messages.ts";

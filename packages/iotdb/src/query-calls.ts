@@ -1,7 +1,7 @@
 import type { SelectStatement } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { executeBatch } from "./batches.ts";
-import type { Calls } from "./calls.ts";
+import type { Calls } from "./call-types.ts";
 import type { ClientConnection } from "./connection.ts";
 import type {
   AggregationRequest,

@@ -8,7 +8,7 @@ import {
   spelledName,
 } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
-import type { Calls } from "./calls.ts";
+import type { Calls } from "./call-types.ts";
 import type { ClientSession } from "./client-session.ts";
 import type { CreateManySeriesRequest, Status } from "./generated/messages.ts";
 import { SUCCESS } from "./status.ts";

@@ -1,4 +1,4 @@
-import type { Calls } from "./calls.ts";
+import type { Calls } from "./call-types.ts";
 import { ownZone } from "./connection.ts";
 import { LISTED_AGGREGATES } from "./selects.ts";
 import { SUCCESS, success } from "./status.ts";

@@ -8,7 +8,7 @@ import {
   type TemplateListing,
 } from "@ringtide/sql";
 import { typeName, valuesIn } from "@ringtide/tsfile";
-import type { Calls } from "./calls.ts";
+import type { Calls } from "./call-types.ts";
 import type { ClientSession } from "./client-session.ts";
 import type {
   CreateTemplateRequest,

@@ -1,12 +1,12 @@
 import type { Precision, Privilege } from "@ringtide/common";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
-import type { Search } from "./search.ts";
+import type { SchemaSearch } from "./search.ts";
 import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Syntax } from "./syntax.ts";
 import type { TemplateChange, TemplateListing } from "./template-statements.ts";
 
-export type { SchemaSearch, Search } from "./search.ts";
+export type { SchemaSearch } from "./search.ts";
 
 export type * from "./series-statements.ts";
 export type * from "./template-statements.ts";
@@ -420,3 +420,6 @@ export interface Completion {
   /** True when a path can follow. */
   readonly path: boolean;
 }
+
+/** The WHERE of SHOW and COUNT. `time`: there is a point at a time for which the condition holds. */
+export type Search = SchemaSearch | { readonly kind: "time"; readonly condition: Expression };

@@ -1,9 +1,9 @@
 import { type ParserMethod, tokenMatcher } from "chevrotain";
+import type { Search } from "./ast.ts";
 import { DATA_TYPES } from "./data-types.ts";
 import { seriesIn } from "./expressions.ts";
 import { MaintenanceRules } from "./maintenance-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
-import type { Search } from "./search.ts";
 import { CloseRound, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";
 
 /** Rules of the WHERE of SHOW and COUNT. */

@@ -1,4 +1,3 @@
-import type { Expression } from "./ast.ts";
 import type { TypeName } from "./data-types.ts";
 
 /** What the schema alone tells of a series or a device. */
@@ -10,6 +9,3 @@ export type SchemaSearch =
   | { readonly kind: "type"; readonly type: TypeName }
   /** The device uses this template, or with `negated` another one. `name` undefined: it uses none, or any. */
   | { readonly kind: "template"; readonly name: string | undefined; readonly negated: boolean };
-
-/** The WHERE of SHOW and COUNT. `time`: there is a point at a time for which the condition holds. */
-export type Search = SchemaSearch | { readonly kind: "time"; readonly condition: Expression };
