@@ -1,5 +1,5 @@
 import { addressText, type RunningCluster, type SeedWait } from "@ringtide/cluster";
-import { type Clock, type Config, type Random, RingtideError, type Setting } from "@ringtide/common";
+import { type Clock, type Config, listed, type Random, RingtideError, type Setting } from "@ringtide/common";
 import type { SessionService } from "@ringtide/session";
 
 /** The parts that serve clients. */
@@ -88,14 +88,9 @@ export class Readiness {
     const text =
       missing.length === 0
         ? `${waits}: all of them answer, and the first of seed_nodes is about to form it`
-        : `${waits}: no answer from ${listOf(missing)}${heard.length === 0 ? "" : `; heard from ${listOf(heard)}`}`;
+        : `${waits}: no answer from ${listed(missing, NAMED_SEEDS)}${heard.length === 0 ? "" : `; heard from ${listed(heard, NAMED_SEEDS)}`}`;
     return new RingtideError("NOT_FORMED", reason === undefined ? text : `${text}; ${reason}`, {
       details: { waiting: { since, missing, heard } },
     });
   }
-}
-
-function listOf(seeds: readonly string[]): string {
-  const more = seeds.length - NAMED_SEEDS;
-  return `${seeds.slice(0, NAMED_SEEDS).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

@@ -1,5 +1,5 @@
 import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
-import { Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
+import { listed, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
@@ -7,7 +7,7 @@ import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { listed } from "../ttl/scope.ts";
+import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
 import { FEEDS_ITSELF } from "./inexactness.ts";
@@ -88,7 +88,7 @@ export class ContinuousQueries {
   #notesOnChains(session: Session, { reads, writes }: Definition, name: string): readonly string[] {
     const [sources, rivals] = [reads, writes].map((patterns) => {
       const others = this.#parts.chains.writersOf(patterns).filter(({ order }) => order.name !== name);
-      return listed([...new Set(others.map((query) => this.#nameFor(session, query)))]);
+      return listed([...new Set(others.map((query) => this.#nameFor(session, query)))], MAX_LISTED);
     });
     return [
       ...(sources ? [`its runs wait until continuous query ${sources} has written their sources`] : []),

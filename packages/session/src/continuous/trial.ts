@@ -1,10 +1,10 @@
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, listed } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { listed } from "../ttl/scope.ts";
+import { MAX_LISTED } from "../ttl/scope.ts";
 import { isLasting } from "./assignment.ts";
 import type { Definition } from "./definition.ts";
 import { type RunParts, statementOver } from "./run.ts";
@@ -37,7 +37,7 @@ export async function tryQuery(
     await into.run(session, statement, asked, schedule.first, new WriteNumbers(0), (targets, sources, missing) => {
       for (const target of targets) target.range = { start, end: start };
       const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
-      const matched = `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths)}`;
+      const matched = `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`;
       notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
       notes.push(...missing);
     });

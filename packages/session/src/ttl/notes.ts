@@ -1,13 +1,13 @@
-import { FOREVER_MS, nearestTtlPath, TICKS_PER_MS, type Ttl, ttlText, ttlTopOf } from "@ringtide/common";
+import { FOREVER_MS, listed, nearestTtlPath, TICKS_PER_MS, type Ttl, ttlText, ttlTopOf } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import type { SearchOptions } from "../templates/search.ts";
-import { listed, type TtlChange, type TtlScope } from "./scope.ts";
+import { MAX_LISTED, type TtlChange, type TtlScope } from "./scope.ts";
 
 /* What the answer to a change of a TTL says about the rows that expire from now on. */
 
 /** The notes on a TTL that has been set. */
 export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, options: SearchOptions): string[] {
-  const rows = `rows of ${listed(scope.paths.map(shown))}`;
+  const rows = `rows of ${listed(scope.paths.map(shown), MAX_LISTED)}`;
   const effect = ttlMs === FOREVER_MS ? "do not expire" : expiry(ttlMs, change.zone, options);
   return [
     `${rows} ${effect}`,
@@ -35,7 +35,7 @@ export function notesOnUnset(
     return above === undefined || byPath.get(above) === FOREVER_MS ? undefined : above;
   };
   for (const [above, paths] of Map.groupBy(scope.paths, inheritedBy)) {
-    const rows = `rows of ${listed(paths.map(shown))}`;
+    const rows = `rows of ${listed(paths.map(shown), MAX_LISTED)}`;
     const ttlMs = byPath.get(above ?? "");
     if (ttlMs === undefined) notes.push(`${rows} do not expire`);
     else
@@ -56,7 +56,7 @@ function expiry(ttlMs: number, zone: string, { cluster, precision }: SearchOptio
 function notesOnNearer({ nearer }: TtlScope): string[] {
   if (nearer.length === 0) return [];
   const paths = nearer.map(({ path, ttlMs }) => `${shown(path)} (${ttlText(ttlMs)})`);
-  return [`these paths keep their own TTL: ${listed(paths)}`];
+  return [`these paths keep their own TTL: ${listed(paths, MAX_LISTED)}`];
 }
 
 /** A TTL above the storage groups may not reach those that are created later. */

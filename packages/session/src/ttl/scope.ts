@@ -19,7 +19,8 @@ export interface TtlScope {
   readonly groupsBelow: readonly string[];
 }
 
-const MAX_LISTED = 5;
+/** The most paths or names that a message lists. */
+export const MAX_LISTED = 5;
 
 /** Follows the rules by which the meta group applies the change; see `cluster/src/meta/storage-groups.ts`. */
 export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: ClusterFront["metaState"]): TtlScope {
@@ -39,10 +40,4 @@ export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: Clu
     return !changed.has(other) && findPrefix(top, covers) !== undefined;
   };
   return { paths, groupsBelow, nearer: ttls.filter((ttl) => isNearer(ttl.path)) };
-}
-
-/** The first few items, and how many more there are. */
-export function listed(items: readonly string[]): string {
-  const more = items.length - MAX_LISTED;
-  return `${items.slice(0, MAX_LISTED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
