@@ -1,6 +1,17 @@
-import { addressText, type RunningCluster, type SeedWait } from "@ringtide/cluster";
-import { type Clock, type Config, listed, type Random, RingtideError, type Setting } from "@ringtide/common";
+import { addressText, type NodeStatus, type RunningCluster, type SeedWait } from "@ringtide/cluster";
+import {
+  type Clock,
+  type Config,
+  listed,
+  type NodeId,
+  type Random,
+  RingtideError,
+  type Setting,
+} from "@ringtide/common";
 import type { SessionService } from "@ringtide/session";
+
+/** What each node reported. Undefined for a node that did not answer. */
+export type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
 /** The parts that serve clients. */
 export interface Serving {

@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
 import type { ExportProgramsStatus, NodeStatus } from "@ringtide/cluster";
-import type { NodeId } from "@ringtide/common";
+import type { Statuses } from "../readiness.ts";
 
-type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 export type HeardTool = ExportProgramsStatus["tools"][number];
 
 /** A program that no node has heard for this long is gone. */

@@ -1,7 +1,6 @@
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
-
-type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
+import type { Statuses } from "../readiness.ts";
 
 /** Under load a follower is always some entries behind. */
 const MAX_LAG_ENTRIES = 1000;

@@ -1,7 +1,8 @@
 import type { NodeRecord } from "@ringtide/cluster";
 import { groupName, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
-import type { ClusterFacts, Statuses } from "./facts.ts";
+import type { Statuses } from "../readiness.ts";
+import type { ClusterFacts } from "./facts.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** The alert for it begins here too. */

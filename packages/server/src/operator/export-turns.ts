@@ -4,8 +4,8 @@ import type { Changed, ExportGroup, ExportPlan, ToolProgress } from "@ringtide/p
 import { collectorOf, digestOfToken, runningTools } from "../exports/programs.ts";
 import { denialOf } from "../exports/rights.ts";
 import { type Fields, numberOf, textOf } from "../fields.ts";
-import type { Serving } from "../readiness.ts";
-import { leaderOf, type Statuses } from "./facts.ts";
+import type { Serving, Statuses } from "../readiness.ts";
+import { leaderOf } from "./facts.ts";
 
 /* What a SyncTool asks of the cluster. */
 

@@ -1,6 +1,5 @@
 import {
   type DataGroupPlan,
-  type NodeStatus,
   type PlannedCluster,
   type ReplicaStatus,
   type RunningCluster,
@@ -10,9 +9,7 @@ import {
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
 import type { CopyFeed, ExportTask, LastBackup } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
-
-/** What a node reported. Undefined for a node that did not answer. */
-export type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
+import type { Statuses } from "../readiness.ts";
 
 /** What the node that is asked knows of the cluster: the plan, and what each node reports. */
 export interface ClusterFacts extends PlannedCluster {

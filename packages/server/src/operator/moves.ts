@@ -7,7 +7,8 @@ import {
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId } from "@ringtide/common";
 import type { CancelReport, MovesReport, NewReplica, NewReplicaState, PlannedMove } from "@ringtide/proto";
-import { bytesOf, type ClusterFacts, leaderOf, replicaOf, replicasOf, type Statuses } from "./facts.ts";
+import type { Statuses } from "../readiness.ts";
+import { bytesOf, type ClusterFacts, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 
 /** The answer to `nodetool moves`. */
 export function movesReport(facts: ClusterFacts): MovesReport {
