@@ -18,6 +18,7 @@ export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";
+export { NO_SERIES } from "./coordinator/notes.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";

@@ -4,6 +4,9 @@ import { ALL_TIMES } from "../ranges.ts";
 import { computationIn } from "../series.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 
+/** Begins each note about a path without series. Notes are plain strings, so callers recognize these by it. */
+export const NO_SERIES = "no series";
+
 const MAX_NOTES = 3;
 /** The number of series that each group lists for a name that was not found. */
 const SERIES_A_GROUP = 512;
@@ -15,7 +18,7 @@ export async function noteMissing(run: QueryRun, missing: readonly string[]): Pr
   for (const text of missing.slice(0, MAX_NOTES)) {
     const pattern = new PathPattern(text);
     // An exact path has one group, and that group was asked.
-    addNote(run, pattern.isExact ? `no series ${pattern.text}` : await noteOn(run, pattern));
+    addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOn(run, pattern));
   }
 }
 
@@ -45,11 +48,11 @@ async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | und
   const there = new Set(around.flatMap((path) => (agreeing(nodes, path) === depth ? (path[depth] ?? []) : [])));
   const computed = isBelow ? undefined : computationIn(name);
   if (computed?.split(" ").every((part) => /^(?:\W|\d+$)/.test(part) || there.has(part)))
-    return `no series match ${name}, did you mean ${computed}?`;
+    return `${NO_SERIES} match ${name}, did you mean ${computed}?`;
   const meant = closest(nodes[depth], there);
   const better = meant === undefined ? undefined : nodes.with(depth, meant).slice(0, isBelow ? depth + 1 : undefined);
   const hint = better === undefined ? "" : `, did you mean ${better.join(".")}?`;
-  const note = `no series ${isBelow ? "below" : "match"} ${name}${hint}`;
+  const note = `${NO_SERIES} ${isBelow ? "below" : "match"} ${name}${hint}`;
   return computed === undefined ? note : `${note}${better === undefined ? "." : ""} To compute, write ${computed}`;
 }
 

@@ -1,4 +1,5 @@
 import { asRingtideError } from "@ringtide/common";
+import { NO_SERIES } from "@ringtide/query";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
@@ -27,7 +28,7 @@ export async function noteOnPath(
     );
     if (result.kind !== "rows") return undefined;
     for await (const { rows } of result.rows.batches) if (rows > 0) return undefined;
-    return result.rows.notes?.find((note) => note.startsWith("no series")) ?? `no series match ${path}`;
+    return result.rows.notes?.find((note) => note.startsWith(NO_SERIES)) ?? `${NO_SERIES} match ${path}`;
   } catch (error) {
     return `could not check whether any series match ${path}: ${asRingtideError(error).message}`;
   }
