@@ -104,7 +104,7 @@ describe("properties", () => {
       ["CREATE TIMESERIES root.no.d.v INT32 LOSS=SDT", "DEADBAND_INVALID", "COMPDEV is missing"],
       [`${alter} UPSERT ALIAS=u TAGS(k=w)`, "ALIAS_EXISTS", "alias u"],
       [`${alter} SET k=w, other=1`, "PROPERTY_INVALID", "no tag or attribute 'other'"],
-      [`${alter} ADD ATTRIBUTES big='${"x".repeat(65_536)}'`, "PROPERTY_INVALID", "at most 65536"],
+      [`${alter} ADD ATTRIBUTES big='${"x".repeat(65_536)}'`, "PROPERTY_INVALID", "the limit is 65536"],
       ["ALTER TIMESERIES root.nowhere.d.s DROP k", "PATH_NOT_FOUND", "root.nowhere.d.s"],
       ["INSERT INTO root.no.d(time, s, t) VALUES (1, 1, 2)", "TABLET_SHAPE", "twice"],
     ] as const)

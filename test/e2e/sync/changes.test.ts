@@ -64,7 +64,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   await to.execute("INSERT INTO root.f7.line.m2(time, s) VALUES (1, 1), (2, 2)");
   await from.execute("CREATE TIMESERIES root.line.m2.s WITH DATATYPE=DOUBLE TAGS(unit=hz)");
   await from.execute("INSERT INTO root.line.m2(time, s) VALUES (10, 1), (11, 1)");
-  const conflict = "tag unit stays 'rpm' at the centre, but the edge has set 'hz'";
+  const conflict = "tag unit stays 'rpm' in the target cluster, but the source cluster has set 'hz'";
   expect(await client(...SENT, "--once")).toMatchObject({ code: 0, err: expect.stringContaining(conflict) });
   await from.execute("DELETE FROM root.line.m2.s WHERE time <= 10");
   const { code, err } = await client("--verify", "root.line.m2");

@@ -33,7 +33,7 @@ const FOUND: Readonly<Record<string, (line: Line, upMs: number | undefined) => s
   "a data file is damaged": ({ reason = "" }, upMs) => {
     if (upMs === undefined) return "the start";
     // Reads meet a wrong checksum. Whatever compares whole files speaks of the manifest.
-    if (!reason.includes("of the manifest")) return "a read";
+    if (!/does not match (\S+ in )?the manifest/.test(reason)) return "a read";
     if (!reason.includes("its digest is")) return "`nodetool verify`";
     return upMs < SCRUB_MS ? DEEP : "the scrub";
   },

@@ -5,7 +5,7 @@ import type { Coverage } from "./coverage.ts";
 const EVENTS: Readonly<Record<string, string>> = {
   "snapshot made": "snapshot made",
   "snapshot installed": "snapshot installed",
-  "merged files": "files merged",
+  "compaction finished": "files merged",
   "log segments unlinked": "log segment removed",
   "torn tail of the log cut": "torn tail cut",
   "torn segment removed": "torn tail cut",
