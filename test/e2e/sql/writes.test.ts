@@ -133,7 +133,7 @@ describe("a time in a finer unit than the cluster's", () => {
   const MICROS = 1_600_000_000_000_000;
 
   it("is refused with the likely cause, whichever way it comes", async () => {
-    const late = refusal("TIME_OUT_OF_RANGE", /microseconds.*keeps milliseconds/);
+    const late = refusal("TIME_OUT_OF_RANGE", /microseconds.*uses milliseconds/);
     const rows = {
       device: "root.late.d",
       times: [MICROS],
@@ -145,7 +145,7 @@ describe("a time in a finer unit than the cluster's", () => {
     expect(await read(first(), "SHOW STORAGE GROUP")).not.toContainEqual(["root.late"]);
     await first("us").insert(tabletFromArrays(rows));
     await expect(first("us").execute(`INSERT INTO root.late.d(time, s) VALUES (${MICROS}000, 1)`)).rejects.toEqual(
-      refusal("TIME_OUT_OF_RANGE", /nanoseconds.*keeps microseconds/),
+      refusal("TIME_OUT_OF_RANGE", /nanoseconds.*uses microseconds/),
     );
     await first("ns").execute("INSERT INTO root.late.d(time, s) VALUES (9223372036854775807, 1)");
   });
