@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { inLanes } from "@ringtide/backup";
 import { destroyCluster, type LocalClusterState, type StartOptions, startCluster } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
+import { inLanes } from "@ringtide/common";
 import { SERIES_NAMES, WORKLOAD, walksOf } from "./workload.ts";
 
 const TABLETS_AT_ONCE = 16;
