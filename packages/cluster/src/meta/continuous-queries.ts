@@ -5,6 +5,9 @@ import { type Access, ROOT_USER } from "./access.ts";
 import type { Assignment, ContinuousCommand, ContinuousOrder } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
+// The IoTDB port, also that of released nodes, matches some error messages of this file.
+// Do not reword those listed in iotdb/src/apply-errors.ts.
+
 export interface ContinuousQuery {
   /** The lowest number that no other query had when it was created. Its reserved session follows from it. */
   readonly place: number;

@@ -5,6 +5,9 @@ import { type Template, type TemplateSeries, type TemplateUse, useOfTemplate } f
 import type { CommandFields, MetaPart } from "./part.ts";
 import type { StorageGroups } from "./storage-groups.ts";
 
+// The IoTDB port, also that of released nodes, matches some error messages of this file.
+// Do not reword those listed in iotdb/src/apply-errors.ts.
+
 export type TemplateCommand =
   | ({ readonly kind: "createTemplate" } & Template)
   | { readonly kind: "extendTemplate"; readonly name: string; readonly series: readonly TemplateSeries[] }

@@ -1,6 +1,9 @@
 import { isNode, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesProperties } from "../api.ts";
 
+// The IoTDB port, also that of released nodes, matches some error messages of this file.
+// Do not reword those listed in iotdb/src/apply-errors.ts.
+
 /** Of all keys and values of a series together, in UTF-8. Entries are applied by it, so it never changes. */
 export const MAX_PROPERTY_BYTES = 64 * 1024;
 

@@ -3,6 +3,9 @@ import { DataType } from "@ringtide/tsfile";
 import type { Series, SeriesDefinition } from "../api.ts";
 import type { NewSeries, Schema } from "./schema.ts";
 
+// The IoTDB port, also that of released nodes, matches some error messages of this file.
+// Do not reword those listed in iotdb/src/apply-errors.ts.
+
 /**
  * What SHOW TIMESERIES reports for a series that was created without an encoding. Blocks choose their encodings
  * themselves.
