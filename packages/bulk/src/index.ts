@@ -1,6 +1,5 @@
 /* This entry is small, because the shell loads it at startup. CSV, TsFiles and restore have entries of their own. */
 
-export { storageGroupsOf } from "./storage-groups.ts";
 export { decodeLines, isEncoding } from "./text/decode.ts";
 export { FORMULA_NOTE, withoutFormulas } from "./text/formulas.ts";
 export { type ResultRows, shownValue, textOf } from "./text/values.ts";

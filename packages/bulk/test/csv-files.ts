@@ -2,16 +2,16 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
-import { Report } from "@ringtide/program";
+import { Progress } from "@ringtide/program";
 import yargs from "yargs";
 import { importFile } from "../src/csv/import.ts";
-import { withOwnNames } from "../src/csv/program.ts";
+import { withOwnNames } from "../src/csv/iotdb-flags.ts";
 import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../src/csv/read-flags.ts";
 
 /** The points of each series below the import's device, as `TIME=VALUE`. Times in UTC lack their trailing zeros. */
 export type Points = Readonly<Record<string, readonly string[]>>;
 
-class Recorded extends Report {
+class Recorded extends Progress {
   text = "";
   override readonly say = (line: string): void => {
     this.text += `${line}\n`;
@@ -46,14 +46,14 @@ export class CsvFile {
     const all = [...(hasPaths ? [] : ["--into", this.device]), ...words];
     const parser = yargs(withOwnNames(all, READ_NAMES)).options(READ_FLAGS);
     const parsed = parser.parserConfiguration({ "duplicate-arguments-array": false }).fail(false).parseSync();
-    const report = new Recorded();
-    const parts = { session: this.#session, report, signal: new AbortController().signal };
+    const progress = new Recorded();
+    const parts = { session: this.#session, progress, signal: new AbortController().signal };
     try {
       const { summary, isWhole } = await importFile(path, { ...parts, options: readOptionsOf(parsed) });
-      return { end: isWhole ? "whole" : "partial", said: (report.text + summary).replaceAll(this.path, "FILE") };
+      return { end: isWhole ? "whole" : "partial", said: (progress.text + summary).replaceAll(this.path, "FILE") };
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      return { end: code, said: (report.text + message).replaceAll(this.path, "FILE") };
+      return { end: code, said: (progress.text + message).replaceAll(this.path, "FILE") };
     }
   }
 

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { asRingtideError, printableLines, printableMessage, VERSION } from "@ringtide/common";
+import { printableLines } from "@ringtide/common";
 import {
   askInTurn,
   CREDENTIAL_FLAGS,
@@ -11,7 +11,8 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import yargs, { type Options } from "yargs";
+import { commandLine, runProgram, sayLines, withHelpLast } from "@ringtide/program";
+import type { Options } from "yargs";
 import { isSilence } from "./any-node.ts";
 import type { Arguments, Call, Command } from "./command.ts";
 
@@ -33,27 +34,21 @@ function nameOf({ usage }: Command): string {
 
 function parse({ script, summary, commands, options: own = {}, examples, prepare }: Tool, argv: readonly string[]) {
   const names = commands.map(nameOf);
-  const parser = yargs([...prepare(withPasswordFlag(argv))])
-    .scriptName(script)
+  const parser = commandLine(script, prepare(withPasswordFlag(argv)))
     .usage(`$0 [-h HOST] [-p PORT] [--format table|json] COMMAND\n\n${summary}`)
     .options(NODE_FLAGS)
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)
     .option("format", { choices: ["table", "json"] as const, default: "table", describe: "how to print" })
     .option("json", { type: "boolean", default: false, describe: "the same as --format json" })
-    .help("help")
     .example(examples)
     .demandCommand(1, 1, `name a command: ${names.join(", ")}`)
-    .parserConfiguration({ "duplicate-arguments-array": false })
     .check((args) => {
       if (!names.includes(String(args._[0]))) throw new Error(`unknown command '${args._[0]}': ${names.join(", ")}`);
       return true;
     })
-    .strictOptions()
-    .showHelpOnFail(false, `${script} --help explains all`)
-    .version(VERSION)
-    .wrap(110);
-  parser.options(own);
+    .strictOptions();
+  withHelpLast(parser).options(own);
   for (const { usage, describe, options = {} } of commands)
     parser.command(usage, describe, (one) => {
       // As text: an id or a port must not become another number.
@@ -76,7 +71,7 @@ async function run(tool: Tool, argv: readonly string[]): Promise<void> {
     access: { tls: readTls(args), ...credentials },
     args: args as Arguments,
     isJson,
-    note: (line) => process.stderr.write(`${printableLines(line)}\n`),
+    note: sayLines,
   };
   const nodes = nodesToAsk(args).slice(0, command.isForOneNode === true ? 1 : undefined);
   const answer = await askInTurn(nodes, call.note, (address) => command.run({ ...call, address })).catch(
@@ -96,9 +91,6 @@ async function run(tool: Tool, argv: readonly string[]): Promise<void> {
 }
 
 export function runTool(tool: Tool): void {
-  run(tool, process.argv.slice(2)).catch((error: unknown) => {
-    const { code, message } = asRingtideError(error);
-    process.stderr.write(`${code}: ${printableMessage(message)}\n`);
-    process.exitCode ??= 1;
-  });
+  // A command may already have set exit code 2.
+  void runProgram((argv) => run(tool, argv), { exitCode: () => Number(process.exitCode ?? 1) });
 }

@@ -1,11 +1,13 @@
 export { type Append, writeWhole } from "./atomic-file.ts";
-export { openSession } from "./open-session.ts";
+export { checkCount, checkPort, commandLine, isPort, SESSION_FLAGS, withHelpLast } from "./command-line.ts";
+export { openSession, type SessionFlags, withSession } from "./open-session.ts";
+export { print, say, sayLines } from "./output.ts";
 export { ownerOf } from "./owner-key.ts";
-export { Report, rateText } from "./progress.ts";
-export { progressLines } from "./progress-lines.ts";
+export { byteProgress, Progress, rateText } from "./progress.ts";
+export { runProgram } from "./run-program.ts";
 export { credentialsOf, netToNode, netWith, tlsOf } from "./services/connection.ts";
 export { takeLock } from "./services/lock.ts";
 export { giveWay, runService, type ServiceArguments, stopSignal } from "./services/service.ts";
 export { statusServer } from "./services/status-page.ts";
 export { quoted } from "./shell-quoting.ts";
-export { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS, onStopSignal } from "./stop-signals.ts";
+export { abortOnInterrupt, EXIT_INTERRUPTED, onStopSignal } from "./stop-signals.ts";

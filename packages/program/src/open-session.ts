@@ -1,6 +1,13 @@
 import { connect, type Session } from "@ringtide/client";
 import { addressText, asRingtideError, hasCode, RingtideError } from "@ringtide/common";
-import { type Credentials, explainRefusal, nodesToAsk, type ToolTls } from "@ringtide/common/node";
+import {
+  type Credentials,
+  explainRefusal,
+  nodesToAsk,
+  readCredentials,
+  readTls,
+  type ToolTls,
+} from "@ringtide/common/node";
 
 interface NodeFlags {
   readonly host: string;
@@ -23,5 +30,22 @@ export async function openSession(
       "NET_UNREACHABLE",
       `no node answers at ${addresses.map(addressText).join(", ")}: does it run? -h and -p name another (${asRingtideError(error).message.trim()})`,
     );
+  }
+}
+
+export type SessionFlags = NodeFlags & Parameters<typeof readCredentials>[0] & Parameters<typeof readTls>[0];
+
+/** Logs in as the flags say, runs `work`, and closes the session. */
+export async function withSession(flags: SessionFlags, signal: AbortSignal, work: (session: Session) => Promise<void>) {
+  const credentials = await readCredentials(flags);
+  const session = await openSession(flags, credentials, readTls(flags));
+  // Closing the session also ends a call that waits for a cluster without a majority.
+  signal.addEventListener("abort", () => void session.close());
+  try {
+    await work(session);
+  } catch (error) {
+    throw explainRefusal(error, credentials);
+  } finally {
+    await session.close();
   }
 }

@@ -1,10 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 
-/* What the programs of this package do alike. */
-
 /** As shells report a program that Ctrl-C has ended. */
 export const EXIT_INTERRUPTED = 130;
-export const HELP_COLUMNS = 110;
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const GRACE_MS = 5000;

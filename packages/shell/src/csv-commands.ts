@@ -14,7 +14,7 @@ import {
 } from "@ringtide/bulk/csv";
 import type { Session } from "@ringtide/client";
 import { printable, RingtideError } from "@ringtide/common";
-import { Report } from "@ringtide/program";
+import { Progress } from "@ringtide/program";
 import yargs from "yargs";
 import type { Command } from "./commands.ts";
 import { runStatement, type ShellOptions } from "./statement.ts";
@@ -29,23 +29,23 @@ export async function runCsvCommand(
   signal: AbortSignal,
 ): Promise<void> {
   const path = file.replace(/^~(?=\/)/, homedir);
-  const report = new Report();
+  const progress = new Progress();
   try {
     if (kind === "import") {
-      const { summary } = await importFile(path, { session, options: optionsOf(rest, options), report, signal });
-      return report.say(summary);
+      const { summary } = await importFile(path, { session, options: optionsOf(rest, options), progress, signal });
+      return progress.say(summary);
     }
-    await exportTo(path, rest, options, { session, report, signal });
+    await exportTo(path, rest, options, { session, progress, signal });
   } catch (error) {
     const { code, message } = options.explained(error);
-    report.clear();
+    progress.clear();
     options.say(`${code}: ${printable(message)}\n`);
   }
 }
 
 /** `text` is the query, after an optional flag. */
 async function exportTo(path: string, text: string, options: ShellOptions, running: Running): Promise<void> {
-  const { session, report, signal } = running;
+  const { session, progress, signal } = running;
   const { style, consistency = "strong" } = options;
   const [, flag, sql = ""] = /^(?:--(for-spreadsheets|exact)\s+)?(.*)$/s.exec(text) ?? [];
   requireQuery(sql);
@@ -57,7 +57,7 @@ async function exportTo(path: string, text: string, options: ShellOptions, runni
   const timeOf = timeWriter("ISO8601", style.precision, style.zone);
   const parts = { pathOf: () => path, rowsPerFile: Infinity, hasTypes: true, timeOf, forSpreadsheets, onFormula };
   const isWritten = await runStatement(session, sql, { ...options, consistency }, signal, {
-    print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled", report, signal })).rows,
+    print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled", progress, signal })).rows,
   });
   if (isWritten && hasFormulas && !forSpreadsheets && flag === undefined && options.isExact !== true)
     options.say(`${FORMULA_NOTE}. Write the flag between the file and the query\n`);

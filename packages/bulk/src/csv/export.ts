@@ -1,5 +1,6 @@
+import type { Session } from "@ringtide/client";
 import { counted, hasInto, RingtideError, skipBlank } from "@ringtide/common";
-import { type Report, rateText, writeWhole } from "@ringtide/program";
+import { type Progress, rateText, writeWhole } from "@ringtide/program";
 import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
 import { withoutFormulas } from "../text/formulas.ts";
 import type { ResultRows } from "../text/values.ts";
@@ -9,6 +10,13 @@ import type { Quotes } from "./parsing/records.ts";
 
 const CHARACTERS_A_WRITE = 256 * 1024;
 const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r" };
+
+/** The context in which a CSV command runs. */
+export interface Running {
+  readonly session: Session;
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+}
 
 export interface ExportParts {
   /** The path of each file, from 0 on. */
@@ -21,7 +29,7 @@ export interface ExportParts {
   /** Called for each such text, whether it is changed or not. */
   readonly onFormula: () => void;
   readonly timeOf: (ticks: bigint) => string;
-  readonly report: Report;
+  readonly progress: Progress;
   readonly signal: AbortSignal;
 }
 
@@ -34,7 +42,7 @@ export function requireQuery(sql: string): void {
 
 /** Writes a result so that an import reads it back without loss. Each file has the titles. */
 export async function exportRows(result: ResultRows, parts: ExportParts): Promise<{ rows: number; files: number }> {
-  const { pathOf, rowsPerFile, report, signal } = parts;
+  const { pathOf, rowsPerFile, progress, signal } = parts;
   const batches = result.batches();
   const writers = result.columns.map(({ name, type }, i) =>
     writerOf(i === 0 && name === "Device" ? name : type, parts),
@@ -62,12 +70,12 @@ export async function exportRows(result: ResultRows, parts: ExportParts): Promis
           }
           await append(text);
           signal.throwIfAborted();
-          report.progress(() => `${counted(rows, "row")}, ${rateText(rows, beganMs)}`);
+          progress.update(() => `${counted(rows, "row")}, ${rateText(rows, beganMs)}`);
         }
       });
     } while (await hasMore());
   } finally {
-    report.clear();
+    progress.clear();
     await batches.return(undefined);
   }
   return { rows, files };

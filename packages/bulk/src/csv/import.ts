@@ -1,15 +1,16 @@
 import { mkdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { bytesText, counted, type Precision } from "@ringtide/common";
-import { diskError } from "@ringtide/common/node";
-import { type Report, rateText } from "@ringtide/program";
+import { createDisk, diskError } from "@ringtide/common/node";
+import { type Progress, rateText } from "@ringtide/program";
 import { expiredRowsNote } from "../ttls.ts";
+import type { ResumeFile } from "../writing/resume-file.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
 import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
 import { Batch, type WriteParts } from "./ingest/batch.ts";
 import { addRejects, REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
-import { Bookmark, type Place } from "./ingest/resume-position.ts";
+import { type Place, resumeImport } from "./ingest/resume-position.ts";
 import { type ReadOptions, Refusal } from "./options.ts";
 import type { CsvRecord } from "./parsing/records.ts";
 import { unreadable } from "./parsing/text-file.ts";
@@ -25,7 +26,7 @@ const MAX_SAID = 5;
 
 export interface ImportParts extends WriteParts {
   readonly options: ReadOptions;
-  readonly report: Report;
+  readonly progress: Progress;
   /** For rejected rows and the note of progress. Default: beside the file. */
   readonly directory?: string | undefined;
   readonly batchFields?: number;
@@ -40,11 +41,11 @@ export interface Imported {
 
 /** Imports a file, or the rest of it. When this rejects, the same call goes on where it has stopped. */
 export async function importFile(path: string, parts: ImportParts): Promise<Imported> {
-  const { session, options, report, signal, directory } = parts;
-  const { say } = report;
+  const { session, options, progress, signal, directory } = parts;
+  const { say } = progress;
   const sizeBytes = await sizeOf(path);
   const precision = session.cluster.precision as Precision;
-  const passed = (bytes: number) => report.progress(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
+  const passed = (bytes: number) => progress.update(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
   const plan = await planOf(path, { options, precision, signal, say, passed });
   const rows = new Rows(plan, session);
   const repeats = await check(rows, passed);
@@ -55,11 +56,11 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
     });
   const stem = directory === undefined ? path : join(directory, basename(path));
   const rejectsPath = `${stem}${REJECTS_SUFFIX}`;
-  const bookmark = new Bookmark({ path: `${stem}.progress`, rejectsPath, session, say });
-  const first = await bookmark.read(plan.file, options);
-  const place = await new Import({ ...parts, plan, rows, bookmark, rejectsPath, first, sizeBytes }).run();
-  await bookmark.end();
-  report.clear();
+  const resuming = { disk: createDisk(), path: `${stem}.progress`, session, say };
+  const { resumeFile, first } = await resumeImport(resuming, plan.file, options, rejectsPath);
+  const place = await new Import({ ...parts, plan, rows, resumeFile, rejectsPath, first, sizeBytes }).run();
+  await resumeFile.remove();
+  progress.clear();
   for (const notice of [...timeNotices(rows, place, repeats), ...valueNotices(plan, rows.targets.uses)])
     say(`${path}: ${notice}`);
   const { rejected, empty, expired } = place;
@@ -120,7 +121,7 @@ async function sizeOf(path: string): Promise<number> {
 interface RunParts extends ImportParts {
   readonly plan: Plan;
   readonly rows: Rows;
-  readonly bookmark: Bookmark;
+  readonly resumeFile: ResumeFile<Place>;
   readonly rejectsPath: string;
   readonly first: Place;
   readonly sizeBytes: number;
@@ -143,25 +144,27 @@ class Import {
   }
 
   async run(): Promise<Place> {
-    const { plan, report } = this.#parts;
+    const { plan, progress } = this.#parts;
     try {
       await this.#readAll();
       await this.#writing;
       await this.#write(this.#batch);
     } catch (error) {
       await this.#writing.catch(() => undefined);
-      report.say(`the import of ${plan.file.path} has stopped. Start it again with the same arguments, and it goes on`);
+      progress.say(
+        `the import of ${plan.file.path} has stopped. Start it again with the same arguments, and it goes on`,
+      );
       throw error;
     }
     return this.#place;
   }
 
   async #readAll(): Promise<void> {
-    const { rows, first, report, session, sizeBytes, batchFields = BATCH_FIELDS } = this.#parts;
+    const { rows, first, progress, session, sizeBytes, batchFields = BATCH_FIELDS } = this.#parts;
     const batchBytes = Math.min(BATCH_BYTES, session.cluster.maxWriteBytes / 8);
     const beganMs = performance.now();
     const passed = (bytes: number) =>
-      report.progress(() => {
+      progress.update(() => {
         const rate = rateText(this.#place.rows - first.rows, beganMs);
         return `${bytesText(bytes)} of ${bytesText(sizeBytes)}, ${rate}, ${this.#place.rejected} rejected`;
       });
@@ -197,11 +200,11 @@ class Import {
   }
 
   async #write(batch: Batch): Promise<void> {
-    const { plan, rejectsPath, report } = this.#parts;
+    const { plan, rejectsPath, progress } = this.#parts;
     const before = this.#place;
     const rejected = await batch.write(this.#parts);
     for (const { record, reason } of rejected.slice(0, Math.max(0, MAX_SAID - before.rejected)))
-      report.say(`rejected: ${plan.file.path}: line ${record.line}: ${reason}`);
+      progress.say(`rejected: ${plan.file.path}: line ${record.line}: ${reason}`);
     this.#place = {
       line: batch.lastLine,
       rows: before.rows + batch.rows,
@@ -218,7 +221,7 @@ class Import {
 
   async #noteNowAndThen(): Promise<void> {
     if (performance.now() < this.#nextNoteMs) return;
-    await this.#parts.bookmark.note(this.#place);
+    await this.#parts.resumeFile.save(this.#place);
     this.#nextNoteMs = performance.now() + NOTE_MS;
   }
 }

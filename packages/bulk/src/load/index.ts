@@ -1,4 +1,4 @@
 export { ACTIONS, dispose, shortName } from "./file-actions.ts";
 export { Load, type Outcome } from "./load.ts";
 export { loadProperties } from "./load-properties.ts";
-export { type Place, Progress } from "./resume-position.ts";
+export { type Place, resumeLoad } from "./resume-position.ts";

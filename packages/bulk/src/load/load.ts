@@ -1,9 +1,10 @@
 import type { Session } from "@ringtide/client";
 import { asRingtideError, type Disk, hasCode, type Precision } from "@ringtide/common";
 import { Encoding, type Found, type FoundFile, nodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
+import type { ResumeFile } from "../writing/resume-file.ts";
 import { Gathering, inPrecision, type Rows } from "../writing/rows.ts";
 import { Writer } from "../writing/writer.ts";
-import type { Place, Progress } from "./resume-position.ts";
+import type { Place } from "./resume-position.ts";
 
 /** The flags of load-tsfile.sh that decide what is read and where it is written. */
 interface LoadOptions {
@@ -19,7 +20,7 @@ interface LoadParts {
   readonly disk: Disk;
   readonly session: Session;
   readonly flags: LoadOptions;
-  readonly progress: Progress;
+  readonly resumeFile: ResumeFile<Place>;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
   /** Where an earlier run has ended. */
@@ -78,13 +79,13 @@ export class Load {
 
   /** Loads what is not loaded yet of the next file. Rejects when the cluster cannot take rows, and when the signal aborts. */
   async next(file: FoundFile): Promise<Outcome> {
-    const { first, progress } = this.#parts;
+    const { first, resumeFile } = this.#parts;
     const wasHeld = this.#isHeld;
     this.#hasFailed = false;
     if (this.#number >= first.files) await this.#load(file, this.#number === first.files ? first.offset : undefined);
     // The next run begins with this file.
     if (this.#isHeld && !wasHeld)
-      await progress.note({ files: this.#number, partly: [...this.#partly].filter((one) => one < this.#number) });
+      await resumeFile.save({ files: this.#number, partly: [...this.#partly].filter((one) => one < this.#number) });
     const isPartly = this.#partly.has(this.#number++);
     return this.#hasFailed ? "failed" : isPartly ? "partly" : "loaded";
   }
@@ -170,7 +171,7 @@ export class Load {
   async #noteNowAndThen(files: number, offset?: number): Promise<void> {
     if (this.#isHeld || performance.now() < this.#nextNoteMs) return;
     await this.#writer.drain();
-    if (!this.#isHeld) await this.#parts.progress.note({ files, offset, partly: [...this.#partly] });
+    if (!this.#isHeld) await this.#parts.resumeFile.save({ files, offset, partly: [...this.#partly] });
     this.#nextNoteMs = performance.now() + NOTE_MS;
   }
 }

@@ -1,16 +1,7 @@
 import { parseKeep, Repository, sizeOf, tidy, verify } from "@ringtide/backup";
 import { bytesText, counted, hasCode } from "@ringtide/common";
-import { progressLines } from "@ringtide/program";
-import {
-  CHOICE_FLAGS,
-  commandLine,
-  PLACE,
-  print,
-  repositoryOptions,
-  STORE_FLAGS,
-  type StoreFlags,
-  say,
-} from "./program.ts";
+import { byteProgress, print, say } from "@ringtide/program";
+import { CHOICE_FLAGS, PLACE, repositoryOptions, STORE_FLAGS, type StoreFlags, storeCommandLine } from "./program.ts";
 
 /* The commands of backup.sh that need no cluster. */
 
@@ -22,7 +13,7 @@ const TIDY = `$0 --from DEST --keep 144,7d,4w,12m
 Removes old backups, and the files that only they need. It may run beside a backup. That example keeps the last 144 backups, and the last one of each of the last 7 days, 4 weeks and 12 months that have one. There are h and y, too.`;
 
 function withStore(command: string, words: readonly string[], usage: string, exitCode = 1) {
-  return commandLine(`backup.sh ${command}`, words, exitCode)
+  return storeCommandLine(`backup.sh ${command}`, words, exitCode)
     .usage(usage)
     .option("from", { alias: "to", type: "string", demandOption: true, requiresArg: true, describe: PLACE })
     .options(STORE_FLAGS)
@@ -75,7 +66,7 @@ export async function verifyAll(words: readonly string[], signal: AbortSignal): 
     .option("backup", { ...CHOICE_FLAGS.backup, describe: "only the one with this number" })
     .option("newest", { type: "boolean", conflicts: "backup", describe: "only the newest one" })
     .parseAsync();
-  const how = { isDeep: flags.deep, progress: progressLines(say) };
+  const how = { isDeep: flags.deep, progress: byteProgress() };
   const numberIn = async (repository: Repository) =>
     flags.newest === true ? (await repository.choose(undefined)).number : flags.backup;
   const { backups, faults } = await open(flags, signal)

@@ -14,9 +14,9 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import { progressLines } from "@ringtide/program";
+import { byteProgress, print } from "@ringtide/program";
 import { createNet } from "@ringtide/rpc";
-import { commandLine, MACHINE, PLACE, print, repositoryOptions, STORE_FLAGS, say, wholeFlag } from "./program.ts";
+import { MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine, wholeFlag } from "./program.ts";
 
 const USAGE = `$0 --to DEST [-h HOST] [-p PORT] [-u USER]
 $0 list|verify|tidy --from DEST
@@ -38,7 +38,7 @@ function refuseDataDirectory(folder: string): void {
 }
 
 function parse(words: readonly string[]) {
-  return commandLine("backup.sh", withPasswordFlag(words))
+  return storeCommandLine("backup.sh", withPasswordFlag(words))
     .usage(USAGE)
     .option("to", { type: "string", demandOption: true, requiresArg: true, describe: PLACE })
     .options({ ...NODE_FLAGS, ...CREDENTIAL_FLAGS, ...TLS_FLAGS, ...STORE_FLAGS })
@@ -74,7 +74,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
       callsStrangers: true,
       ...(tls && { tls }),
     }),
-    progress: progressLines(say),
+    progress: byteProgress(),
     freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, fileURLToPath(url)) : undefined,
   }).catch((error: unknown) => {
     if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) throw explainRefusal(error, credentials);

@@ -1,18 +1,13 @@
 import { constants, statSync } from "node:fs";
 import { keyOf, type RepositoryOptions } from "@ringtide/backup";
-import { printable, RingtideError, VERSION } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import { asDiskError, createDisk, holdingClock, systemRandom, zstdCompression } from "@ringtide/common/node";
 import { openStore } from "@ringtide/object-store";
-import { abortOnInterrupt, EXIT_INTERRUPTED, HELP_COLUMNS } from "@ringtide/program";
-import yargs from "yargs";
+import { abortOnInterrupt, commandLine, EXIT_INTERRUPTED, runProgram, say } from "@ringtide/program";
 
 /* What backup.sh, restore.sh and local-cluster.sh share. */
 
 export const MACHINE = { clock: holdingClock, random: systemRandom, disk: createDisk() };
-
-/** Names in backups and stores are anybody's text. */
-export const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);
-export const print = (line: string) => void process.stdout.write(`${printable(line)}\n`);
 
 /** Makes yargs refuse what is no whole number from `least` on. */
 export function wholeFlag(name: string, least: number) {
@@ -65,29 +60,19 @@ export async function repositoryOptions(
 }
 
 /** A command line whose mistakes end the program with `exitCode`. */
-export function commandLine(script: string, words: readonly string[], exitCode = 1) {
-  return yargs([...words])
-    .scriptName(script)
-    .parserConfiguration({ "duplicate-arguments-array": false })
-    .fail((message, error) => {
-      say(message || error.message);
-      say(`${script} --help explains all`);
-      process.exit(exitCode);
-    })
-    .help("help")
-    .version(VERSION)
-    .wrap(HELP_COLUMNS);
+export function storeCommandLine(script: string, words: readonly string[], exitCode = 1) {
+  return commandLine(script, words).fail((message, error) => {
+    say(message || error.message);
+    say(`${script} --help explains all`);
+    process.exit(exitCode);
+  });
 }
 
 /** Runs a program until it ends, or is told to stop. An error ends it with `exitCode`. */
 export async function runUntilStopped(run: (signal: AbortSignal) => Promise<void>, exitCode = 1): Promise<void> {
   const stop = new AbortController();
   abortOnInterrupt(stop);
-  try {
-    await run(stop.signal);
-  } catch (error) {
-    const { code, message } = asDiskError(error);
-    say(stop.signal.aborted ? "stopped. Started again with the same words, it goes on" : `${code}: ${message}`);
-    process.exitCode = stop.signal.aborted ? EXIT_INTERRUPTED : exitCode;
-  }
+  const options = { convert: asDiskError, say, exitCode: () => exitCode, interrupt: stop.signal };
+  await runProgram(() => run(stop.signal), options);
+  if (process.exitCode === EXIT_INTERRUPTED) say("stopped. Started again with the same words, it goes on");
 }

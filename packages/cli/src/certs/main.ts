@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
-import { isHost, VERSION } from "@ringtide/common";
+import { isHost } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import yargs from "yargs";
+import { commandLine, runProgram, withHelpLast } from "@ringtide/program";
 import { type Made, makeCertificates } from "./certificate-files.ts";
 
 const MAX_DAYS = 3650;
@@ -9,28 +9,23 @@ const MAX_DAYS = 3650;
 const MAX_DAYS_OF_APPLE = 825;
 
 function parse(argv: readonly string[]) {
-  return yargs([...argv])
-    .scriptName("certs.sh")
+  const parser = commandLine("certs.sh", argv, { "parse-positional-numbers": false })
     .usage(
       "$0 [--out DIR] [--days N] HOST...\n\nMakes the certificates with which a cluster encrypts its connections: an authority, and one certificate for each node. HOST is the node's cluster_rpc_ip. Run again in the same directory, it keeps the authority, renews the nodes named, and adds new ones.",
     )
     .option("out", { type: "string", default: "certs", describe: "directory of the files" })
     .option("days", { type: "number", default: 365, describe: "how long the nodes' certificates are valid" })
-    .help("help")
     .example("$0 10.0.0.1 10.0.0.2 db3.example.org", "certificates for three nodes")
     .example("$0 10.0.0.4", "one more node")
     .demandCommand(1, "name the nodes: the cluster_rpc_ip of each")
-    .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
     .check(({ _: hosts, days }) => {
       if (!Number.isInteger(days) || days < 1 || days > MAX_DAYS) throw new Error(`--days must be 1 to ${MAX_DAYS}`);
       for (const host of hosts.map(String))
         if (!isHost(host) || host === "ca") throw new Error(`'${host}' is no host name or address`);
       return true;
     })
-    .strictOptions()
-    .showHelpOnFail(false, "certs.sh --help explains all")
-    .version(VERSION)
-    .wrap(110);
+    .strictOptions();
+  return withHelpLast(parser);
 }
 
 function report({ isNewAuthority, names, until }: Made, directory: string): string {
@@ -66,8 +61,4 @@ async function run(argv: readonly string[]): Promise<void> {
     );
 }
 
-run(process.argv.slice(2)).catch((error: unknown) => {
-  const { code, message } = asDiskError(error);
-  process.stderr.write(`${code}: ${message}\n`);
-  process.exitCode = 1;
-});
+void runProgram(run, { convert: asDiskError, say: (text) => process.stderr.write(`${text}\n`) });

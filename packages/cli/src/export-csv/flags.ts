@@ -1,7 +1,6 @@
-import { checkCount, checkShared, SHARED_FLAGS, timeWriter, withOwnNames } from "@ringtide/bulk/csv";
-import { VERSION } from "@ringtide/common";
-import { HELP_COLUMNS } from "@ringtide/program";
-import yargs from "yargs";
+import { timeWriter, withOwnNames } from "@ringtide/bulk/csv";
+import { checkCount, commandLine, withHelpLast } from "@ringtide/program";
+import { checkShared, SHARED_FLAGS } from "../csv-program.ts";
 
 const NAMES = {
   "-td": "target",
@@ -25,8 +24,8 @@ const EPILOGUE = `Exit code: 0; 1 after an error; 130 after Ctrl-C. A file gets 
 
 export function parseFlags(argv: readonly string[]) {
   // -t is the folder in IoTDB's newer releases, and the time limit in those that have -td.
-  return yargs(withOwnNames(argv, { ...NAMES, "-t": argv.includes("-td") ? "timeout" : "target" }))
-    .scriptName("export-csv.sh")
+  const words = withOwnNames(argv, { ...NAMES, "-t": argv.includes("-td") ? "timeout" : "target" });
+  const parser = commandLine("export-csv.sh", words)
     .usage(USAGE)
     .options(SHARED_FLAGS)
     .option("target", { type: "string", demandOption: "name a folder with -td", describe: "also -td, -t: the folder" })
@@ -63,11 +62,9 @@ export function parseFlags(argv: readonly string[]) {
       describe: "also -timeout: ms a query may take; 0: the node's default",
     })
     .option("rpc-max-frame-size", { type: "number", hidden: true }) // rows come in blocks
-    .help("help")
     .example('$0 -td out -q "SELECT ** FROM root.plant"', "a column for each series")
     .example('$0 -td out -q "SELECT * FROM root.plant.* ALIGN BY DEVICE"', "rows of each device")
     .epilogue(EPILOGUE)
-    .parserConfiguration({ "duplicate-arguments-array": false })
     .check((flags) => {
       if ((flags.query === undefined) === (flags["sql-file"] === undefined))
         throw new Error("give either a query with -q or a file of queries with -s");
@@ -79,9 +76,6 @@ export function parseFlags(argv: readonly string[]) {
       timeWriter(flags["time-format"], "ms", "UTC");
       return true;
     })
-    .strict()
-    .showHelpOnFail(false, "export-csv.sh --help explains all")
-    .version(VERSION)
-    .wrap(HELP_COLUMNS)
-    .parseAsync();
+    .strict();
+  return withHelpLast(parser).parseAsync();
 }

@@ -2,10 +2,12 @@ import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
-import { exportRows, piecesOf, type Running, requireQuery, runProgram, timeWriter } from "@ringtide/bulk/csv";
-import { counted, type Precision, printable, RingtideError, skipBlank } from "@ringtide/common";
+import { exportRows, piecesOf, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
+import { counted, type Precision, RingtideError, skipBlank } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
+import { print } from "@ringtide/program";
 import { splitStatements } from "@ringtide/sql";
+import { runCsvProgram } from "../csv-program.ts";
 import { parseFlags } from "./flags.ts";
 
 /* The program that export-csv.sh runs. */
@@ -25,7 +27,7 @@ async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
   return queries;
 }
 
-async function exportQuery(sql: string, number: number, { session, report, signal }: Running): Promise<void> {
+async function exportQuery(sql: string, number: number, { session, progress, signal }: Running): Promise<void> {
   const { target, prefixFileName, linesPerFile, timeout, quotes, consistency, forSpreadsheets } = flags;
   const pathOf = (part: number) =>
     join(target, `${prefixFileName}${number}${linesPerFile === undefined ? "" : `_${part}`}.csv`);
@@ -36,23 +38,23 @@ async function exportQuery(sql: string, number: number, { session, report, signa
   const onFormula = () => {
     hasFormulas = true;
   };
-  const { rows, files } = await exportRows(result, { ...parts, forSpreadsheets, onFormula, report, signal }).catch(
+  const { rows, files } = await exportRows(result, { ...parts, forSpreadsheets, onFormula, progress, signal }).catch(
     (error: unknown) => {
-      report.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
+      progress.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
       throw error;
     },
   );
-  for (const note of result.notes) report.say(`note: ${note}`);
-  if (hasFormulas && !forSpreadsheets && !flags.exact) report.say(FORMULA_NOTE);
+  for (const note of result.notes) progress.say(`note: ${note}`);
+  if (hasFormulas && !forSpreadsheets && !flags.exact) progress.say(FORMULA_NOTE);
   if (["local", "replica"].includes(result.served))
-    report.say("note: served by a replica that may be behind the leader");
+    progress.say("note: served by a replica that may be behind the leader");
   if (linesPerFile !== undefined && existsSync(pathOf(files)))
-    report.say(`note: the files from ${pathOf(files)} on are of an earlier export`);
+    progress.say(`note: the files from ${pathOf(files)} on are of an earlier export`);
   const paths = files === 1 ? pathOf(0) : `${files} files, ${pathOf(0)} to ${pathOf(files - 1)}`;
-  process.stdout.write(`${printable(`exported ${counted(rows, "row")} to ${paths}`)}\n`);
+  print(`exported ${counted(rows, "row")} to ${paths}`);
 }
 
-await runProgram(flags, async (running) => {
+await runCsvProgram(flags, async (running) => {
   const queries = await queriesOf(running.signal);
   await mkdir(flags.target, { recursive: true }).catch((error: unknown) => {
     throw diskError("create", flags.target, error);

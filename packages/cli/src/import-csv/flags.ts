@@ -1,16 +1,6 @@
-import {
-  BATCH_FIELDS,
-  checkCount,
-  checkShared,
-  READ_FLAGS,
-  READ_NAMES,
-  readOptionsOf,
-  SHARED_FLAGS,
-  withOwnNames,
-} from "@ringtide/bulk/csv";
-import { VERSION } from "@ringtide/common";
-import { HELP_COLUMNS } from "@ringtide/program";
-import yargs from "yargs";
+import { BATCH_FIELDS, READ_FLAGS, READ_NAMES, readOptionsOf, withOwnNames } from "@ringtide/bulk/csv";
+import { checkCount, commandLine, withHelpLast } from "@ringtide/program";
+import { checkShared, SHARED_FLAGS } from "../csv-program.ts";
 
 const NAMES = {
   ...READ_NAMES,
@@ -31,8 +21,8 @@ The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -lpf, -tn
 
 export function parseFlags(argv: readonly string[]) {
   // The flag for a path may be repeated, as paths without it.
-  return yargs(withOwnNames(argv, NAMES).filter((word) => !["-s", "-f", "--source"].includes(word)))
-    .scriptName("import-csv.sh")
+  const words = withOwnNames(argv, NAMES).filter((word) => !["-s", "-f", "--source"].includes(word));
+  const parser = commandLine("import-csv.sh", words, { "parse-positional-numbers": false })
     .usage(USAGE)
     .options(SHARED_FLAGS)
     .options(READ_FLAGS)
@@ -45,12 +35,10 @@ export function parseFlags(argv: readonly string[]) {
     .option("aligned", { type: "boolean", default: false, describe: "also -aligned true: new devices are aligned" })
     .option("lines-per-failed-file", { type: "number", hidden: true }) // all rejected rows are in one file
     .option("thread-num", { type: "number", hidden: true }) // files are imported in their order
-    .help("help")
     .example("$0 dump0.csv", "what export-csv.sh or IoTDB's tool has written")
     .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "a table of a spreadsheet")
     .example("$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv", "one row for each tag and time")
     .epilogue(EPILOGUE)
-    .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
     .check((flags) => {
       if (flags._.length === 0) throw new Error("name a CSV file or a folder");
       checkShared(flags);
@@ -58,9 +46,6 @@ export function parseFlags(argv: readonly string[]) {
       readOptionsOf(flags);
       return true;
     })
-    .strictOptions()
-    .showHelpOnFail(false, "import-csv.sh --help explains all")
-    .version(VERSION)
-    .wrap(HELP_COLUMNS)
-    .parseAsync();
+    .strictOptions();
+  return withHelpLast(parser).parseAsync();
 }

@@ -1,8 +1,10 @@
 import { readdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { importFile, REJECTS_SUFFIX, readOptionsOf, runProgram, unreadable } from "@ringtide/bulk/csv";
-import { hasCode, printable, RingtideError } from "@ringtide/common";
+import { importFile, REJECTS_SUFFIX, readOptionsOf, unreadable } from "@ringtide/bulk/csv";
+import { hasCode, RingtideError } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
+import { print } from "@ringtide/program";
+import { runCsvProgram } from "../csv-program.ts";
 import { parseFlags } from "./flags.ts";
 
 /* The program that import-csv.sh runs. */
@@ -22,7 +24,7 @@ async function filesOf(path: string): Promise<readonly string[]> {
 }
 
 const flags = await parseFlags(process.argv.slice(2));
-await runProgram(flags, async (running) => {
+await runCsvProgram(flags, async (running) => {
   const files = (await Promise.all(flags._.map((path) => filesOf(String(path))))).flat();
   if (flags.failDir !== undefined && new Set(files.map((path) => basename(path))).size < files.length)
     throw new RingtideError("CONFIG_INVALID_VALUE", "-fd: files of the same name would share one for rejected rows");
@@ -30,12 +32,12 @@ await runProgram(flags, async (running) => {
   for (const path of files) {
     try {
       const { summary, isWhole } = await importFile(path, { ...parts, isAligned: flags.aligned });
-      process.stdout.write(`${printable(summary)}\n`);
+      print(summary);
       if (!isWhole) process.exitCode = 1;
     } catch (error) {
       // These concern one file. Others would meet the next file too.
       if (!hasCode(error, "CSV_UNREADABLE", "CSV_AMBIGUOUS")) throw error;
-      running.report.say(`${error.code}: ${error.message}`);
+      running.progress.say(`${error.code}: ${error.message}`);
       process.exitCode = 1;
     }
   }

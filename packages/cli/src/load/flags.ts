@@ -1,10 +1,7 @@
 import { ACTIONS } from "@ringtide/bulk/load";
-import { VERSION } from "@ringtide/common";
-import { CREDENTIAL_FLAGS, TLS_FLAGS, withPasswordFlag } from "@ringtide/common/node";
-import { HELP_COLUMNS } from "@ringtide/program";
-import yargs from "yargs";
+import { withPasswordFlag } from "@ringtide/common/node";
+import { checkCount, checkPort, commandLine, SESSION_FLAGS, withHelpLast } from "@ringtide/program";
 
-const DEFAULT_PORT = 55560;
 const TIME_ENCODERS = ["TS_2DIFF", "PLAIN", "REGULAR", "RLE", "GORILLA", "ZIGZAG", "CHIMP", "SPRINTZ", "RLBE"] as const;
 /** IoTDB's flags of two letters, which yargs would read as two flags. */
 const LONG_NAMES: Readonly<Record<string, string>> = {
@@ -26,13 +23,9 @@ export function parseFlags(argv: readonly string[]) {
   const words = withPasswordFlag(argv)
     .filter((word) => !["-s", "-f", "--source"].includes(word))
     .map((word) => LONG_NAMES[word] ?? word.replace(/^--[a-z_]+/, dashed));
-  return yargs(words)
-    .scriptName("load-tsfile.sh")
+  const parser = commandLine("load-tsfile.sh", words, { "parse-positional-numbers": false })
     .usage(USAGE)
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" })
-    .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
-    .options(CREDENTIAL_FLAGS)
-    .options(TLS_FLAGS)
+    .options(SESSION_FLAGS)
     .option("source", { alias: ["s", "f"], type: "string", describe: "a file or folder, as without the flag" })
     .option("recover", { type: "boolean", default: false, describe: "take what can be read of open and damaged files" })
     .option("timestamp-precision", {
@@ -50,26 +43,20 @@ export function parseFlags(argv: readonly string[]) {
     .option("fail-dir", { type: "string", default: "fail", describe: "where mv and cp put these" })
     .option("thread-num", { type: "number", hidden: true }) // files are loaded in their order
     .option("verify", { type: "boolean", hidden: true }) // types are always compared
-    .help("help")
     .example("$0 /opt/iotdb/data", "all that this IoTDB has")
     .example("$0 --database plant cars.tsfile", "the tables of one file, below root.plant")
     .epilogue(EPILOGUE)
-    .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
     .check(({ port, onFail, release, sgLevel, source, _: paths }) => {
       if (source === undefined && paths.length === 0) throw new Error("name a TsFile or a folder");
       if (onFail === "delete") throw new Error("--on-fail delete would lose rows that are nowhere else: use mv");
       if (release !== undefined && !/^\d+\.\d+/.test(String(release)))
         throw new Error("--release is such as 0.12 or 1.3.2");
-      if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new Error("--port must be 1 to 65535");
-      if (sgLevel !== undefined && !(Number.isInteger(sgLevel) && Number(sgLevel) >= 1))
-        throw new Error("--sg-level must be 1 or more");
+      checkPort(port);
+      checkCount("--sg-level", sgLevel);
       return true;
     })
-    .strictOptions()
-    .showHelpOnFail(false, "load-tsfile.sh --help explains all")
-    .version(VERSION)
-    .wrap(HELP_COLUMNS)
-    .parseAsync();
+    .strictOptions();
+  return withHelpLast(parser).parseAsync();
 }
 
 export type Flags = Awaited<ReturnType<typeof parseFlags>>;

@@ -1,26 +1,22 @@
 import { join } from "node:path";
-import { expiredRowsNote, storageGroupsOf } from "@ringtide/bulk";
-import { dispose, Load, loadProperties, type Outcome, type Place, Progress, shortName } from "@ringtide/bulk/load";
+import { expiredRowsNote } from "@ringtide/bulk";
+import { dispose, Load, loadProperties, type Outcome, type Place, resumeLoad, shortName } from "@ringtide/bulk/load";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, bytesText, counted, type Disk, printable } from "@ringtide/common";
-import { createDisk, explainRefusal, readCredentials, readTls } from "@ringtide/common/node";
+import { bytesText, counted, type Disk } from "@ringtide/common";
+import { createDisk } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
-import { abortOnInterrupt, EXIT_INTERRUPTED, openSession, progressLines } from "@ringtide/program";
+import { abortOnInterrupt, byteProgress, runProgram, say, withSession } from "@ringtide/program";
 import { type Flags, parseFlags } from "./flags.ts";
 
 /* The program that load-tsfile.sh runs. */
 
-/** Names in files are anybody's text. */
-const say = (line: string) => void process.stderr.write(`${printable(line)}\n`);
 const sizeOf = (files: readonly FoundFile[]) => files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
 /** Returns what has become of each file. */
 async function loadAll(disk: Disk, session: Session, flags: Flags, files: readonly FoundFile[], signal: AbortSignal) {
   const { recover, release, timestampPrecision, database, timeEncoder, sgLevel } = flags;
   const settings = [session.cluster.clusterUuid, recover, release, timestampPrecision, database, timeEncoder, sgLevel];
-  const storageGroups = () => storageGroupsOf(session);
-  const progress = new Progress({ disk, path: flags.progress, files, settings, storageGroups, say });
-  const noted = await progress.read();
+  const { resumeFile, first: noted } = await resumeLoad({ disk, session, path: flags.progress, say }, files, settings);
   // No file is deleted on the word of an earlier run.
   const first: Place = flags.onSuccess === "delete" ? { files: 0, partly: [] } : noted;
   const units = new Set(
@@ -32,13 +28,13 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   if (firstBytes > 0)
     say(`going on after ${bytesText(firstBytes)}, as ${flags.progress} says: remove it to begin anew`);
   for (const number of first.partly) say(`the run before has left out something of ${files[number]?.path}`);
-  const show = progressLines(say, firstBytes);
+  const show = byteProgress(firstBytes);
   const allBytes = sizeOf(files);
   const load = new Load({
     disk,
     session,
     flags,
-    progress,
+    resumeFile,
     first,
     signal,
     say,
@@ -56,7 +52,7 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
     outcomes.push(outcome);
     doneBytes += file.sizeBytes;
   }
-  if (!outcomes.includes("failed")) await progress.end();
+  if (!outcomes.includes("failed")) await resumeFile.remove();
   return { outcomes, points: load.points, expiredRows: load.expiredRows, firstExpired };
 }
 
@@ -104,11 +100,7 @@ function sourcesOf({ source, _: paths }: Flags): readonly string[] {
 async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   const disk = createDisk();
   const files = await findFiles(disk, sourcesOf(flags));
-  const credentials = await readCredentials(flags);
-  const session = await openSession(flags, credentials, readTls(flags));
-  // An insert that waits for a cluster without a majority ends with the session.
-  signal.addEventListener("abort", () => void session.close());
-  try {
+  await withSession(flags, signal, async (session) => {
     const { outcomes, points, expiredRows, firstExpired } = await loadAll(disk, session, flags, files, signal);
     const missed = outcomes.filter((outcome) => outcome !== "loaded").length;
     const rest = missed === 0 ? "" : `; incomplete: ${counted(missed, "file")}`;
@@ -119,20 +111,10 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
       process.stdout.write(`loaded aliases, tags or attributes of ${series.toLocaleString("en-US")} series\n`);
     if (missed + leftOut > 0) process.exitCode = 1;
     await disposeAll(disk, flags, { files, outcomes, firstExpired }, signal);
-  } catch (error) {
-    throw explainRefusal(error, credentials);
-  } finally {
-    await session.close();
-  }
+  });
 }
 
 const abort = new AbortController();
 const flags = await parseFlags(process.argv.slice(2));
 abortOnInterrupt(abort, { signals: ["SIGINT"] });
-try {
-  await run(flags, abort.signal);
-} catch (error) {
-  const { code, message } = asRingtideError(error);
-  if (!abort.signal.aborted) say(`${code}: ${message}`);
-  process.exitCode = abort.signal.aborted ? EXIT_INTERRUPTED : 1;
-}
+await runProgram(() => run(flags, abort.signal), { say, interrupt: abort.signal });

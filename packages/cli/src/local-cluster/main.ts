@@ -1,7 +1,6 @@
-import { printable, printableLines, RingtideError, VERSION } from "@ringtide/common";
+import { RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import { quoted } from "@ringtide/program";
-import yargs from "yargs";
+import { commandLine, print, quoted, runProgram, say, sayLines } from "@ringtide/program";
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { addNode, removeNode } from "./elastic.ts";
 import { type BackupFlags, fromBackup } from "./from-backup.ts";
@@ -9,15 +8,11 @@ import { killNode, restartNode, startCluster, stopCluster } from "./local-cluste
 import { isNodeRunning } from "./processes.ts";
 import { type LocalClusterState, nodeOf, portOf } from "./state.ts";
 
-const out = (text: string): void => {
-  process.stdout.write(`${printable(text)}\n`);
-};
-
 function show(state: LocalClusterState, json: boolean): void {
   for (const node of state.nodes) {
     const running = isNodeRunning(node) ? `pid ${node.pid}` : "not running";
     const { number, rpc, meta, data, sync = "off", dataDirectory } = node;
-    out(`node ${number}  ${running}  clients ${rpc}  meta ${meta}  data ${data}  sync ${sync}  ${dataDirectory}`);
+    print(`node ${number}  ${running}  clients ${rpc}  meta ${meta}  data ${data}  sync ${sync}  ${dataDirectory}`);
   }
   if (json) {
     const nodes = state.nodes.map(({ number, pid, dataDirectory, rpc, meta, data, iotdb, sync }) => ({
@@ -30,13 +25,12 @@ function show(state: LocalClusterState, json: boolean): void {
       ...(iotdb !== undefined && { iotdb }),
       ...(sync !== undefined && { sync }),
     }));
-    out(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes }));
+    print(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes }));
   }
 }
 
 function parse(argv: readonly string[]) {
-  return yargs([...argv])
-    .scriptName("local-cluster.sh")
+  return commandLine("local-cluster.sh", argv, { "duplicate-arguments-array": true, "greedy-arrays": false })
     .usage(
       "$0 COMMAND [--dir DIR]\n\nA cluster on this machine, each node a process of its own: for trying things, tests and scripts.",
     )
@@ -75,15 +69,12 @@ function parse(argv: readonly string[]) {
     .example("$0 add --dir /tmp/ringtide", "a fourth node, while the others take reads and writes")
     .example("$0 start --dir d --nodes 1 --set log_level=debug", "a single node that says more")
     .demandCommand(1, 1, "name a command: start, stop, kill, restart, add or remove")
-    .parserConfiguration({ "greedy-arrays": false })
     .check(({ dir }) => {
       if (typeof dir !== "string" || dir === "") throw new Error("--dir must be one directory");
       return true;
     })
     .strict()
-    .showHelpOnFail(false, "local-cluster.sh --help explains all")
-    .version(VERSION)
-    .wrap(110);
+    .version(VERSION);
 }
 
 function keyValues(pairs: readonly string[]): Record<string, string> {
@@ -106,7 +97,6 @@ async function run(argv: readonly string[]): Promise<void> {
     set: string[];
     node: number;
   };
-  const note = (text: string) => process.stderr.write(`${printable(text)}\n`);
   switch (String(args._[0])) {
     case "start": {
       const { nodes, replicas, basePort, from } = given;
@@ -125,18 +115,14 @@ async function run(argv: readonly string[]): Promise<void> {
       show(await killNode(args.dir, given.node), args.json);
       return;
     case "restart":
-      show(await restartNode(args.dir, given.node, note), args.json);
+      show(await restartNode(args.dir, given.node, say), args.json);
       return;
     case "add":
       show(await addNode(args.dir), args.json);
       return;
     case "remove":
-      show(await removeNode(args.dir, given.node, note), args.json);
+      show(await removeNode(args.dir, given.node, say), args.json);
   }
 }
 
-run(process.argv.slice(2)).catch((error: unknown) => {
-  const { code, message } = asDiskError(error);
-  process.stderr.write(`${code}: ${printableLines(message)}\n`);
-  process.exitCode = 1;
-});
+void runProgram(run, { convert: asDiskError, say: sayLines });

@@ -1,10 +1,9 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import { printable, printableLines, VERSION } from "@ringtide/common";
+import { VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import { EXIT_INTERRUPTED, quoted } from "@ringtide/program";
-import yargs from "yargs";
+import { commandLine, EXIT_INTERRUPTED, quoted, runProgram, say, sayLines } from "@ringtide/program";
 import { quickstartDirectory } from "../installation.ts";
 import { destroyCluster, killNode, restartNode, startCluster } from "../local-cluster/local-cluster.ts";
 import { type LocalNode, nodeOf, portOf } from "../local-cluster/state.ts";
@@ -28,6 +27,7 @@ const QUERIES: readonly (readonly [string, string])[] = [
 const NODES = 3;
 const DEFAULT_DIRECTORY = quickstartDirectory(homedir());
 const VICTIM = 2;
+const ON_ERROR = { convert: asDiskError, say: sayLines };
 
 function sql(node: LocalNode, statement: string, ...flags: readonly string[]): void {
   runCommand("sql", ["-p", portOf(node.rpc), ...flags, "-e", statement]);
@@ -103,8 +103,7 @@ async function stop(directory: string): Promise<void> {
 }
 
 async function run(argv: readonly string[]): Promise<void> {
-  const args = await yargs([...argv])
-    .scriptName("quickstart.sh")
+  const args = await commandLine("quickstart.sh", argv)
     .usage("$0 [--dir DIR] [--stop]\n\nThree nodes with real data on this machine; can be run again at any time.")
     .option("dir", { type: "string", default: DEFAULT_DIRECTORY, describe: "directory of the cluster" })
     .option("stop", {
@@ -114,7 +113,6 @@ async function run(argv: readonly string[]): Promise<void> {
     })
     .example("$0", "a first look")
     .example("$0 --stop", "what comes after it")
-    .parserConfiguration({ "duplicate-arguments-array": false })
     .strict()
     .demandCommand(0, 0)
     // sbin/quickstart.sh answers --help itself, because yargs may not be installed yet.
@@ -122,7 +120,6 @@ async function run(argv: readonly string[]): Promise<void> {
     .alias("help", "h")
     .showHelpOnFail(false, "sbin/quickstart.sh --help explains all")
     .version(VERSION)
-    .wrap(110)
     .parseAsync();
   const directory = resolve(args.dir);
   refuseForeign(directory);
@@ -130,12 +127,8 @@ async function run(argv: readonly string[]): Promise<void> {
     whatNow(directory);
     process.exit(EXIT_INTERRUPTED);
   });
-  try {
-    await (args.stop ? stop(directory) : quickstart(directory));
-  } catch (error) {
-    fail(error);
-    whatNow(directory);
-  }
+  await runProgram(() => (args.stop ? stop(directory) : quickstart(directory)), ON_ERROR);
+  if (process.exitCode === 1) whatNow(directory);
 }
 
 function whatNow(directory: string): void {
@@ -146,13 +139,7 @@ function whatNow(directory: string): void {
     `  ${command(directory, "--stop")} ends what runs and removes it`,
     `  ${command(directory)} does that too, and begins again`,
   ];
-  process.stderr.write(`${lines.map(printable).join("\n")}\n`);
+  for (const line of lines) say(line);
 }
 
-function fail(error: unknown): void {
-  const { code, message } = asDiskError(error);
-  process.stderr.write(`${code}: ${printableLines(message)}\n`);
-  process.exitCode = 1;
-}
-
-run(process.argv.slice(2)).catch(fail);
+void runProgram(run, ON_ERROR);

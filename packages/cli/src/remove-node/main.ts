@@ -1,4 +1,4 @@
-import { asRingtideError, type ErrorCode, printable, printableMessage, VERSION } from "@ringtide/common";
+import { asRingtideError, type ErrorCode } from "@ringtide/common";
 import {
   askInTurn,
   CREDENTIAL_FLAGS,
@@ -10,7 +10,7 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import yargs from "yargs";
+import { commandLine, isPort, print, runProgram, say, withHelpLast } from "@ringtide/program";
 import { removeNode } from "./remove-node.ts";
 
 /** What the program prints when the cluster refuses the removal. Other errors are only on standard error. */
@@ -20,33 +20,24 @@ const ANSWERS: { readonly [Code in ErrorCode]?: string } = {
 };
 
 function parse(argv: readonly string[]) {
-  return yargs(withPasswordFlag(argv))
-    .scriptName("remove-node.sh")
+  const parser = commandLine("remove-node.sh", withPasswordFlag(argv), { "parse-positional-numbers": false })
     .usage(
       "$0 [-h HOST] [-p PORT] IP META_PORT\n\nRemoves a node from its cluster. Its replicas move to other nodes first, and then it stops. Prints 'removed', or 'cluster too small' or 'not found' with exit code 1.",
     )
     .options(NODE_FLAGS)
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)
-    .help("help")
     .example(
       "$0 -h 10.0.0.1 10.0.0.4 9003",
       "removes the node 10.0.0.4 with internal_meta_port 9003; 10.0.0.1 is asked",
     )
     .demandCommand(2, 2, "name the node: its address and its internal_meta_port", "name one node")
-    .parserConfiguration({ "duplicate-arguments-array": false, "parse-positional-numbers": false })
     .check(({ _: [, metaPort] }) => {
       if (!isPort(Number(metaPort))) throw new Error(`META_PORT must be 1 to 65535, not '${metaPort}'`);
       return true;
     })
-    .strictOptions()
-    .showHelpOnFail(false, "remove-node.sh --help explains all")
-    .version(VERSION)
-    .wrap(110);
-}
-
-function isPort(port: number): boolean {
-  return Number.isInteger(port) && port >= 1 && port <= 65_535;
+    .strictOptions();
+  return withHelpLast(parser);
 }
 
 async function run(argv: readonly string[]): Promise<void> {
@@ -54,26 +45,21 @@ async function run(argv: readonly string[]): Promise<void> {
   const [host, metaPort] = args._;
   const credentials = await readCredentials(args);
   const tls = readTls(args);
-  const note = (text: string) => void process.stderr.write(`${printable(text)}\n`);
-  const removal = askInTurn(nodesToAsk(args), note, (ask) =>
+  const removal = askInTurn(nodesToAsk(args), say, (ask) =>
     removeNode({
       ask,
       host: String(host),
       metaPort: Number(metaPort),
       access: () => ({ tls, ...credentials }),
-      note,
+      note: say,
     }),
   );
   await removal.catch((error: unknown) => {
+    const answer = ANSWERS[asRingtideError(error).code];
+    if (answer !== undefined) print(answer);
     throw explainRefusal(error, credentials);
   });
   process.stdout.write("removed\n");
 }
 
-run(process.argv.slice(2)).catch((error: unknown) => {
-  const { code, message } = asRingtideError(error);
-  const answer = ANSWERS[code];
-  if (answer !== undefined) process.stdout.write(`${answer}\n`);
-  process.stderr.write(`${code}: ${printableMessage(message)}\n`);
-  process.exitCode = 1;
-});
+void runProgram(run);

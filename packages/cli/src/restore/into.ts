@@ -16,19 +16,10 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import { openSession, progressLines } from "@ringtide/program";
+import { byteProgress, openSession, print, say } from "@ringtide/program";
 import { parseTimestamp } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import {
-  CHOICE_FLAGS,
-  commandLine,
-  MACHINE,
-  PLACE,
-  print,
-  repositoryOptions,
-  STORE_FLAGS,
-  say,
-} from "../backup/program.ts";
+import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
 
@@ -38,7 +29,7 @@ Exit code: 0 when all is written; 1 when something was left out, or it has stopp
 
 function parse(words: readonly string[]) {
   const text = { type: "string", requiresArg: true } as const;
-  return commandLine(
+  return storeCommandLine(
     "restore.sh",
     withPasswordFlag(words).map((word) => word.replace(/^-sg(?==|$)/, "--storage-group")),
   )
@@ -94,7 +85,7 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
     const writer = new PartWriter({ session, path, as, ...times, precision: backup.cluster.precision, say });
     const reading = { repository, backup, path, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
     let lacksFiles = false;
-    for await (const piece of readPart({ ...reading, disk: MACHINE.disk, progress: progressLines(say) })) {
+    for await (const piece of readPart({ ...reading, disk: MACHINE.disk, progress: byteProgress() })) {
       signal.throwIfAborted();
       if (piece.kind === "loss") lacksFiles = true;
       else await writer.take(piece);

@@ -2,17 +2,8 @@ import { resolve } from "node:path";
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
 import { bytesText, type Config, checkSeeds, counted, nullLogger, parseFlags } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
-import { progressLines, quoted } from "@ringtide/program";
-import {
-  CHOICE_FLAGS,
-  commandLine,
-  MACHINE,
-  PLACE,
-  print,
-  repositoryOptions,
-  STORE_FLAGS,
-  say,
-} from "../backup/program.ts";
+import { byteProgress, print, quoted, say } from "@ringtide/program";
+import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 
 const USAGE = `$0 --from DEST --seeds LIST --name NEW [-c CONF_DIR] [--KEY VALUE ...]
 $0 --from DEST --into HOST -sg PATH
@@ -28,7 +19,7 @@ export const RESTORE_FLAGS = {
 } as const;
 
 function parse(words: readonly string[]) {
-  return commandLine("restore.sh", words)
+  return storeCommandLine("restore.sh", words)
     .usage(USAGE)
     .option("from", { type: "string", demandOption: true, requiresArg: true, describe: PLACE })
     .option("seeds", { type: "string", requiresArg: true, describe: "the new nodes (default: seed_nodes)" })
@@ -70,7 +61,7 @@ export async function restoreAs(chosen: Chosen, config: Config, home: string): P
   const place = placeOf(config, home);
   const compute = createCompute({ threads: 1 });
   try {
-    const options = { ...chosen, ...place, ports: { ...place.ports, compute }, config, progress: progressLines(say) };
+    const options = { ...chosen, ...place, ports: { ...place.ports, compute }, config, progress: byteProgress() };
     const { isNew, groups, allGroups, sizeBytes } = await restoreNode(options);
     const { number, beganMs } = chosen.backup;
     const has = `${groups} of ${counted(allGroups, "group")}, ${bytesText(sizeBytes)}`;

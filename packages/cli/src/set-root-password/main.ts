@@ -1,39 +1,32 @@
-import { asRingtideError, checkPassword, printableMessage, RingtideError, VERSION } from "@ringtide/common";
+import { checkPassword, RingtideError } from "@ringtide/common";
 import { askSecret, hasTerminal, nodesToAsk, readPasswordFile, readTls, TLS_FLAGS } from "@ringtide/common/node";
-import yargs from "yargs";
+import { checkPort, commandLine, runProgram, SESSION_FLAGS, withHelpLast } from "@ringtide/program";
 import { setRootPassword } from "./set-root-password.ts";
 
-const DEFAULT_PORT = 55560;
-
 function parse(argv: readonly string[]) {
-  return yargs([...argv])
-    .scriptName("set-root-password.sh")
+  const parser = commandLine("set-root-password.sh", argv)
     .usage(
       "$0 [--data DIR] [-h HOST] [-p PORT]\n\nGives the user root a new password. Needs no old one: who may read the data directory of a running node owns the cluster.",
     )
     .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a node that runs" })
     .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
-    .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
+    .option("port", SESSION_FLAGS.port)
     .option("password-file", {
       type: "string",
       describe:
         "a file with the new password in its first line, which only you may read; also RINGTIDE_NEW_PASSWORD. Asked for when left out",
     })
     .options(TLS_FLAGS)
-    .help("help")
     .example("$0", "asks for the new password")
     .example("$0 --data /var/lib/ringtide/data --password-file new-password", "without a terminal")
     .example("$0 --tls-ca certs/ca.crt", "a node with tls=required")
     .demandCommand(0, 0)
-    .parserConfiguration({ "duplicate-arguments-array": false })
     .check(({ port }) => {
-      if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new Error("--port must be 1 to 65535");
+      checkPort(port);
       return true;
     })
-    .strict()
-    .showHelpOnFail(false, "set-root-password.sh --help explains all")
-    .version(VERSION)
-    .wrap(110);
+    .strict();
+  return withHelpLast(parser);
 }
 
 async function newPassword(file: string | undefined): Promise<string> {
@@ -64,8 +57,4 @@ async function run(argv: readonly string[]): Promise<void> {
   process.stdout.write("root has a new password\n");
 }
 
-run(process.argv.slice(2)).catch((error: unknown) => {
-  const { code, message } = asRingtideError(error);
-  process.stderr.write(`${code}: ${printableMessage(message)}\n`);
-  process.exitCode = 1;
-});
+void runProgram(run);

@@ -1,10 +1,6 @@
 import { isEncoding } from "@ringtide/bulk";
-import { VERSION } from "@ringtide/common";
-import { CREDENTIAL_FLAGS, TLS_FLAGS } from "@ringtide/common/node";
-import { HELP_COLUMNS } from "@ringtide/program";
-import yargs from "yargs";
+import { checkPort, commandLine, SESSION_FLAGS, withHelpLast } from "@ringtide/program";
 
-const DEFAULT_PORT = 55560;
 const EPILOGUE = `Formats
   table  At a terminal the path that all columns share stands once above them.
   csv    RFC 4180 with a line of names: null is an empty field, an empty text is "".
@@ -16,15 +12,11 @@ History: ~/.ringtide_history`;
 
 /** Parses all flags except -e, which `takeStatements` has taken out. */
 export function parserOf(flags: readonly string[]) {
-  return yargs(flags)
-    .scriptName("start-cli.sh")
+  const parser = commandLine("start-cli.sh", flags)
     .usage(
       "$0 [-h HOST] [-p PORT] [-e SQL] [--format table|csv|json|parquet]\n\nThe SQL shell. Without -e it reads statements from the terminal, or from standard input, and stops at the first that fails.",
     )
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" })
-    .option("port", { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" })
-    .options(CREDENTIAL_FLAGS)
-    .options(TLS_FLAGS)
+    .options(SESSION_FLAGS)
     .option("execute", { alias: "e", type: "string", describe: "run these statements and leave; may be repeated" })
     .option("format", {
       choices: ["table", "csv", "json", "parquet"] as const,
@@ -61,26 +53,22 @@ export function parserOf(flags: readonly string[]) {
       default: true,
       describe: "answers longer than the terminal go through $PAGER, or less; --no-pager prints them",
     })
-    .help("help")
     .example("$0", "a shell at the node on this machine")
     .example('$0 -e "SHOW STORAGE GROUP"', "one statement")
     .example("$0 --format csv < queries.sql > answers.csv", "a file of statements")
     .example("$0 -p 55561 --consistency weak", "what the node on that port has itself")
     .epilogue(EPILOGUE)
-    .parserConfiguration({ "duplicate-arguments-array": false })
     .check(({ port, timeout, encoding, exact, forSpreadsheets, format, output }) => {
       checkOutput(format, output);
       if (exact && forSpreadsheets) throw new Error("--exact and --for-spreadsheets exclude each other");
       if (encoding !== undefined && !isEncoding(encoding))
         throw new Error(`--encoding: '${encoding}' is not known; try utf-8, gbk, big5, shift_jis, latin1 or utf-16le`);
-      if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new Error("--port must be 1 to 65535");
+      checkPort(port);
       if (!Number.isInteger(timeout) || timeout < 0) throw new Error("--timeout must be a whole number of ms");
       return true;
     })
-    .strict()
-    .showHelpOnFail(false, "start-cli.sh --help explains all")
-    .version(VERSION)
-    .wrap(HELP_COLUMNS);
+    .strict();
+  return withHelpLast(parser);
 }
 
 export type Flags = Awaited<ReturnType<ReturnType<typeof parserOf>["parseAsync"]>>;

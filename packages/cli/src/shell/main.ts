@@ -1,15 +1,8 @@
 import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
 import type { Session } from "@ringtide/client";
-import {
-  addressText,
-  asRingtideError,
-  type Precision,
-  printable,
-  printableMessage,
-  RingtideError,
-} from "@ringtide/common";
+import { addressText, asRingtideError, type Precision, printable, RingtideError } from "@ringtide/common";
 import { explainRefusal, nodesToAsk, readCredentials, readTls } from "@ringtide/common/node";
-import { EXIT_INTERRUPTED, onStopSignal, openSession, writeWhole } from "@ringtide/program";
+import { EXIT_INTERRUPTED, onStopSignal, openSession, runProgram, writeWhole } from "@ringtide/program";
 import type { Print, ShellOptions } from "@ringtide/shell";
 import {
   explainWait,
@@ -154,8 +147,4 @@ async function run(argv: readonly string[]): Promise<void> {
   }
 }
 
-run(process.argv.slice(2)).catch((error: unknown) => {
-  const { code, message } = asRingtideError(error);
-  say(`${code}: ${printableMessage(message)}\n`);
-  process.exitCode = 1;
-});
+void runProgram(run);

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { asRingtideError, hasCode, printable, RingtideError } from "@ringtide/common";
+import { hasCode, printable, RingtideError } from "@ringtide/common";
 import {
   asDiskError,
   createDisk,
@@ -9,7 +9,17 @@ import {
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
-import { credentialsOf, giveWay, netToNode, netWith, stopSignal, takeLock, tlsOf } from "@ringtide/program";
+import {
+  credentialsOf,
+  giveWay,
+  netToNode,
+  netWith,
+  runProgram,
+  say,
+  stopSignal,
+  takeLock,
+  tlsOf,
+} from "@ringtide/program";
 import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
@@ -120,12 +130,8 @@ const argv = process.argv.slice(2);
 const text = textFor(argv);
 if (text !== undefined) process.stdout.write(text);
 else
-  run(argv).then(
-    (code) => process.exit(code),
-    (thrown: unknown) => {
-      const error = asRingtideError(asDiskError(thrown));
-      process.stderr.write(`${error.code}: ${printable(error.message)}\n`);
-      const isLater = argv.includes("--verify") || mayPassByItself(error);
-      process.exit(isLater ? ExitCode.later : ExitCode.forPeople);
-    },
-  );
+  void runProgram(async () => process.exit(await run(argv)), {
+    convert: asDiskError,
+    say,
+    exitCode: (error) => (argv.includes("--verify") || mayPassByItself(error) ? ExitCode.later : ExitCode.forPeople),
+  }).then(() => process.exit());

@@ -1,7 +1,9 @@
 import { constants, getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
-import { parseFlags, printable, RingtideError, VERSION } from "@ringtide/common";
+import { parseFlags, RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError, writeRunFile } from "@ringtide/common/node";
+import { say } from "../output.ts";
+import { runProgram } from "../run-program.ts";
 import { onStopSignal } from "../stop-signals.ts";
 
 /** Below the 30 s after which container runtimes kill a process. */
@@ -52,12 +54,5 @@ export function runService({ name, file, usage, run }: Service): void {
     giveWay();
     await run({ home: resolve(home), path: conf === undefined ? undefined : `${conf}/${file}`, flags }, signal);
   };
-  main().then(
-    () => process.exit(0),
-    (thrown: unknown) => {
-      const error = asDiskError(thrown);
-      process.stderr.write(`${error.code}: ${printable(error.message)}\n`);
-      process.exit(1);
-    },
-  );
+  void runProgram(main, { convert: asDiskError, say }).then(() => process.exit());
 }

@@ -1,0 +1,12 @@
+import { printable, printableLines } from "@ringtide/common";
+
+/* Writes lines for people. Control characters are escaped, because names in files and clusters are untrusted text. */
+
+/** Writes one line to standard output. */
+export const print = (line: string): void => void process.stdout.write(`${printable(line)}\n`);
+
+/** Writes one line to standard error. */
+export const say = (line: string): void => void process.stderr.write(`${printable(line)}\n`);
+
+/** Like `say`, but keeps line breaks. */
+export const sayLines = (text: string): void => void process.stderr.write(`${printableLines(text)}\n`);
