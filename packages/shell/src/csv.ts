@@ -1,7 +1,7 @@
 import { textOf, withoutFormulas } from "@ringtide/bulk";
 import { printable } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
-import type { Printer, RowStyle } from "./format.ts";
+import type { Printer, RowStyle } from "./printer.ts";
 
 /**
  * CSV by RFC 4180, with a line of names. Null is an empty field; an empty text is "". At a terminal, control characters

@@ -1,33 +1,12 @@
 import { setImmediate } from "node:timers/promises";
 import type { ResultRows } from "@ringtide/bulk";
 import { shownValue } from "@ringtide/bulk";
-import { type Precision, printable } from "@ringtide/common";
+import { printable } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import { dateText, timeAt, type Value } from "@ringtide/tsfile";
 import { csvPrinter } from "./csv.ts";
+import type { Printer, RowStyle } from "./printer.ts";
 import { tablePrinter } from "./table.ts";
-
-export type Format = "table" | "csv" | "json";
-
-/** How rows are shown. */
-export interface RowStyle {
-  readonly format: Format;
-  readonly precision: Precision;
-  /** Time zone of the times in tables and CSV. */
-  readonly zone: string;
-  /** Width of the terminal in columns. Wider rows are printed on several lines. 0: there is no limit. */
-  readonly width: number;
-  /** In CSV, texts that a spreadsheet would take for formulas get an apostrophe in front. */
-  readonly forSpreadsheets: boolean;
-  /** Called for each text in CSV that a spreadsheet would take for a formula. */
-  readonly onFormula: () => void;
-}
-
-export interface Printer {
-  row(values: readonly (Value | null)[]): void;
-  /** Call after the last row. */
-  end(): void;
-}
 
 /** Number of rows between two turns of the main loop, in which the shell can notice Ctrl-C. */
 const ROWS_A_TURN = 1000;

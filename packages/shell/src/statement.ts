@@ -2,7 +2,8 @@ import type { ResultRows } from "@ringtide/bulk";
 import type { Result, Session } from "@ringtide/client";
 import { printable, printableMessage, type RingtideError } from "@ringtide/common";
 import type { Answer } from "./answer.ts";
-import type { RowStyle, Write } from "./format.ts";
+import type { Write } from "./format.ts";
+import type { RowStyle } from "./printer.ts";
 
 /** Settings for all statements of this shell. */
 export interface ShellOptions {

@@ -1,8 +1,8 @@
 import { textOf } from "@ringtide/bulk";
 import { printable } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
-import type { Printer } from "./format.ts";
 import { headingOf, wordsOf, wrapName } from "./heading.ts";
+import type { Printer } from "./printer.ts";
 import { recordsOf } from "./records.ts";
 import { padded, widthOf } from "./width.ts";
 

@@ -1,7 +1,7 @@
 import { startTestNode, type TestNode } from "@ringtide/cli/test-node";
 import { tabletFromArrays } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Format } from "../src/format.ts";
+import type { Format } from "../src/printer.ts";
 import { runStatement } from "../src/statement.ts";
 import { Printed } from "./support.ts";
 

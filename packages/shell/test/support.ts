@@ -1,5 +1,6 @@
 import { asRingtideError } from "@ringtide/common";
-import { type Format, printRows } from "../src/format.ts";
+import { printRows } from "../src/format.ts";
+import type { Format } from "../src/printer.ts";
 import type { ShellOptions } from "../src/statement.ts";
 
 /** The output of a shell, with answers and other texts apart. */

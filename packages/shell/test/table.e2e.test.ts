@@ -2,7 +2,7 @@ import { startTestNode } from "@ringtide/cli/test-node";
 import { tabletFromArrays } from "@ringtide/client";
 import { checksSpeed } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import type { Format } from "../src/format.ts";
+import type { Format } from "../src/printer.ts";
 import { runStatement } from "../src/statement.ts";
 import { Printed } from "./support.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Printer } from "../src/format.ts";
+import type { Printer } from "../src/printer.ts";
 import { tablePrinter } from "../src/table.ts";
 
 function printed(header: readonly string[], rows: readonly (readonly (string | number | null)[])[], width = 0): string {
