@@ -136,7 +136,7 @@ stop_programs() {
   [ "$stopped" -gt 0 ] || say "no $name of $home runs"
 }
 
-# run_program NAME [FLAG...]: replaces this shell with the program.
+# run_program NAME [FLAG...]: replaces this shell with the program. The names are those of scripts/programs.json.
 run_program() {
   program="$RINGTIDE_HOME/dist/programs/$1.js"
   if is_project; then
@@ -145,18 +145,10 @@ run_program() {
       sql) program="$RINGTIDE_HOME/packages/cli/src/shell/main.ts" ;;
       nodetool) program="$RINGTIDE_HOME/packages/nodetool/src/main.ts" ;;
       local) program="$RINGTIDE_HOME/packages/cli/src/local-cluster/main.ts" ;;
-      set-root-password) program="$RINGTIDE_HOME/packages/cli/src/set-root-password/main.ts" ;;
       remove) program="$RINGTIDE_HOME/packages/cli/src/remove-node/main.ts" ;;
-      certs) program="$RINGTIDE_HOME/packages/cli/src/certs/main.ts" ;;
-      quickstart) program="$RINGTIDE_HOME/packages/cli/src/quickstart/main.ts" ;;
       sync) program="$RINGTIDE_HOME/packages/cli/src/sync-client/main.ts" ;;
-      collector) program="$RINGTIDE_HOME/packages/cli/src/collector/main.ts" ;;
-      synctool) program="$RINGTIDE_HOME/packages/cli/src/synctool/main.ts" ;;
-      backup) program="$RINGTIDE_HOME/packages/cli/src/backup/main.ts" ;;
-      restore) program="$RINGTIDE_HOME/packages/cli/src/restore/main.ts" ;;
-      load) program="$RINGTIDE_HOME/packages/cli/src/load/main.ts" ;;
-      import-csv | export-csv) program="$RINGTIDE_HOME/packages/cli/src/$1/main.ts" ;;
       export) program="$RINGTIDE_HOME/packages/nodetool/src/export-helper/main.ts" ;;
+      *) program="$RINGTIDE_HOME/packages/cli/src/$1/main.ts" ;;
     esac
   fi
   shift

@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
+import TABLE from "../programs.json" with { type: "json" };
 import { bundlingOf, DIST, ROOT } from "./bundling.ts";
 import { writeLicenses } from "./licenses.ts";
 
@@ -10,23 +11,7 @@ const TEST_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
 /** The programs by the names that `sbin/lib.sh` uses, and the modules that worker threads load. */
 const ENTRIES = {
-  node: "packages/server/src/main.ts",
-  sql: "packages/cli/src/shell/main.ts",
-  nodetool: "packages/nodetool/src/main.ts",
-  local: "packages/cli/src/local-cluster/main.ts",
-  remove: "packages/cli/src/remove-node/main.ts",
-  "set-root-password": "packages/cli/src/set-root-password/main.ts",
-  quickstart: "packages/cli/src/quickstart/main.ts",
-  certs: "packages/cli/src/certs/main.ts",
-  sync: "packages/cli/src/sync-client/main.ts",
-  collector: "packages/cli/src/collector/main.ts",
-  synctool: "packages/cli/src/synctool/main.ts",
-  export: "packages/nodetool/src/export-helper/main.ts",
-  load: "packages/cli/src/load/main.ts",
-  "import-csv": "packages/cli/src/import-csv/main.ts",
-  "export-csv": "packages/cli/src/export-csv/main.ts",
-  backup: "packages/cli/src/backup/main.ts",
-  restore: "packages/cli/src/restore/main.ts",
+  ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
@@ -52,30 +37,11 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
 const NAMES_ITSELF = /^(?!\s*[/*]).*import[.]meta/m;
 
 /** The command that users of the package type instead of each script. */
-const COMMANDS: Readonly<Record<string, string>> = {
-  "start-node.sh": "ringtide start",
-  "add-node.sh": "ringtide add",
-  "remove-node.sh": "ringtide remove",
-  "stop-node.sh": "ringtide stop",
-  "start-cli.sh": "ringtide sql",
-  "nodetool.sh": "ringtide nodetool",
-  "local-cluster.sh": "ringtide local",
-  "set-root-password.sh": "ringtide set-root-password",
-  "quickstart.sh": "ringtide quickstart",
-  "certs.sh": "ringtide certs",
-  "start-sync-client.sh": "ringtide sync",
-  "stop-sync-client.sh": "ringtide stop-sync",
-  "start-data-collector.sh": "ringtide collector",
-  "stop-data-collector.sh": "ringtide stop-collector",
-  "start-synctool.sh": "ringtide synctool",
-  "stop-synctool.sh": "ringtide stop-synctool",
-  "synctool-helper.sh": "ringtide export",
-  "load-tsfile.sh": "ringtide load",
-  "import-csv.sh": "ringtide import-csv",
-  "export-csv.sh": "ringtide export-csv",
-  "backup.sh": "ringtide backup",
-  "restore.sh": "ringtide restore",
-};
+const COMMANDS: Readonly<Record<string, string>> = Object.fromEntries(
+  Object.values(TABLE).flatMap(({ commands }) =>
+    Object.entries(commands).map(([command, script]) => [script, `ringtide ${command}`]),
+  ),
+);
 const SCRIPT = new RegExp(`(?:sbin/)?(${Object.keys(COMMANDS).join("|").replaceAll(".", "[.]")})`, "g");
 
 function withCommands(text: string): string {

@@ -1,0 +1,64 @@
+import { execFileSync } from "node:child_process";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import TABLE from "../../scripts/programs.json" with { type: "json" };
+
+/* The shell files cannot import scripts/programs.json, so these tests compare them with it. */
+
+const ROOT = join(import.meta.dirname, "../..");
+const COMMANDS = Object.entries(TABLE).flatMap(([name, { main, commands }]) =>
+  Object.entries(commands).map(([command, script]) => ({ name, main, command, script })),
+);
+const STOPS = COMMANDS.filter(({ command }) => command.startsWith("stop"));
+/** Stands in for Node.js, and prints the path of the program that it should run. */
+const FAKE_NODE = '#!/bin/sh\nif [ "$1" = --version ]; then echo v99.0.0; else echo "$2"; fi\n';
+
+let home: string;
+const run = (file: string, ...args: string[]) => execFileSync(join(home, file), args, { encoding: "utf8" });
+
+beforeAll(() => {
+  home = realpathSync(mkdtempSync(join(tmpdir(), "ringtide-programs-")));
+  for (const folder of ["bin", "sbin"]) cpSync(join(ROOT, folder), join(home, folder), { recursive: true });
+  for (const file of [
+    "node_modules/.bin/node",
+    "node_modules/.package-lock.json",
+    ...COMMANDS.map(({ main }) => main),
+  ]) {
+    mkdirSync(dirname(join(home, file)), { recursive: true });
+    writeFileSync(join(home, file), FAKE_NODE, { mode: 0o755 });
+  }
+});
+afterAll(() => rmSync(home, { recursive: true }));
+
+it("the table has exactly the scripts of sbin and the commands of ringtide --help", () => {
+  expect(["lib.sh", ...COMMANDS.map(({ script }) => script)].sort()).toEqual(readdirSync(join(ROOT, "sbin")).sort());
+  const [, list = ""] = run("bin/ringtide", "--help").split("\n\n");
+  const listed = list.match(/(?<=^ {2}|^ {2}[\w-]+, )[\w-]+/gm) ?? [];
+  expect([...listed].sort()).toEqual(COMMANDS.map(({ command }) => command).sort());
+});
+
+it.each(COMMANDS.filter((one) => !STOPS.includes(one)))(
+  "$script and $command run $main",
+  ({ main, command, script }) => {
+    expect(existsSync(join(ROOT, main))).toBe(true);
+    expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual(Array(2).fill(`${join(home, main)}\n`));
+  },
+);
+
+it.each(STOPS)("$script and $command stop $name", ({ name, main, command, script }) => {
+  const pattern = `'${main}|dist/programs/${name}.js'`.replaceAll(".", "[.]");
+  expect(readFileSync(join(ROOT, "sbin", script), "utf8")).toContain(pattern);
+  expect(run("bin/ringtide", command, "--help")).toContain(`Usage: ${script}`);
+});
