@@ -35,7 +35,7 @@ async function reasonToWait(nodes: readonly string[], access: AskOptions): Promi
 }
 
 /** Names the groups without a majority, and the nodes that are missing. Undefined when all groups have one. */
-function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" | "nodes">): string | undefined {
+export function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" | "nodes">): string | undefined {
   const stuck = groups.filter(({ replicas }) => replicas.filter(({ alive }) => alive).length * 2 <= replicas.length);
   if (stuck.length === 0) return undefined;
   const silent = new Set(

@@ -5,6 +5,7 @@ import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
 import { bytesText, counted, durationText, hasCode, nullLogger, RingtideError } from "@ringtide/common";
 import {
   CREDENTIAL_FLAGS,
+  type Credentials,
   createMetrics,
   explainRefusal,
   NODE_FLAGS,
@@ -55,6 +56,12 @@ function parse(words: readonly string[]) {
     .parseAsync();
 }
 
+/** A node of a release without backups rejects the call as an unknown method. */
+export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
+  if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) return explainRefusal(error, credentials);
+  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
+}
+
 export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {
   const flags = await parse(words);
   const options = await repositoryOptions(flags.to, flags, signal);
@@ -77,8 +84,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
     progress: byteProgress(),
     freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, fileURLToPath(url)) : undefined,
   }).catch((error: unknown) => {
-    if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) throw explainRefusal(error, credentials);
-    throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
+    throw explainFailure(error, credentials);
   });
   const { number, groups } = backup;
   const [time, sizeBytes] = [new Date(backup.beganMs).toJSON(), sizeOf(backup)];
