@@ -1,4 +1,5 @@
 import { type AskOptions, fetchStatus, parseAddress, type StatusReport } from "@ringtide/client";
+import { listed } from "@ringtide/common";
 
 const FIRST_LOOK_MS = 3000;
 const MAX_NAMES = 4;
@@ -30,7 +31,7 @@ async function reasonToWait(nodes: readonly string[], access: AskOptions): Promi
   try {
     return missingMajority(await Promise.any(nodes.map((node) => fetchStatus(parseAddress(node), access))));
   } catch {
-    return `no node answers at ${listed(nodes)}`; // this is the reason for the wait
+    return `no node answers at ${listed(nodes, MAX_NAMES)}`; // this is the reason for the wait
   }
 }
 
@@ -44,10 +45,6 @@ export function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" |
   const missing = nodes
     .filter(({ node }) => silent.has(node))
     .map(({ node, host, clientPort }) => `node ${node} (${host}:${clientPort})`);
-  return `no majority of ${listed(stuck.map(({ group }) => group))}: no answer from ${listed(missing)}`;
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length - MAX_NAMES;
-  return names.slice(0, MAX_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  const names = stuck.map(({ group }) => group);
+  return `no majority of ${listed(names, MAX_NAMES)}: no answer from ${listed(missing, MAX_NAMES)}`;
 }

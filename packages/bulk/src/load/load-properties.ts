@@ -1,6 +1,5 @@
-import { inLanes } from "@ringtide/backup";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, type Disk, hasCode } from "@ringtide/common";
+import { asRingtideError, type Disk, hasCode, inLanes } from "@ringtide/common";
 import { type FoundProperties, propertiesIn } from "@ringtide/iotdb-files";
 import { hasProperties, upsertProperties } from "../writing/properties.ts";
 

@@ -126,9 +126,8 @@ export class Load {
       }
     } catch (error) {
       if (!hasCode(error, "TSFILE_UNREADABLE", "DISK_NOT_FOUND", "DISK_DENIED", "DISK_IO")) throw error;
-      const { code, message } = asRingtideError(error);
-      const hint =
-        !flags.recover && /^it (?:is damaged|has no end)/.test(message) ? ". --recover takes what can be read" : "";
+      const { code, message, details } = asRingtideError(error);
+      const hint = !flags.recover && details["recoverable"] === true ? ". --recover takes what can be read" : "";
       this.#miss(
         "failed",
         `${hasPoints ? "not loaded to its end" : "not loaded"}: ${path}: ${code}: ${message}${hint}`,

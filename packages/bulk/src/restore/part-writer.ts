@@ -1,10 +1,11 @@
-import { inLanes, type PartPiece } from "@ringtide/backup";
+import type { PartPiece } from "@ringtide/backup";
 import { type Session, sql } from "@ringtide/client";
 import {
   asRingtideError,
   assert,
   FOREVER_MS,
   hasCode,
+  inLanes,
   isPrefixPath,
   type Precision,
   splitSeries,

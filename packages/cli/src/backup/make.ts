@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
-import { bytesText, counted, durationText, hasCode, nullLogger, RingtideError } from "@ringtide/common";
+import { bytesText, counted, durationText, nullLogger, RingtideError } from "@ringtide/common";
 import {
   CREDENTIAL_FLAGS,
   type Credentials,
@@ -16,6 +16,7 @@ import {
   withPasswordFlag,
 } from "@ringtide/common/node";
 import { byteProgress, print } from "@ringtide/program";
+import { lacksMethod } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine, wholeFlag } from "./program.ts";
 
@@ -58,7 +59,7 @@ function parse(words: readonly string[]) {
 
 /** A node of a release without backups rejects the call as an unknown method. */
 export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
-  if (!hasCode(error, "UNSUPPORTED") || !error.message.includes("Backup")) return explainRefusal(error, credentials);
+  if (!lacksMethod(error, "Backup")) return explainRefusal(error, credentials);
   return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
 }
 

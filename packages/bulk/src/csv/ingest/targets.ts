@@ -1,6 +1,5 @@
-import { inLanes } from "@ringtide/backup";
 import type { Session } from "@ringtide/client";
-import { asRingtideError, splitPath } from "@ringtide/common";
+import { asRingtideError, inLanes, splitPath } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
 import { keyOf, nodeOf } from "../columns/column-headers.ts";
