@@ -1,27 +1,4 @@
-import type { Owner } from "./owner.ts";
-
-/** An event at a moment of virtual time. `cancel` may be called repeatedly, and after the event has run. */
-export class SimEvent {
-  atMs: number;
-  /** Events at the same moment run in the order of their numbers. */
-  number: number;
-  readonly owner: Owner;
-  /** The kind of event, for traces. */
-  readonly label: string;
-  run: (() => void) | undefined;
-
-  constructor(atMs: number, number: number, owner: Owner, label: string, run: () => void) {
-    this.atMs = atMs;
-    this.number = number;
-    this.owner = owner;
-    this.label = label;
-    this.run = run;
-  }
-
-  cancel(): void {
-    this.run = undefined;
-  }
-}
+import type { SimEvent } from "./owner.ts";
 
 function isBefore(a: SimEvent, b: SimEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.number < b.number);

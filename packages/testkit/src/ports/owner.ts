@@ -1,5 +1,32 @@
-import type { SimEvent } from "./event-heap.ts";
-import type { Scheduler } from "./scheduler.ts";
+/** An event at a moment of virtual time. `cancel` may be called repeatedly, and after the event has run. */
+export class SimEvent {
+  atMs: number;
+  /** Events at the same moment run in the order of their numbers. */
+  number: number;
+  readonly owner: Owner;
+  /** The kind of event, for traces. */
+  readonly label: string;
+  run: (() => void) | undefined;
+
+  constructor(atMs: number, number: number, owner: Owner, label: string, run: () => void) {
+    this.atMs = atMs;
+    this.number = number;
+    this.owner = owner;
+    this.label = label;
+    this.run = run;
+  }
+
+  cancel(): void {
+    this.run = undefined;
+  }
+}
+
+/** The part of the scheduler that an owner uses. */
+interface EventQueue {
+  readonly nowMs: number;
+  schedule(atMs: number, owner: Owner, label: string, run: () => void): SimEvent;
+  postpone(event: SimEvent): void;
+}
 
 /**
  * One life of a simulated process, or a part of the world such as the net. Every event belongs to an owner. A restarted
@@ -9,12 +36,12 @@ export class Owner {
   readonly name: string;
   /** Position in the order of creation. It is the same in each run of a seed. */
   readonly id: number;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: EventQueue;
   #isAlive = true;
   #isPaused = false;
   #held: SimEvent[] = [];
 
-  constructor(scheduler: Scheduler, name: string, id: number) {
+  constructor(scheduler: EventQueue, name: string, id: number) {
     this.#scheduler = scheduler;
     this.name = name;
     this.id = id;

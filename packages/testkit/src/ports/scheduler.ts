@@ -1,5 +1,5 @@
-import { EventHeap, SimEvent } from "./event-heap.ts";
-import { Owner } from "./owner.ts";
+import { EventHeap } from "./event-heap.ts";
+import { Owner, SimEvent } from "./owner.ts";
 import { TraceHash } from "./trace-hash.ts";
 
 /** Number of events that run in one turn of the real main loop. */

@@ -1,7 +1,8 @@
 import type { Dice } from "./dice.ts";
 import { literal } from "./model.ts";
+import type { RandomSeries } from "./random-properties.ts";
 import { TEMPLATES } from "./random-properties.ts";
-import { type RandomSeries, typeNameOf } from "./random-series.ts";
+import { typeNameOf } from "./random-series.ts";
 
 type Pairs = ReadonlyMap<string, string> | undefined;
 

@@ -4,7 +4,8 @@ import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { differenceBetween } from "./expected-answer.ts";
 import { valueIn } from "./expressions.ts";
-import { DEVICES, type RandomData, type RandomSeries, typeNameOf, underAllNames } from "./random-series.ts";
+import type { RandomSeries } from "./random-properties.ts";
+import { DEVICES, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
 
 /** A statement with the one answer that it can have. */
 export interface FixedQuestion {

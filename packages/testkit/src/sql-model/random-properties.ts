@@ -1,5 +1,18 @@
+import type { Point, Typed } from "@ringtide/tsfile";
 import type { Dice } from "./dice.ts";
-import type { RandomSeries } from "./random-series.ts";
+
+export interface RandomSeries extends Typed {
+  readonly device: string;
+  readonly measurement: string;
+  readonly alias?: string | undefined;
+  readonly tags?: ReadonlyMap<string, string> | undefined;
+  readonly attributes?: ReadonlyMap<string, string> | undefined;
+  readonly template?: string | undefined;
+  /** The same for all series of a device. */
+  readonly isAligned?: boolean;
+  /** In order of time. */
+  readonly points: readonly Point[];
+}
 
 /** With keys that are special to JavaScript, to JSON and to the grammar. */
 export const TAG_KEYS = ["unit", "hall 2", "__proto__", "10", "9", "time"];

@@ -4,8 +4,9 @@ import type { Dice } from "./dice.ts";
 import { literal } from "./model.ts";
 import type { FixedQuestion } from "./random-last.ts";
 import { randomTimes } from "./random-last.ts";
+import type { RandomSeries } from "./random-properties.ts";
 import { TAG_KEYS, TAG_VALUES, TEMPLATES } from "./random-properties.ts";
-import { living, type RandomData, type RandomSeries, typeNameOf } from "./random-series.ts";
+import { living, type RandomData, typeNameOf } from "./random-series.ts";
 
 /** A piece of a statement, and what it lets through. */
 interface Filter<Item> {

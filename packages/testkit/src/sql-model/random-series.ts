@@ -1,8 +1,8 @@
 import type { TypeName } from "@ringtide/sql";
-import { type Point, SeriesType, seriesTypeOf, type Typed, typedAs, typeName, type Value } from "@ringtide/tsfile";
+import { type Point, SeriesType, seriesTypeOf, typedAs, typeName, type Value } from "@ringtide/tsfile";
 import type { Dice } from "./dice.ts";
 import { BLOBS, DATES, TEXTS } from "./random-expressions.ts";
-import { withProperties } from "./random-properties.ts";
+import { type RandomSeries, withProperties } from "./random-properties.ts";
 
 /** They lie in several storage groups and data groups. */
 export const DEVICES = ["root.a.d1", "root.a.d2", "root.a.x.d3", "root.b.d1", "root.b.d2", "root.c.d1"];
@@ -21,19 +21,6 @@ export const MEASUREMENTS = {
 } as const;
 
 const TYPES = Object.keys(MEASUREMENTS) as TypeName[];
-
-export interface RandomSeries extends Typed {
-  readonly device: string;
-  readonly measurement: string;
-  readonly alias?: string | undefined;
-  readonly tags?: ReadonlyMap<string, string> | undefined;
-  readonly attributes?: ReadonlyMap<string, string> | undefined;
-  readonly template?: string | undefined;
-  /** The same for all series of a device. */
-  readonly isAligned?: boolean;
-  /** In order of time. */
-  readonly points: readonly Point[];
-}
 
 export interface RandomData {
   readonly series: readonly RandomSeries[];

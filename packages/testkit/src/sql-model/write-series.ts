@@ -4,7 +4,8 @@ import { createStatements, templateStatements } from "./create-series.ts";
 import { Dice } from "./dice.ts";
 import { textOfDate } from "./expressions.ts";
 import { type Cell, literal } from "./model.ts";
-import { type RandomData, type RandomSeries, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
+import type { RandomSeries } from "./random-properties.ts";
+import { type RandomData, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
 
 /** Rows of a device, with some of its columns. */
 interface Piece {

@@ -1,8 +1,7 @@
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { Owner } from "../owner.ts";
 import type { Scheduler } from "../scheduler.ts";
-import type { Pipe } from "./pipe.ts";
-import type { SessionEnd } from "./session-end.ts";
+import type { Endpoint, Medium, MessageFaults, Route } from "./medium.ts";
 import type { SimListener } from "./sim-listener.ts";
 
 export interface NetworkOptions {
@@ -12,16 +11,6 @@ export interface NetworkOptions {
   readonly tailMs?: number;
   readonly tailChance?: number;
   readonly bytesPerMs?: number;
-}
-
-/** Faults of single messages, on streams of the methods for which these faults are legal. */
-export interface MessageFaults {
-  readonly methods: readonly string[];
-  readonly dropChance: number;
-  readonly duplicateChance: number;
-  /** The chance that a message is held back for up to `reorderMs`, so that others overtake it. */
-  readonly reorderChance: number;
-  readonly reorderMs: number;
 }
 
 const FIRST_EPHEMERAL_PORT = 32768;
@@ -35,7 +24,7 @@ interface Host {
 }
 
 /** The network between all machines of a world, with its faults. */
-export class Network {
+export class Network implements Medium {
   readonly owner: Owner;
   readonly random: SeededRandom;
   readonly scheduler: Scheduler;
@@ -45,8 +34,8 @@ export class Network {
   readonly #hosts = new Map<string, Host>();
   readonly #cuts = new Set<string>();
   readonly #delays = new Map<string, number>();
-  readonly #ends = new Set<SessionEnd>();
-  readonly #blocked = new Set<Pipe>();
+  readonly #ends = new Set<Endpoint>();
+  readonly #blocked = new Set<Route>();
 
   constructor(scheduler: Scheduler, random: SeededRandom, options: NetworkOptions = {}) {
     this.scheduler = scheduler;
@@ -138,7 +127,7 @@ export class Network {
   }
 
   /** Registers a pipe that has something to deliver while its way is cut. `retry` is called when the cut ends. */
-  blocked(pipe: Pipe): void {
+  blocked(pipe: Route): void {
     this.#blocked.add(pipe);
   }
 
@@ -164,11 +153,11 @@ export class Network {
     }
   }
 
-  opened(end: SessionEnd): void {
+  opened(end: Endpoint): void {
     this.#ends.add(end);
   }
 
-  closed(end: SessionEnd): void {
+  closed(end: Endpoint): void {
     this.#ends.delete(end);
   }
 

@@ -1,6 +1,5 @@
-import type { SimEvent } from "../event-heap.ts";
-import type { Owner } from "../owner.ts";
-import type { Network } from "./network.ts";
+import type { Owner, SimEvent } from "../owner.ts";
+import type { Medium } from "./medium.ts";
 
 interface Frame {
   readonly dueMs: number;
@@ -18,14 +17,14 @@ export class Pipe {
   readonly to: string;
   /** Called when a message arrives at a machine that runs but whose process is gone. */
   onReset: (() => void) | undefined;
-  readonly #network: Network;
+  readonly #network: Medium;
   #queue: Frame[] = [];
   #head = 0;
   #armed: SimEvent | undefined;
   #lastDueMs = 0;
   #freeMs = 0;
 
-  constructor(network: Network, from: string, to: string) {
+  constructor(network: Medium, from: string, to: string) {
     this.#network = network;
     this.from = from;
     this.to = to;

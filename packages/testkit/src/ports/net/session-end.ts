@@ -1,7 +1,6 @@
 import { RingtideError } from "@ringtide/common";
-import type { SimEvent } from "../event-heap.ts";
-import type { Owner } from "../owner.ts";
-import type { Network } from "./network.ts";
+import type { Owner, SimEvent } from "../owner.ts";
+import type { Medium } from "./medium.ts";
 import type { Pipe } from "./pipe.ts";
 
 /** As in the real transport: a peer that is silent for the sum of both times counts as gone. */
@@ -22,14 +21,14 @@ export class SessionEnd {
   readonly remote: string;
   /** The view of the other side. Undefined until the other side has accepted. */
   peer: SessionEnd | undefined;
-  readonly #network: Network;
+  readonly #network: Medium;
   readonly #carried = new Set<Carried>();
   #heardMs: number;
   #keepalive: SimEvent;
   #isBroken = false;
   #onBroken: (() => void)[] = [];
 
-  constructor(network: Network, owner: Owner, out: Pipe, remote: string) {
+  constructor(network: Medium, owner: Owner, out: Pipe, remote: string) {
     this.#network = network;
     this.owner = owner;
     this.out = out;

@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import type { Owner } from "../owner.ts";
 import { crossing } from "./crossing.ts";
-import type { Network } from "./network.ts";
+import type { Medium } from "./medium.ts";
 import type { SessionEnd } from "./session-end.ts";
 import { StreamEnd } from "./stream-end.ts";
 
@@ -29,7 +29,7 @@ export interface Reply {
 export class SimListener implements Listener {
   readonly address: Address;
   readonly owner: Owner;
-  readonly #network: Network;
+  readonly #network: Medium;
   readonly #clock: Clock;
   readonly #host: string;
   readonly #options: ListenOptions;
@@ -42,7 +42,7 @@ export class SimListener implements Listener {
   #isClosing = false;
 
   constructor(
-    network: Network,
+    network: Medium,
     owner: Owner,
     clock: Clock,
     bound: { readonly address: Address; readonly host: string },

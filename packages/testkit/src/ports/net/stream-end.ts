@@ -1,6 +1,6 @@
 import { asRingtideError, assert, RingtideError, type ServedStream } from "@ringtide/common";
 import { crossing } from "./crossing.ts";
-import type { Network } from "./network.ts";
+import type { Medium } from "./medium.ts";
 import type { Carried, SessionEnd } from "./session-end.ts";
 
 /** Bytes that may be on the way to a handler that does not read them. */
@@ -21,7 +21,7 @@ type Incoming =
   | { readonly kind: "end"; readonly error?: RingtideError };
 
 export interface StreamSettings {
-  readonly network: Network;
+  readonly network: Medium;
   readonly method: string;
   readonly maxMessageBytes: number;
   /** Called when an error ends the call at the serving side. */

@@ -1,4 +1,4 @@
-import type { MessageFaults } from "../../ports/net/network.ts";
+import type { MessageFaults } from "../../ports/net/medium.ts";
 import { type FaultUnderWay, type Scene, type StartFault, shuffled, upNodes } from "./fault.ts";
 import type { Undo } from "./overlap.ts";
 import { together } from "./troubles.ts";

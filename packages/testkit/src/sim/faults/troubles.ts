@@ -1,5 +1,5 @@
 import type { DiskFailure } from "../../ports/disk/disk-device.ts";
-import type { MessageFaults } from "../../ports/net/network.ts";
+import type { MessageFaults } from "../../ports/net/medium.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Overlap, type Undo } from "./overlap.ts";
