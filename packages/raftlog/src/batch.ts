@@ -9,7 +9,7 @@ const BUFFER_BYTES = 256 * 1024;
 /** Empty buffers that are kept for the next batch. */
 const KEPT_BUFFERS = 16;
 
-const spare: Buffer[] = [];
+const pool: Buffer[] = [];
 
 interface Buffer {
   readonly bytes: Uint8Array;
@@ -29,7 +29,7 @@ class StagedParts {
     assert(length <= BUFFER_BYTES, "what is reserved fits into one buffer");
     if (this.#used + length > BUFFER_BYTES) {
       this.#seal();
-      this.#buffers.push(spare.pop() ?? newBuffer());
+      this.#buffers.push(pool.pop() ?? newBuffer());
       this.#sealed = 0;
       this.#used = 0;
     }
@@ -64,7 +64,7 @@ class StagedParts {
 
   /** Called when the parts are written and nobody reads them any more. */
   release(): void {
-    for (const buffer of this.#buffers) if (spare.length < KEPT_BUFFERS) spare.push(buffer);
+    for (const buffer of this.#buffers) if (pool.length < KEPT_BUFFERS) pool.push(buffer);
     this.#buffers.length = 0;
     this.#parts.length = 0;
   }

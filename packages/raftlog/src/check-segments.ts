@@ -1,6 +1,6 @@
 import { type Compute, type ComputeTask, hasCode, type RingtideError, type TaskPorts } from "@ringtide/common";
 import type { SegmentList } from "./segment.ts";
-import { damage, type Hole, scanRecords } from "./segment-walk.ts";
+import { damage, type Gap, scanRecords } from "./segment-walk.ts";
 
 /** A part of a segment file that begins with a record. */
 interface RecordRange {
@@ -49,10 +49,10 @@ export interface SegmentCheck {
   readonly passed: (bytes: number) => Promise<void>;
 }
 
-/** Reads all segments up to `durable` again. `holes` are known, and passed over. Returns the first damage that is not. */
+/** Reads all segments up to `durable` again. `gaps` are known, and passed over. Returns the first damage that is not. */
 export async function findDamage(
   segments: SegmentList,
-  holes: readonly Hole[],
+  gaps: readonly Gap[],
   durable: () => number,
   { compute, signal, passed }: SegmentCheck,
 ): Promise<RingtideError | undefined> {
@@ -61,9 +61,9 @@ export async function findDamage(
     const to = Math.min(segment.end, durable()) - base;
     for (let from = 0; from < to; ) {
       signal.throwIfAborted();
-      const hole = holes.find((one) => one.from <= base + from && base + from < one.to);
-      if (hole !== undefined) {
-        from = hole.to - base;
+      const gap = gaps.find((one) => one.from <= base + from && base + from < one.to);
+      if (gap !== undefined) {
+        from = gap.to - base;
         continue;
       }
       const checked = await compute.run(CHECK_RECORDS, { path, from, to }, { signal }).catch((error: unknown) => {
@@ -73,7 +73,7 @@ export async function findDamage(
       });
       if (checked === undefined) break;
       await passed(checked.offset - from);
-      const isKnown = holes.some((one) => one.from === base + checked.offset);
+      const isKnown = gaps.some((one) => one.from === base + checked.offset);
       if (!checked.isSound && !isKnown) return damage(path, checked.offset, "a record is damaged");
       from = checked.offset;
     }

@@ -182,11 +182,11 @@ export class Committer {
     this.endWaitForRoom();
     await Promise.allSettled([marked]);
     await this.#running;
-    if (this.#failure === undefined && this.#filler.end > this.#durable) await this.#cutFiller();
+    if (this.#failure === undefined && this.#filler.end > this.#durable) await this.#truncateFiller();
   }
 
   /** A closed log ends with its last record. Earlier releases would warn of filler as of a torn tail. */
-  async #cutFiller(): Promise<void> {
+  async #truncateFiller(): Promise<void> {
     const { file, base } = this.#options.segments.last;
     try {
       await file.truncate(this.#durable - base);

@@ -328,7 +328,7 @@ export class RaftLog {
 
   /** Reads everything again that is durable. Returns the damage that the next start would find too. */
   findDamage(check: SegmentCheck): Promise<RingtideError | undefined> {
-    return findDamage(this.#segments, this.#recovered.holes, () => this.#committer.durable, check);
+    return findDamage(this.#segments, this.#recovered.gaps, () => this.#committer.durable, check);
   }
 
   /** Bytes of all segments. */

@@ -4,7 +4,7 @@ import { HardStateFile, type HardStates } from "./hard-state-file.ts";
 import type { RaftLogOptions } from "./options.ts";
 import { Replay } from "./replay.ts";
 import { Segment, SegmentList, segmentName, segmentSequence } from "./segment.ts";
-import { damage, type Hole, openSegmentFiles, SegmentWalk, type Walked } from "./segment-walk.ts";
+import { damage, type Gap, openSegmentFiles, SegmentWalk, type Walked } from "./segment-walk.ts";
 import {
   readTruncations,
   TRUNCATION_FILE_NAME,
@@ -108,7 +108,7 @@ export interface Recovered {
   /** `cuts` names the last segment and every group. */
   readonly isRegistered: boolean;
   /** What was lost before. Groups that needed it have caught up, or will. */
-  readonly holes: readonly Hole[];
+  readonly gaps: readonly Gap[];
 }
 
 /** Reads the log of a directory, or creates a new one. For the errors see RaftLog.open. */
@@ -155,8 +155,8 @@ async function recoverSegments(options: RaftLogOptions, side: SideFiles, kept: r
   try {
     const affected = replay.finish(walked.end);
     warnOfDamage(options, walked, affected);
-    const isMissing = affected.length > 0 && walked.holes.length === 0;
-    const needsRestating = isMissing || walked.holes.some(({ to }) => to > truncations.hardStatesFrom);
+    const isMissing = affected.length > 0 && walked.gaps.length === 0;
+    const needsRestating = isMissing || walked.gaps.some(({ to }) => to > truncations.hardStatesFrom);
     if (needsRestating && validSlots < 2) throw votesLost(directory, walked);
     const tail = walked.segments.at(-1);
     if (tail !== undefined) await secureTail(disk, directory, tail, replay.durableUpTo);
@@ -183,7 +183,7 @@ async function recoverSegments(options: RaftLogOptions, side: SideFiles, kept: r
       groupsToRestate,
       restatedFrom: needsRestating ? walked.end : undefined,
       isRegistered: isRegistered(truncations, segments, replay),
-      holes: walked.holes,
+      gaps: walked.gaps,
     };
   } catch (error) {
     for (const segment of walked.segments) await segment.drop();
@@ -195,8 +195,8 @@ function isRegistered({ lastSegment, groups }: Truncations, segments: SegmentLis
   return lastSegment === segments.last.sequence && [...replay.groups.keys()].every((group) => groups.has(group));
 }
 
-function votesLost(directory: string, { holes }: Walked): RingtideError {
-  const { path, offset } = holes[0] ?? { path: directory, offset: 0 };
+function votesLost(directory: string, { gaps }: Walked): RingtideError {
+  const { path, offset } = gaps[0] ?? { path: directory, offset: 0 };
   return damage(path, offset, "the damage may have taken a vote, for one of the two slots of hardstate is damaged too");
 }
 
@@ -242,9 +242,9 @@ function segmentsOf(
   return new SegmentList([...segments, new Segment(directory, highest + 1, end)]);
 }
 
-function warnOfDamage({ logger }: RaftLogOptions, { holes, end }: Walked, affected: readonly GroupNumber[]): void {
+function warnOfDamage({ logger }: RaftLogOptions, { gaps, end }: Walked, affected: readonly GroupNumber[]): void {
   const groups = affected.map(groupName);
-  for (const { path: file, offset, from, to } of holes)
+  for (const { path: file, offset, from, to } of gaps)
     logger.warn("a stretch of the log is damaged or missing", {
       code: "DISK_CORRUPT",
       file,
@@ -252,7 +252,7 @@ function warnOfDamage({ logger }: RaftLogOptions, { holes, end }: Walked, affect
       bytes: Math.min(to, end) - from,
       groups,
     });
-  if (holes.length === 0 && groups.length > 0)
+  if (gaps.length === 0 && groups.length > 0)
     logger.warn("entries are missing in the log", { code: "DISK_CORRUPT", groups });
 }
 

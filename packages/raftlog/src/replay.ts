@@ -29,7 +29,7 @@ export class Replay {
   readonly #replayed = new Map<GroupNumber, Replayed>();
   readonly #truncations: Truncations;
   /** The start of the first lost stretch. A group that appears after it may have begun in it. */
-  #firstHole: number | undefined;
+  #firstGap: number | undefined;
   #durableUpTo = 0;
   #entries = 0;
 
@@ -53,8 +53,8 @@ export class Replay {
   }
 
   /** The records of [from, to) are lost. Groups that ignore all of that range are not concerned. */
-  hole(from: number, to: number): void {
-    this.#firstHole ??= from;
+  gap(from: number, to: number): void {
+    this.#firstGap ??= from;
     for (const each of this.#replayed.values()) if (!coversRange(each.log.ignored, from, to)) each.lostFrom ??= from;
   }
 
@@ -74,7 +74,7 @@ export class Replay {
 
   #add(log: GroupLog): Replayed {
     const mayCount = !this.#truncations.namesAllGroups || this.#truncations.groups.has(log.group);
-    const added: Replayed = { log, mayCount, lostFrom: this.#firstHole, termBefore: undefined };
+    const added: Replayed = { log, mayCount, lostFrom: this.#firstGap, termBefore: undefined };
     this.groups.set(log.group, log);
     this.#replayed.set(log.group, added);
     return added;

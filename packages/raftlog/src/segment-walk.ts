@@ -205,7 +205,7 @@ export async function findMark(
 }
 
 /** A stretch of the log whose records are lost. */
-export interface Hole {
+export interface Gap {
   /** The file that is damaged or missing. */
   readonly path: string;
   readonly offset: number;
@@ -216,7 +216,7 @@ export interface Hole {
 
 export interface Walked {
   readonly segments: readonly Segment[];
-  readonly holes: readonly Hole[];
+  readonly gaps: readonly Gap[];
   /** The position where the log continues. */
   readonly end: number;
   /** The last segment is whole and ends at `end`, so it can be written to. */
@@ -234,7 +234,7 @@ export interface WalkOptions {
 }
 
 /**
- * Replays the segments in order. If records are damaged or missing, it tells the replay of the hole and continues at
+ * Replays the segments in order. If records are damaged or missing, it tells the replay of the gap and continues at
  * the next mark or segment. Damage at the end of the log, after everything that is known to be durable, is a torn tail,
  * which is cut. So is filler there, without a warning.
  */
@@ -243,11 +243,11 @@ export class SegmentWalk {
   readonly #found: readonly SegmentFile[];
   readonly #bases: readonly (number | undefined)[];
   readonly #segments: Segment[] = [];
-  readonly #holes: Hole[] = [];
+  readonly #gaps: Gap[] = [];
   /** The position after the last record that was taken. */
   #reached: number;
-  /** Where the open hole begins: in this file, at the position #reached. */
-  #openHole: { readonly path: string; readonly offset: number } | undefined;
+  /** Where the open gap begins: in this file, at the position #reached. */
+  #openGap: { readonly path: string; readonly offset: number } | undefined;
 
   constructor(options: WalkOptions, found: readonly SegmentFile[]) {
     this.#options = options;
@@ -261,12 +261,12 @@ export class SegmentWalk {
     const pathOf = (sequence: number) => `${directory}/${segmentName(sequence)}`;
     let expected = truncations.firstSegment;
     for (const [i, file] of this.#found.entries()) {
-      if (file.sequence !== expected) this.#openHole ??= { path: pathOf(expected), offset: 0 };
+      if (file.sequence !== expected) this.#openGap ??= { path: pathOf(expected), offset: 0 };
       else if (i === 0) this.#reached = this.#bases[0] ?? 0;
       expected = file.sequence + 1;
       await this.#segment(i, file);
     }
-    if (truncations.lastSegment >= expected) this.#openHole ??= { path: pathOf(expected), offset: 0 };
+    if (truncations.lastSegment >= expected) this.#openGap ??= { path: pathOf(expected), offset: 0 };
     return this.#finish();
   }
 
@@ -274,20 +274,20 @@ export class SegmentWalk {
     const { truncations } = this.#options;
     const last = this.#segments.at(-1);
     if (last !== undefined && this.#reached < truncations.durable)
-      this.#openHole ??= { path: last.path, offset: this.#reached - last.base };
-    const isSound = this.#openHole === undefined && !this.#holes.some((hole) => hole.path === last?.path);
+      this.#openGap ??= { path: last.path, offset: this.#reached - last.base };
+    const isSound = this.#openGap === undefined && !this.#gaps.some((gap) => gap.path === last?.path);
     const end = isSound ? this.#reached : Math.max(this.#reached, truncations.durable, last?.end ?? 0);
-    if (this.#openHole !== undefined) this.#closeHole(Number.POSITIVE_INFINITY);
-    return { segments: this.#segments, holes: this.#holes, end, canContinueLast: isSound };
+    if (this.#openGap !== undefined) this.#closeGap(Number.POSITIVE_INFINITY);
+    return { segments: this.#segments, gaps: this.#gaps, end, canContinueLast: isSound };
   }
 
   /** If the next record follows at once, nothing is lost. That happens when a segment's number was never used. */
-  #closeHole(to: number): void {
-    if (this.#openHole !== undefined && to > this.#reached) {
-      this.#options.replay.hole(this.#reached, to);
-      this.#holes.push({ ...this.#openHole, from: this.#reached, to });
+  #closeGap(to: number): void {
+    if (this.#openGap !== undefined && to > this.#reached) {
+      this.#options.replay.gap(this.#reached, to);
+      this.#gaps.push({ ...this.#openGap, from: this.#reached, to });
     }
-    this.#openHole = undefined;
+    this.#openGap = undefined;
     this.#reached = to;
   }
 
@@ -298,15 +298,15 @@ export class SegmentWalk {
         throw damage(path, 0, `it begins at position ${found.base}, the one before it ends at ${this.#reached}`);
       const before = this.#segments.at(-1);
       if (found.base > this.#reached && before !== undefined)
-        this.#openHole ??= { path: before.path, offset: this.#reached - before.base };
-      this.#closeHole(found.base);
+        this.#openGap ??= { path: before.path, offset: this.#reached - before.base };
+      this.#closeGap(found.base);
     }
     const isLast = i === this.#found.length - 1;
     const segment = new Segment(this.#options.directory, found.sequence, this.#bases[i] ?? this.#reached);
     const limit = Math.min(sizeBytes, this.#nextBase(i) - segment.base);
     const soundEnd = await this.#records(segment, found, Math.max(0, limit), isLast);
-    // After a hole the file stays. It proves that the segment before it was durable to its end.
-    if (soundEnd === 0 && isLast && this.#openHole === undefined) {
+    // After a gap the file stays. It proves that the segment before it was durable to its end.
+    if (soundEnd === 0 && isLast && this.#openGap === undefined) {
       await this.#removeTorn(found);
       return;
     }
@@ -338,10 +338,10 @@ export class SegmentWalk {
         if (offset > 0 && !(await isFiller(file, offset, limit))) this.#warnOfTail(path, offset, found.sizeBytes);
         return offset;
       }
-      this.#openHole ??= { path, offset };
+      this.#openGap ??= { path, offset };
       const resumed = await findMark(file, offset + 1, limit, base, -1);
       if (resumed === undefined || base + resumed < this.#reached) return limit;
-      this.#closeHole(base + resumed);
+      this.#closeGap(base + resumed);
       from = resumed;
     }
   }
