@@ -82,11 +82,11 @@ export function integrate(first: i32, count: i32): void {
   }
 }
 
-/** Counts in HISTOGRAM the numbers that need a window of each width around the centre. */
-export function countWidths(from: i32, count: i32, centre: i32): void {
+/** Counts in HISTOGRAM the numbers that need a window of each width around the center. */
+export function countWidths(from: i32, count: i32, center: i32): void {
   memory.fill(HISTOGRAM, 0, 4 * 33);
   for (let i = from; i < from + count; i++) {
-    const distance = load<i32>(NUMBERS + (i << 2)) - centre;
+    const distance = load<i32>(NUMBERS + (i << 2)) - center;
     const width = distance === 0 ? 0 : 33 - clz(distance ^ (distance >> 31));
     const at = HISTOGRAM + (width << 2);
     store<i32>(at, load<i32>(at) + 1);

@@ -19,7 +19,7 @@ export interface Loops {
   findDigits(count: number, power: number, isFloat: boolean): number;
   differentiate(count: number): void;
   integrate(first: number, count: number): void;
-  countWidths(from: number, count: number, centre: number): void;
+  countWidths(from: number, count: number, center: number): void;
   findRange(from: number, count: number): void;
   pack(from: number, count: number, base: number, width: number): void;
   unpack(from: number, count: number, base: number, width: number): void;
@@ -76,11 +76,11 @@ export class PlainLoops implements Loops {
     }
   }
 
-  countWidths(from: number, count: number, centre: number): void {
+  countWidths(from: number, count: number, center: number): void {
     const { numbers, histogram } = this.#areas;
     histogram.fill(0);
     for (let i = from; i < from + count; i++) {
-      const distance = ((numbers[i] as number) - centre) | 0;
+      const distance = ((numbers[i] as number) - center) | 0;
       const width = distance === 0 ? 0 : 33 - Math.clz32(distance ^ (distance >> 31));
       histogram[width] = (histogram[width] as number) + 1;
     }

@@ -124,18 +124,18 @@ export function* tabletBatches(times: Times, columns: readonly Column[]): Genera
 }
 
 function* ordered(batch: ColumnBatch): Generator<ColumnBatch> {
-  yield* cut(sortBatchByTime(batch));
+  yield* halve(sortBatchByTime(batch));
 }
 
 /** Halves the batch until each part fits a block. */
-function* cut(batch: ColumnBatch): Generator<ColumnBatch> {
+function* halve(batch: ColumnBatch): Generator<ColumnBatch> {
   const { rows } = batch;
   if (rows === 1 || (rows <= MAX_BLOCK_ROWS && decodedBytesOf(batch) <= MAX_INSERT_DECODED_BYTES)) {
     yield batch;
     return;
   }
-  yield* cut(sliceBatch(batch, 0, rows >>> 1));
-  yield* cut(sliceBatch(batch, rows >>> 1, rows));
+  yield* halve(sliceBatch(batch, 0, rows >>> 1));
+  yield* halve(sliceBatch(batch, rows >>> 1, rows));
 }
 
 function vectorOf(times: Times): TimeVector {

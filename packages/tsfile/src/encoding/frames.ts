@@ -74,8 +74,8 @@ function choosePacking(from: number, count: number): Packing {
   let best: Packing = { base: min, width: fullWidth, patches: 0, patchBytes: 0 };
   if (fullWidth === 0) return best;
   let bestBits = count * fullWidth;
-  const centre = numbers[medianRow(from, count)] as number;
-  const widest = countWidths(from, count, centre);
+  const center = numbers[medianRow(from, count)] as number;
+  const widest = countWidths(from, count, center);
   let patches = 0;
   for (let width = widest - 1; width >= 0; width--) {
     patches += histogram[width + 1] as number;
@@ -83,17 +83,17 @@ function choosePacking(from: number, count: number): Packing {
     const bits = count * width + patches * (POSITION_BITS + 8 * patchBytes);
     if (bits >= bestBits) continue;
     bestBits = bits;
-    best = { base: windowBase(centre, width), width, patches, patchBytes };
+    best = { base: windowBase(center, width), width, patches, patchBytes };
   }
   return best;
 }
 
 /**
- * Base of the window of a width around the centre: [centre − 2^(width−1), centre + 2^(width−1)). Width 0 covers only
- * the centre.
+ * Base of the window of a width around the center: [center − 2^(width−1), center + 2^(width−1)). Width 0 covers only
+ * the center.
  */
-function windowBase(centre: number, width: number): number {
-  return width === 0 ? centre : (centre - (1 << (width - 1))) | 0;
+function windowBase(center: number, width: number): number {
+  return width === 0 ? center : (center - (1 << (width - 1))) | 0;
 }
 
 /** Bytes of a patch when the widest value needs `excess` bits more than the frame's width. */
@@ -123,9 +123,9 @@ function addSample(size: number, row: number, value: number): void {
   sampleRows[at] = row;
 }
 
-/** Counts in `histogram[w]` the numbers that need a window of width w around the centre. Returns the greatest such w. */
-function countWidths(from: number, count: number, centre: number): number {
-  loops.countWidths(from, count, centre);
+/** Counts in `histogram[w]` the numbers that need a window of width w around the center. Returns the greatest such w. */
+function countWidths(from: number, count: number, center: number): number {
+  loops.countWidths(from, count, center);
   let widest = 32;
   while (widest > 0 && histogram[widest] === 0) widest--;
   return widest;
@@ -205,13 +205,13 @@ export function writeWideFrame(sink: Sink, pairs: Int32Array, from: number, coun
     writeFrame(sink, 0, count);
     return;
   }
-  const centre = wideMedianRow(pairs, from, count);
-  const centreLow = pairs[2 * centre] as number;
-  const centreHigh = pairs[2 * centre + 1] as number;
-  const width = chooseWidth(pairs, from, count, centreLow, centreHigh);
-  // base = centre − 2^(width−1)
+  const center = wideMedianRow(pairs, from, count);
+  const centerLow = pairs[2 * center] as number;
+  const centerHigh = pairs[2 * center + 1] as number;
+  const width = chooseWidth(pairs, from, count, centerLow, centerHigh);
+  // base = center − 2^(width−1)
   const below = width === 0 ? 0 : 2 ** (width - 1);
-  const base = minus(centreLow, centreHigh, below | 0, Math.floor(below / TWO_32) | 0);
+  const base = minus(centerLow, centerHigh, below | 0, Math.floor(below / TWO_32) | 0);
   writeOffsets(sink, pairs, from, count, width, base.low, base.high);
 }
 
@@ -230,15 +230,15 @@ function wideMedianRow(pairs: Int32Array, from: number, count: number): number {
 }
 
 /**
- * Notes in `widths` the width that each value needs around the centre. Returns the width that makes the frame smallest.
+ * Notes in `widths` the width that each value needs around the center. Returns the width that makes the frame smallest.
  */
-function chooseWidth(pairs: Int32Array, from: number, count: number, centreLow: number, centreHigh: number): number {
+function chooseWidth(pairs: Int32Array, from: number, count: number, centerLow: number, centerHigh: number): number {
   wideHistogram.fill(0);
   for (let i = 0; i < count; i++) {
     const valueLow = pairs[2 * (from + i)] as number;
-    const borrow = valueLow >>> 0 < centreLow >>> 0 ? 1 : 0;
-    const low = (valueLow - centreLow) | 0;
-    const high = ((pairs[2 * (from + i) + 1] as number) - centreHigh - borrow) | 0;
+    const borrow = valueLow >>> 0 < centerLow >>> 0 ? 1 : 0;
+    const low = (valueLow - centerLow) | 0;
+    const high = ((pairs[2 * (from + i) + 1] as number) - centerHigh - borrow) | 0;
     const sign = high >> 31;
     let width = 0;
     if ((high ^ sign) !== 0) width = 65 - Math.clz32(high ^ sign);
