@@ -1,4 +1,3 @@
-export { inLanes } from "@ringtide/common";
 export { type BackupOptions, type BackupResult, makeBackup } from "./backup.ts";
 export { freeBytesAt } from "./fetching.ts";
 export { type Keep, parseKeep } from "./keep.ts";
