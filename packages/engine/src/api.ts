@@ -17,10 +17,10 @@ export interface DeviceSpan extends TimeRange {
   readonly device: string;
 }
 
-/** What the leader's check finds out about a write. */
+/** The result of the leader's check of a write. */
 export interface CheckedWrite {
   readonly request: RequestId | undefined;
-  /** The epoch of the group for which the write was made; see ReplicaStorage. */
+  /** The group epoch that the write is addressed to; see `ReplicaStorage.epoch`. */
   readonly epoch: number;
   /**
    * Single rows that must be prepared for the log: `fitRows` converts their values, and rows without a time get one.
@@ -30,25 +30,25 @@ export interface CheckedWrite {
   readonly numbers: NumberRules;
   /** True when the devices that `rows` create are aligned. */
   readonly isAligned?: boolean;
-  /** True when one of its blocks has a BLOB, which nodes of earlier releases cannot store. */
+  /** True when a block contains a BLOB column, which nodes of earlier releases cannot store. */
   readonly hasBlobs?: boolean;
   /** The devices and time ranges of all rows that have times. */
   readonly spans: readonly DeviceSpan[];
-  /** Paths of the series that the write creates, or of devices in which it creates some, by the current schema. */
+  /** Paths of the series that the write would create under the current schema, or of their devices. */
   readonly creates: ReadonlySet<string>;
   /** Patterns of the series that the write deletes. They also match all series below them. */
   readonly deletes: readonly PathPattern[];
 }
 
 /**
- * The outcome of applying a command, the same on every replica. `affected` counts the inserted rows, or the series that
- * were created, deleted or got a deletion. `declined` has the places of the plain inserts that were left out.
+ * The outcome of applying a command, identical on every replica. `affected` counts the inserted rows, or the series
+ * that were created, dropped or had points deleted. `declined` lists the positions of the skipped plain inserts.
  */
 export type ApplyOutcome =
   | { readonly ok: true; readonly affected: number; readonly declined?: readonly number[] }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
-/** Points with times before `from` have expired, in the devices for which the time to live of `path` counts. */
+/** Points before `from` have expired in the devices that the TTL of `path` applies to. */
 export interface Expired {
   readonly path: string;
   readonly from: bigint;
@@ -67,30 +67,30 @@ export interface TimeRange {
 }
 
 /**
- * Counts blocks of data files. A read adds those that have points of it in its range, and those of them that it decodes.
- * Blocks that statistics replace, and those behind a limit, are not decoded.
+ * Counts the data file blocks that a read touches: those with requested points in its time range, and those that it
+ * decodes. Blocks that are answered from statistics or lie beyond a LIMIT are not decoded.
  */
 export interface BlockCounts {
   inRange: number;
   decoded: number;
-  /** The rows of those in the range. */
+  /** The number of rows in the blocks in range. */
   rows: number;
-  /** The files that have them. */
+  /** The files that contain those blocks. */
   readonly files: Set<object>;
 }
 
 export interface ScanRequest {
   readonly device: string;
-  /** Columns of the result, in this order. PATH_NOT_FOUND when the device lacks one. */
+  /** The result columns, in order. The scan fails with PATH_NOT_FOUND if one does not exist. */
   readonly measurements: readonly string[];
   readonly range: TimeRange;
   readonly descending: boolean;
   readonly signal: AbortSignal;
-  /** Leaves out files that are known to be damaged, instead of failing. */
+  /** Skips files that are known to be damaged instead of failing. */
   readonly skipsDamaged?: boolean;
   /**
-   * Returns false for a block whose rows may be left out. `statisticsOf` takes the position of a measurement, and its
-   * answer is undefined when nothing is known. Some of the points may have been deleted since.
+   * Returns false for a block that may be skipped. `statisticsOf` takes the position of a measurement and returns
+   * undefined if there are no statistics. They may still count points that have been deleted since.
    */
   readonly needsBlock?: (statisticsOf: StatisticsOf) => boolean;
   readonly blocks?: BlockCounts;
@@ -99,9 +99,9 @@ export interface ScanRequest {
 export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
 
 /**
- * A piece of one series in order of time, merged and without deleted points. `statistics` replaces all its points in
- * [firstTime, lastTime], which are offsets from `base`. It is given only if the caller's `useStatistics` agreed and no
- * newer version, deletion or edge of the range touches these points.
+ * A piece of one series in time order, merged and without deleted points. `statistics` stands in for all points in
+ * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed and
+ * no newer version, deletion or range boundary touches these points.
  */
 export type SeriesPiece =
   | { readonly kind: "points"; readonly batch: ColumnBatch }
@@ -119,7 +119,7 @@ export interface StatisticsRequest {
   readonly range: TimeRange;
   /** Returns false for a span whose points are needed. If left out, no points are needed. */
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
-  /** Gets the blocks of series with statistics. Those of the others are counted when their points are read. */
+  /** Counts the blocks of series that are answered from statistics. Other blocks are counted when they are read. */
   readonly blocks?: BlockCounts;
 }
 
@@ -127,16 +127,13 @@ export interface PieceRequest {
   readonly device: string;
   readonly measurement: string;
   readonly range: TimeRange;
-  /**
-   * Called for each span that statistics could replace. Returns false to get the points. If left out, all points are
-   * returned.
-   */
+  /** Called for each span that statistics could replace. Return false, or omit the function, to get the points. */
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
   readonly signal: AbortSignal;
   readonly blocks?: BlockCounts;
 }
 
-/** What queries may read of a replica. Each read sees the state at the moment of its call. */
+/** The read interface of a replica. Each read sees the state at the time of its call. */
 export interface EngineReader {
   readonly group: GroupNumber;
   readonly appliedIndex: number;
@@ -146,12 +143,12 @@ export interface EngineReader {
    * Call it before reads that may take long.
    */
   hold(): () => void;
-  /** Rows in which at least one of the measurements has a value, in batches of bounded size. */
+  /** Returns the rows in which at least one of the measurements has a value, in batches of bounded size. */
   scan(request: ScanRequest): AsyncGenerator<ColumnBatch>;
   pieces(request: PieceRequest): AsyncGenerator<SeriesPiece>;
   /**
-   * For each measurement, the statistics that together replace all its points in the range, in order of time. Undefined
-   * where statistics are not enough: then read `pieces`. Reads at most the indexes of files from the disk.
+   * For each measurement, returns the statistics that together replace all its points in the range, in time order, or
+   * undefined if the caller has to read `pieces`. Reads nothing from disk except file indexes.
    */
   statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]>;
   /** For each measurement, the point with the greatest time. Undefined when there is none. */
@@ -171,19 +168,19 @@ export interface SnapshotManifest {
   readonly group: GroupNumber;
   /** The log index of the checkpoint. The log continues after it. */
   readonly index: number;
-  /** What the host passed to `flushMemtable` for the checkpoint, in hexadecimal digits. */
+  /** The `groupState` that the host passed to `flushMemtable` for the checkpoint, hex-encoded. */
   readonly groupState: string;
-  /** The data files of the replica, and one file with everything else. */
+  /** The replica's data files, plus one state file with everything else. */
   readonly files: readonly FileIdentity[];
 }
 
-/** Which state digest a FLUSH asks for, so that replicas of several releases digest the same. 0: none. */
+/** The state digest version. FLUSH carries it so that all releases compute the same digest. 0 means no digest. */
 export type DigestVersion = 0 | 1;
 
-/** What goes into the digest of a replica's content. A FLUSH names it, so that all replicas digest the same. 0: none. */
+/** The content digest version. FLUSH carries it so that all replicas compute the same digest. 0 means no digest. */
 export type ContentVersion = 0 | 1;
 
-/** Digests of all that a replica has at a log position, by kind. They are the same on all replicas. */
+/** Digests of a replica's entire content at a log position, by category. They are the same on all replicas. */
 export interface Content {
   readonly files: string;
   readonly schema: string;
@@ -193,52 +190,52 @@ export interface Content {
 
 export interface ContentDigest {
   readonly index: number;
-  /** Undefined while it is being made. */
+  /** Undefined while the digests are being computed. */
   readonly content: Content | undefined;
 }
 
-/** What a FLUSH says. */
+/** The parameters of a FLUSH entry. */
 export interface FlushOrder {
-  /** For blocks that are made for this file, and for those of later rows. */
+  /** The encoder for new blocks of this file and for rows that arrive later. */
   readonly encoderVersion: EncoderVersion;
   readonly digestVersion: DigestVersion;
-  /** Asks for a digest of the whole content at this checkpoint. Default: 0. */
+  /** Requests a digest of the entire content at this checkpoint. Default: 0. */
   readonly contentVersion?: ContentVersion;
-  /** News of the copies outside. */
+  /** Updates to the change feeds. */
   readonly feeds?: FeedUpdate | undefined;
 }
 
-/** The state digest of a checkpoint. Replicas with the same index and another digest differ. */
+/** The state digest of a checkpoint. Replicas with the same index but different digests have diverged. */
 export interface StateDigest {
   readonly index: number;
   readonly digest: string;
 }
 
-/** Rows of a device that no copy of a damaged file has any more. */
+/** Rows of one device that cannot be recovered from any copy of a damaged file. */
 export interface FileLoss {
   readonly device: string;
-  /** Undefined: all that the file had of the device. How much that is, and of which times, is unknown then. */
+  /** Undefined if all of the device's data in the file is lost. Its size and time range are then unknown. */
   readonly rows?: {
     readonly measurements: readonly string[];
-    /** Both are inclusive. */
+    /** Both ends are inclusive. */
     readonly from: bigint;
     readonly to: bigint;
     readonly points: number;
   };
-  /** Older files may have other values for the same times. These show again. */
+  /** True when older files may hold values for the same times. Those values become visible again. */
   readonly showsOlder: boolean;
 }
 
 export interface SalvageReport {
-  /** The points in the damaged file, and those of them that are whole. */
+  /** The number of points in the damaged file. `wholePoints` counts the intact ones. */
   readonly points: number;
   readonly wholePoints: number;
   readonly losses: readonly FileLoss[];
-  /** Losses that are not listed. */
+  /** The number of further losses that are not listed. */
   readonly others: number;
-  /** The same for the same losses. */
+  /** Identifies the set of losses: equal losses give the same id. */
   readonly lossId: string;
-  /** What was written. Undefined when nothing is whole, or nothing was to be written. */
+  /** The salvaged file. Undefined when nothing is intact or no target was given. */
   readonly file: FileContentIdentity | undefined;
 }
 
@@ -247,11 +244,11 @@ export interface SalvageTarget {
   readonly name: string;
 }
 
-/** What is left of damaged files of a replica. */
+/** Recovers the intact parts of a replica's damaged files. */
 export interface FileSalvage {
   /**
-   * Looks for all that is whole in this replica's copy of a damaged file, and in copies of other replicas. Writes it to a
-   * new file, unless `target` is undefined. DISK_NOT_FOUND when the replica has no such file.
+   * Collects the intact parts of a damaged file from this replica's copy and from other replicas' copies. Writes them
+   * to a new file unless `target` is undefined. Throws DISK_NOT_FOUND if the replica has no such file.
    */
   salvage(
     name: string,
@@ -260,9 +257,8 @@ export interface FileSalvage {
     signal: AbortSignal,
   ): Promise<SalvageReport>;
   /**
-   * Keeps the file at `path` durably, until the command `replaceFile` puts it in the place of the damaged file `name`. It
-   * must be on the same file system, and still belongs to the caller. DISK_CORRUPT when it is another one than `identity`
-   * says.
+   * Durably keeps the file at `path` until a `replaceFile` command substitutes it for the damaged file `name`. It must
+   * be on the same file system, and the caller still owns it. Throws DISK_CORRUPT if it does not match `identity`.
    */
   keepSalvaged(name: string, path: string, identity: Omit<FileIdentity, "name">): Promise<void>;
 }
@@ -273,121 +269,116 @@ export interface ReplicaStorage extends EngineReader {
   /** Empties the node's cache of file indexes. The cache only speeds up reads. */
   clearCache(): void;
   /**
-   * The state up to this log index is durable in files and the key-value store. Replay begins after it, and the log
-   * before it may be cut.
+   * The state up to this log index is durable in files and the key-value store. Replay starts after it, and the log
+   * before it may be truncated.
    */
   readonly checkpointIndex: number;
-  /** The `groupState` that `flushMemtable` got for the checkpoint. Empty before the first checkpoint. */
+  /** The `groupState` passed to `flushMemtable` for the checkpoint. Empty before the first checkpoint. */
   readonly checkpointState: Uint8Array;
   /**
-   * The log index of the last split of the group; 0 when it has never split. A command that was made for another epoch is
-   * refused with SLOT_NOT_OWNED, because the group may not have its slots.
+   * The log index of the group's last split, or 0 if it has never split. A command addressed to another epoch is
+   * rejected with SLOT_NOT_OWNED, because the group may not own its slots.
    */
   readonly epoch: number;
   /** The slots of the group since its last split. Undefined while it has never split. */
   readonly slots: readonly SlotRun[] | undefined;
-  /** The indexes of files that also have data of groups that have split off. Compacting such a file drops that data. */
+  /** The indexes of files that still contain data of groups that have split off. Compaction drops that data. */
   filesToClean(): readonly number[];
-  /** True while a close waits for room on the disk. It is retried until there is room. */
+  /** True while a flush waits for disk space. The flush is retried until it succeeds. */
   readonly isDiskFull: boolean;
-  /** Memory of the open memtable and of those that are being closed. */
+  /** Memory used by the active memtable and by those being flushed. */
   readonly memtableBytes: number;
-  /** True while a memtable is being closed. It takes memory until its file is written. */
+  /** True while a memtable is being flushed. It stays in memory until its file is written. */
   readonly isFlushing: boolean;
   /** Log index of the oldest entry whose data is only in memory; 0 when there is none. */
   readonly oldestIndexInMemory: number;
   /**
-   * Checks a payload completely before it is proposed, and decodes every block once. Throws when the payload is
-   * refused. The caller must take all steps, and may let other work run between them. `isCurrent` (default: true) says
-   * that this replica has applied all that was acknowledged. Then the types of values are checked, too; `apply` checks
-   * them again.
+   * Validates a payload before it is proposed, decoding every block once, and throws if it is invalid. The caller must
+   * run all steps, and may yield between them. Pass `isCurrent` (default: true) if this replica has applied all
+   * acknowledged entries: value types are then checked too. `apply` checks them again.
    */
   check(payload: Uint8Array, isCurrent?: boolean, rules?: WriteRules): Iterable<void, CheckedWrite>;
   /**
-   * False for a repeat: the request has an outcome already, and has no effect whatever it carries. Considers only
-   * entries that were applied here.
+   * False for a duplicate: the request already has an outcome, so it has no effect whatever its payload. Considers only
+   * entries that this replica has applied.
    */
   isNew(request: RequestId): boolean;
-  /** The items of an import that this replica has not applied yet. Throws as `check` does if the source does not match. */
+  /** Returns the import items that this replica has not applied yet. Throws like `check` on a source mismatch. */
   missingOf(command: ImportCommand): readonly ImportItem[];
   /**
    * Applies the payload of a PHYSICAL_PLAN entry. Synchronous and deterministic. Throws only when this replica cannot
-   * go on. Indexes must ascend.
+   * continue. Indexes must ascend.
    */
   apply(index: number, payload: Uint8Array): ApplyOutcome;
   /** Applies an entry without a command (EMPTY_CONTENT, CONFIG_CHANGE). */
   skip(index: number): void;
   /**
-   * Applies FLUSH. In the background, everything before `index` is written to one immutable file, then the
-   * checkpoint moves to `index`. `groupState` belongs to the host and is stored with the checkpoint; it has at most 64
-   * KiB.
+   * Applies FLUSH. In the background, everything before `index` is written to one immutable file, then the checkpoint
+   * advances to `index`. The host's `groupState` (at most 64 KiB) is stored with the checkpoint.
    */
   flushMemtable(index: number, groupState: Uint8Array, order: FlushOrder): void;
-  /** Those of the last checkpoints, oldest first: that of the stored one, and up to 8 since the replica was opened. */
+  /** The state digests of up to 8 recent checkpoints, oldest first. After opening, only the stored one is known. */
   readonly stateDigests: readonly StateDigest[];
   /**
-   * Those that CLOSE_FILEs have asked for since the replica was opened, oldest first, at most 4. One appears with its
-   * checkpoint. It is gone if it could not be made.
+   * The content digests that FLUSH entries have requested since the replica was opened, oldest first, at most 4. An
+   * entry appears with its checkpoint and is removed if the digest cannot be computed.
    */
   readonly contentDigests: readonly ContentDigest[];
-  /** What the group knows of the copies of its rows outside of the cluster. */
+  /** The group's change feeds, one for each sync target or export. */
   feeds(): readonly Feed[];
-  /** The feeds of other clusters whose rows the group has taken. */
+  /** The ids of other clusters' feeds from which the group has imported rows. */
   sources(): readonly number[];
-  /** No point that was written after this log index is earlier. Undefined: there is none. */
+  /** A lower bound for the times of points written after this log index. Undefined if there are no such points. */
   oldestTimeAfter(index: number): bigint | undefined;
-  /** False only when nothing was written, created or deleted after the border. Undefined: since the beginning. */
+  /** False only if nothing was written, created or deleted after the feed position (undefined: ever). */
   hasNewsAfter(border: KnownBorder | undefined): boolean;
   /**
-   * Applies COMPACT, whose payload `encodeCompaction` makes. In the background, several files become one, once a later
-   * FLUSH has its checkpoint. If one of the files is gone by then, the compaction is void.
+   * Applies COMPACT, whose payload comes from `encodeCompaction`. The files are compacted in the background once a
+   * later FLUSH has written its checkpoint. If an input file is gone by then, the compaction has no effect.
    */
   compact(index: number, payload: Uint8Array): void;
   /** The number of compactions that were applied and have not finished. */
   readonly pendingCompactions: number;
-  /** Some of them begin only after the next FLUSH. */
+  /** True when a compaction or file replacement is waiting for the next FLUSH. */
   readonly needsFlush: boolean;
-  /** The index of the oldest file of which half or more is deleted: it is worth rewriting. Reads only file indexes. */
+  /** Returns the index of the oldest file that is at least half deleted, so worth rewriting. Reads only indexes. */
   findGarbage(): Promise<number | undefined>;
   /** Finds expired data whose deletion makes a file worth rewriting. Empty while there is no such file. */
   findExpired(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]>;
   /**
-   * Resolves when all compactions that a checkpoint covers have finished. Rejects when one failed, or when `close`
-   * prevents one. `mayUseReserve`: until then, compactions may use some of the disk space that is otherwise kept free.
+   * Resolves when all checkpointed compactions have finished. Rejects if one fails or `close` prevents it. With
+   * `mayUseReserve`, compactions may use part of the reserved disk space until then.
    */
   compacted(options?: { readonly mayUseReserve: boolean }): Promise<void>;
-  /**
-   * Resolves when no memtable is being closed, so all checkpoints are written. Rejects when a close failed, or when the
-   * call of `close` prevents one.
-   */
+  /** Resolves when all flushes have written their checkpoints. Rejects if one fails or `close` prevents it. */
   settled(): Promise<void>;
   /** Called after each checkpoint. */
   onCheckpoint(listener: (index: number) => void): void;
   /**
-   * The data files, oldest first. Replicas that have applied the same entries and finished all compactions have the
-   * same.
+   * The data files, oldest first. The list is the same on replicas that have applied the same entries and finished all
+   * compactions.
    */
   files(): readonly {
     readonly name: string;
-    /** Names the file for `encodeCompaction`. */
+    /** Identifies the file in `encodeCompaction`. */
     readonly index: number;
-    /** The file has rows of log entries up to this one. */
+    /** The file contains rows of log entries up to this index. */
     readonly order: number;
     readonly sizeBytes: number;
     readonly digest: string;
     readonly points: number;
   }[];
   /**
-   * Writes a snapshot of the last checkpoint to `directory`: hard links to the data files, and one file with everything
-   * else, all durable. The directory must be on the same file system. It is created if needed, and belongs to the
-   * caller. Applying, closing and reading go on meanwhile. NO_CHECKPOINT before the first FLUSH, DISK_CORRUPT
-   * while a file is damaged. A failed export removes what it made.
+   * Durably writes a snapshot of the last checkpoint to `directory`: hard links to the data files, and a state file.
+   * The directory must be on the same file system; it is created if needed, and the caller owns it. Applies, flushes
+   * and reads continue meanwhile. Throws NO_CHECKPOINT before the first FLUSH, and DISK_CORRUPT while a file is
+   * damaged. A failed export removes its files.
    */
   exportSnapshot(directory: string): Promise<SnapshotManifest>;
   /**
-   * Writes what a feed's copy lacks to `directory`, for `RangeReader`: links of data files, and one file with everything
-   * else. The directory must be on the same file system. It is created if needed, and belongs to the caller.
-   * BORDER_UNKNOWN when the feed's range does not end at `end`, NO_CHECKPOINT while this replica's files do not reach it.
+   * Writes a feed's change range to `directory` for `RangeReader`: hard links to data files, and a state file. The
+   * rules for the directory are those of `exportSnapshot`. Throws BORDER_UNKNOWN if the feed's range does not end at
+   * `end`, and NO_CHECKPOINT until this replica has flushed up to `end`.
    */
   exportRange(feed: number, end: Border, directory: string): Promise<void>;
   /**
@@ -398,23 +389,23 @@ export interface ReplicaStorage extends EngineReader {
   /** The listener is called once for each file that is found damaged from now on. */
   onDamage(listener: (file: FileIdentity) => void): void;
   /**
-   * Reads every file completely, or only the file `name`. Marks files that differ from the manifest as damaged. Throws
-   * the signal's reason when the signal aborts.
+   * Reads every file (or only the file `name`) in full, and marks those that differ from the manifest as damaged.
+   * Throws the signal's reason when it is aborted.
    */
   verify(signal: AbortSignal, options?: { readonly bytesPerSecond?: number; readonly name?: string }): Promise<void>;
   /**
-   * Replaces a file durably by the good copy at `path`. The file then no longer counts as damaged. The copy must be on
-   * the same file system, and still belongs to the caller. DISK_CORRUPT when the copy differs from the manifest;
-   * nothing changes then. Reads under way may fail with DISK_CORRUPT.
+   * Durably replaces a file with the intact copy at `path`, which clears its damaged state. The copy must be on the
+   * same file system, and the caller still owns it. Throws DISK_CORRUPT, changing nothing, if the copy differs from the
+   * manifest. Reads in progress may fail with DISK_CORRUPT.
    */
   replaceFile(name: string, path: string): Promise<void>;
   readonly salvager: FileSalvage;
   close(): Promise<void>;
   /**
-   * Ends all work but reads. From then on nothing of the replica changes on the disk, so that another storage can take
-   * over. Finishes the close that is under way, unless it waits for room on the disk.
+   * Stops all work except reads. The replica's disk state no longer changes, so another instance can take it over. A
+   * flush in progress completes first, unless it is waiting for disk space.
    */
   rest(): Promise<void>;
-  /** Like `close`, but waits until the reads that are under way have ended. */
+  /** Like `close`, but first waits for the reads in progress. */
   closeAfterReads(): Promise<void>;
 }

@@ -62,7 +62,7 @@ import { Flusher, type PendingFlush } from "./writing/flusher.ts";
 import { findExpired, findGarbage, oldestTimeAfter } from "./writing/garbage.ts";
 import { Salvager } from "./writing/salvager.ts";
 
-/** One replica's storage of one data group. `ReplicaStorage` says what each call promises. */
+/** The storage engine of one replica of a data group. `ReplicaStorage` documents each call. */
 export class Engine implements ReplicaStorage {
   readonly group: GroupNumber;
   readonly salvager: Salvager;
@@ -139,15 +139,15 @@ export class Engine implements ReplicaStorage {
   }
 
   /**
-   * Opens the state of the last checkpoint. The caller then applies the entries after `checkpointIndex`. Removes later
-   * files that a crash left behind. Marks files that are missing or damaged: reads that may need them fail.
-   * DISK_CORRUPT when a record of the key-value store is damaged.
+   * Opens the state of the last checkpoint; the caller then applies the entries after `checkpointIndex`. Removes newer
+   * files that a crash left behind, and marks missing or damaged files so that reads that may need them fail. Throws
+   * DISK_CORRUPT if a record in the key-value store is damaged.
    */
   static async open(options: EngineOptions): Promise<Engine> {
     const { disk, directory, group, logger } = options;
     const store = new Store(options.kv, options.kvPrefix, options.clock);
     const stored = await store.load();
-    // A directory with a checkpoint is durable. Writes may wait for the replica, and a busy disk takes long for a sync.
+    // A checkpoint implies a durable directory. Skip the sync: it is slow on a busy disk, and writes may be waiting.
     if (stored.checkpoint.index === 0 || (await disk.stat(directory)) === undefined)
       await makeDirectory(disk, directory);
     const manifest = stored.files.map((record) => identityOf(group, record));
@@ -161,7 +161,7 @@ export class Engine implements ReplicaStorage {
     }
   }
 
-  /** Replaces the state of a replica that is not open by a snapshot; see `installSnapshot`. */
+  /** Replaces the state of a closed replica with a snapshot; see `installSnapshot`. */
   static async install(
     options: InstallOptions,
     directory: string,
@@ -171,18 +171,18 @@ export class Engine implements ReplicaStorage {
     await installSnapshot(options, directory, manifest, checked);
   }
 
-  /** Divides a replica that is not open into several; see `splitReplica`. */
+  /** Splits a closed replica into several; see `splitReplica`. */
   static split(options: SplitOptions): Promise<void> {
     return splitReplica(options);
   }
 
-  /** Removes a replica that is not open, with all its files and records. A crash may leave some of the files. */
+  /** Removes a closed replica with all its files and records. A crash may leave some files behind. */
   static async remove({ kv, kvPrefix, clock, disk, directory }: InstallOptions): Promise<void> {
     await new Store(kv, kvPrefix, clock).replaceAll([]);
     await disk.removeDir(directory);
   }
 
-  /** The checkpoint of a replica that is not open; 0 before the first one. */
+  /** Returns the checkpoint index of a closed replica, or 0 before the first checkpoint. */
   static checkpointIndex({ kv, kvPrefix, clock }: InstallOptions): Promise<number> {
     return new Store(kv, kvPrefix, clock).checkpointIndex();
   }
@@ -220,7 +220,7 @@ export class Engine implements ReplicaStorage {
   }
 
   filesToClean(): readonly number[] {
-    // The status is still asked for while a snapshot replaces this storage.
+    // Status requests still arrive while a snapshot is replacing this engine.
     return this.#filesToClean.among(this.#files.list, this.#ended !== undefined);
   }
 
@@ -245,7 +245,7 @@ export class Engine implements ReplicaStorage {
 
   check(payload: Uint8Array, isCurrent = true, rules: WriteRules = "newest"): Iterable<void, CheckedWrite> {
     const { maxEntryBytes, timeLimit } = this.#options;
-    // A replica that lacks entries may lack the range that came last.
+    // A lagging replica may not have seen the last change range yet.
     const checkOrigin = (command: ImportCommand) => isCurrent && this.missingOf(command);
     const checks = { maxEntryBytes, timeLimit, isCurrent, rules, isNew: this.isNew, checkOrigin };
     return checkPayload(payload, this.#state.schema, checks);
@@ -259,7 +259,7 @@ export class Engine implements ReplicaStorage {
     this.#advance(index);
     if (this.#oldestIndex === 0) this.#oldestIndex = index;
     const { request, command, pathsNest, epoch, visible } = decodeCommand(payload);
-    // Not an outcome of the request: its sender repeats it at the group that has the slots now.
+    // Not recorded in the request table: the sender retries at the group that now owns the slots.
     if (epoch !== this.epoch)
       return { ok: false, code: "SLOT_NOT_OWNED", message: `group ${this.group} has split at ${this.epoch}` };
     const rules = { autoCreate: this.#options.autoCreateSeries, pathsNest, visible };
@@ -439,7 +439,7 @@ export class Engine implements ReplicaStorage {
   }
 
   /**
-   * Stops the storage. Finishes the close that is under way, unless it waits for room on the disk, and gives up a
+   * Shuts the engine down. Completes a flush in progress unless it is waiting for disk space, and aborts a running
    * compaction. Later reads of files fail with SHUTTING_DOWN. Idempotent.
    */
   close(): Promise<void> {

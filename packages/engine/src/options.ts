@@ -16,7 +16,7 @@ import type { CleaningTurns } from "./writing/cleaning-turns.ts";
 
 export interface EngineOptions {
   readonly group: GroupNumber;
-  /** Belongs to this group alone: data files that are not in the manifest are removed. */
+  /** The group's exclusive directory: data files that are not in the manifest are removed. */
   readonly directory: string;
   readonly kv: Kv;
   /** All keys of the group begin with this prefix, and no other keys do. */
@@ -28,25 +28,24 @@ export interface EngineOptions {
   readonly metrics: Metrics;
   /** Shared by all groups of the node. */
   readonly indexCache: IndexCache;
-  /** Shared by all groups of the node. Default: the group is alone. */
+  /** Shared by all groups of the node. By default, the group does not coordinate with others. */
   readonly cleaningTurns?: CleaningTurns;
   readonly slotStrategy: SlotStrategy;
   /**
-   * True when inserts create missing series. Otherwise such inserts are refused with PATH_NOT_FOUND. The same on all
-   * replicas.
+   * True when inserts create missing series; otherwise they fail with PATH_NOT_FOUND. Must be the same on all replicas.
    */
   readonly autoCreateSeries: boolean;
   /** The largest payload that `check` accepts. */
   readonly maxEntryBytes: number;
   /** The cluster's precision. If given, `check` refuses rows beyond the year 9999. If left out, it accepts any time. */
   readonly timeLimit?: Precision | undefined;
-  /** Rows of a merged block. The same on all replicas, because their files depend on it. */
+  /** The rows per merged block. Must be the same on all replicas, because their files depend on it. */
   readonly blockRows?: number;
-  /** The most rows of a result batch. */
+  /** The maximum number of rows in a result batch. */
   readonly maxBatchRows?: number;
   /** Limit for the write rate of compactions. */
   readonly compactionBytesPerSecond?: number;
-  /** How many replicas of the group carry out a compaction before this one. */
+  /** The number of the group's replicas that run a compaction before this one does. */
   readonly compactionTurn?: number;
   /** Disk space that compactions leave free. */
   readonly keepFreeBytes?: number;

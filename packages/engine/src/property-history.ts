@@ -8,17 +8,18 @@ export interface EarlierProperties {
 }
 
 /**
- * What the series of a device had at the borders of feeds, so that sync can send only what has changed. A border is named by
- * its `nextSeriesId`. Only the first change after a border is recorded, so a series has at most one record for each border.
+ * The properties that a device's series had at each feed position, so that sync can send only the changes. A position
+ * is identified by its `nextSeriesId`. Only the first change after a position is recorded, so a series has at most one
+ * record per position.
  */
 export interface PropertyHistory {
-  /** The last change that was made without a record. Undefined: none. */
+  /** The `alteredAt` of the last unrecorded change, if there is one. */
   readonly untrackedAt: number | undefined;
   /** By series id, oldest first. */
   readonly bySeries: Map<number, readonly EarlierProperties[]>;
 }
 
-/** Records the properties that `series` has before the change `at`, if a border needs them. */
+/** Records the properties of `series` before the change `at`, if a feed position needs them. */
 export function recordChange({ bySeries }: PropertyHistory, series: Series, at: number, newestBorder: number): void {
   const earlier = bySeries.get(series.id) ?? [];
   if (series.id >= newestBorder || (earlier.at(-1)?.at ?? -1) >= newestBorder) return;
@@ -26,7 +27,7 @@ export function recordChange({ bySeries }: PropertyHistory, series: Series, at: 
   bySeries.set(series.id, [...earlier, { at, properties: { alias, tags, attributes, settings } }]);
 }
 
-/** The properties that a series had at a border. Undefined: it has not changed since. */
+/** Returns the properties of a series at a feed position, or undefined if it has not changed since. */
 export function earlierAt(
   history: PropertyHistory | undefined,
   id: number,
@@ -35,7 +36,7 @@ export function earlierAt(
   return history?.bySeries.get(id)?.find(({ at }) => at >= border);
 }
 
-/** A copy without the records of other series and borders. */
+/** Returns a copy with only the records that these series and feed positions need. */
 export function pruned(
   history: PropertyHistory,
   series: readonly Series[],

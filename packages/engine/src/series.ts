@@ -1,12 +1,12 @@
 import type { PathPattern } from "@ringtide/common";
 import type { DataType, Meaning, RowLayout } from "@ringtide/tsfile";
 
-/** Texts by key. Those of a stored series are in the order of their keys, never empty, and shared with other series. */
+/** String key-value pairs. In a stored series they are sorted by key, never empty, and shared with other series. */
 export type Pairs = ReadonlyMap<string, string>;
 
-/** What users say of a series. None of it changes how points are stored. */
+/** User-defined metadata of a series. It does not affect how points are stored. */
 export interface SeriesProperties {
-  /** A second name within the device. No other series there has it, as name or as alias. */
+  /** A second name for the series, unique among the names and aliases of its device. */
   readonly alias?: string | undefined;
   readonly tags?: Pairs | undefined;
   readonly attributes?: Pairs | undefined;
@@ -14,7 +14,7 @@ export interface SeriesProperties {
   readonly settings?: Pairs | undefined;
 }
 
-/** All that a series may have or lack. */
+/** The optional fields of a series. */
 export interface SeriesExtras extends SeriesProperties {
   readonly meaning?: Meaning | undefined;
   /** The name of the template from which the series came. */
@@ -22,8 +22,8 @@ export interface SeriesExtras extends SeriesProperties {
 }
 
 /**
- * A series of the schema. `id` is never used again in its group, not even for a new series of the same path. A change of
- * its properties makes another object with the same id.
+ * A series in the schema. Its group never reuses `id`, not even for a new series with the same path. Changing its
+ * properties creates a new object with the same id.
  */
 export interface Series extends SeriesExtras {
   readonly id: number;
@@ -35,13 +35,13 @@ export interface Series extends SeriesExtras {
 }
 
 export interface DeviceFacts {
-  /** Only a word: all devices are stored alike. */
+  /** Only a label: aligned and unaligned devices are stored the same way. */
   readonly isAligned: boolean;
-  /** The template of which the device has series. There is one at most. */
+  /** The template that created series of this device. There is at most one. */
   readonly template: string | undefined;
 }
 
-/** Asks for the series that have a tag with this value. */
+/** Selects the series that have a tag with this value. */
 export interface TagFilter {
   readonly key: string;
   readonly value: string;
@@ -51,13 +51,13 @@ export interface TagFilter {
 
 /** The devices and series of one replica. */
 export interface SchemaView {
-  /** Another one after each change of a series or of its properties. No two schemas have the same. */
+  /** Changes whenever a series or its properties change. No two schemas share a version. */
   readonly version: symbol;
   readonly seriesCount: number;
   readonly deviceCount: number;
   /** False when no series has an alias. */
   readonly hasAliases: boolean;
-  /** Aliases do not count here, nor in patterns. */
+  /** Does not resolve aliases; neither do patterns. */
   find(device: string, measurement: string): Series | undefined;
   findByAlias(device: string, alias: string): Series | undefined;
   /** The series of a device in creation order. Empty when there is no such device. */
@@ -66,7 +66,7 @@ export interface SchemaView {
   factsOf(device: string): DeviceFacts | undefined;
   /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */
   match(pattern: PathPattern, options: { readonly prefix: boolean }): Iterable<Series>;
-  /** Those series of `match` that have the tag, in the same order. They are found by an index. */
+  /** Like `match`, but returns only the series that have the tag. Uses the tag index. */
   matchTag(pattern: PathPattern, options: { readonly prefix: boolean }, filter: TagFilter): Iterable<Series>;
   /**
    * Paths of the devices that match or lie below a match. They are sorted as if each ended with a dot, which is the
@@ -75,8 +75,8 @@ export interface SchemaView {
   matchDevices(pattern: PathPattern): Iterable<string>;
 }
 
-/** The schema of a replica, as its writes see it. */
+/** The schema of a replica, with the lookup that its write path needs. */
 export interface OwnSchema extends SchemaView {
-  /** `find` returns undefined unless all series of the layout exist, and have its types. */
+  /** `find` returns undefined unless all series of the layout exist with matching types. */
   readonly rowTargets: { find(device: string, layout: RowLayout): object | undefined };
 }

@@ -10,21 +10,21 @@ export interface DeviceBlock {
   readonly device: string;
   readonly measurements: readonly string[];
   readonly block: Uint8Array;
-  /** By column: the meanings of the series that the block creates. Series that exist keep theirs. */
+  /** The logical type of each column, for series that the block creates. Existing series keep theirs. */
   readonly meanings?: readonly (Meaning | undefined)[] | undefined;
 }
 
 /**
- * A value of a single row as it was written, before the type of its series is known. `text` is the text that was typed,
- * if the value alone does not tell it (`1.50`).
+ * A value of a single row as the client wrote it, before its series' type is known. `text` is the original literal, if
+ * it cannot be derived from the value (`1.50`).
  */
 export type LooseValue =
   | { readonly kind: "boolean"; readonly value: boolean; readonly text?: string }
   | { readonly kind: "integer"; readonly value: bigint; readonly text?: string }
   | { readonly kind: "decimal"; readonly value: number; readonly text?: string }
-  /** `ticks`: the time that the text reads as in the zone of its writer, if it does. */
+  /** `ticks` is set if the text parses as a time in the client's time zone. */
   | { readonly kind: "text"; readonly value: string; readonly ticks?: bigint }
-  /** Its `blobText`. */
+  /** `value` is the `blobText` of the bytes. */
   | { readonly kind: "blob"; readonly value: string }
   | { readonly kind: "null" };
 
@@ -42,8 +42,8 @@ export interface WrittenRow extends Omit<LooseRow, "time"> {
 }
 
 /**
- * How numbers of single rows are stored. `exact`: new series are DOUBLE, and a number that its series would change is
- * refused. The others are for clients of IoTDB: a number takes the nearest value that its series has, and new series are
+ * How the numbers of single rows are stored. With `exact`, new series are DOUBLE, and a number whose integer part would
+ * be rounded is rejected. The others are for IoTDB clients: a number is rounded to its series' type, and new series are
  * FLOAT or DOUBLE.
  */
 export type NumberRules = "exact" | "float" | "double";
@@ -53,30 +53,30 @@ export interface SeriesDefinition extends SeriesExtras {
   readonly type: DataType;
   readonly encoding: string;
   readonly compression: string;
-  /** True when the device is aligned, if this series creates it. */
+  /** Marks the device as aligned, if this series creates it. */
   readonly isAligned?: boolean | undefined;
 }
 
-/** Creates those of the series that are missing. A repeat changes nothing. */
+/** Creates the series that are missing. Idempotent. */
 export interface EnsureSeriesCommand {
   readonly kind: "ensureSeries";
   readonly series: readonly SeriesDefinition[];
   /**
-   * `keep`: a series that exists stays as it is. `replace`, for copies: it gets the properties of its definition and no
-   * others, and its device is aligned or not as the definition says. Names are then taken from whoever has them as alias.
+   * `keep` leaves an existing series unchanged. `replace`, used by sync, overwrites its properties and its device's
+   * aligned flag with those of the definition. Other series then lose any alias that conflicts.
    */
   readonly existing: "keep" | "replace";
 }
 
-/** A change of the properties of a series. A key is that of a tag, or else that of an attribute. */
+/** A change to the properties of a series. A key refers to a tag if there is one, otherwise to an attribute. */
 export type Alteration =
   | { readonly kind: "rename"; readonly from: string; readonly to: string }
-  /** Gives other values to keys that exist. */
+  /** Changes the values of existing keys. */
   | { readonly kind: "set"; readonly pairs: Pairs }
-  /** Keys that do not exist are no error. */
+  /** Keys that do not exist are ignored. */
   | { readonly kind: "drop"; readonly keys: readonly string[] }
   | { readonly kind: "addTags" | "addAttributes"; readonly pairs: Pairs }
-  /** Adds or overwrites what it names. */
+  /** Adds or overwrites the given properties. */
   | ({ readonly kind: "upsert" } & Omit<SeriesProperties, "settings">);
 
 export interface AlterSeriesCommand {
@@ -88,9 +88,9 @@ export interface AlterSeriesCommand {
 /** Deletes the series that came from a template, with their points. Its outcome counts devices. */
 export interface DeactivateTemplateCommand {
   readonly kind: "deactivateTemplate";
-  /** Of devices, as for `SchemaView.matchDevices`. */
+  /** Device patterns, as for `SchemaView.matchDevices`. */
   readonly patterns: readonly string[];
-  /** Undefined: whichever a device has. */
+  /** Undefined matches any template. */
   readonly template: string | undefined;
 }
 
@@ -104,27 +104,27 @@ interface OfDevice {
   readonly measurements: readonly string[];
 }
 
-/** What a copy needs to merge the properties of a series with its own. */
+/** What a sync target needs to merge the properties of a series with its own. */
 export interface PropertyChange {
-  /** The properties at the source when the range began. Undefined: unknown, because release 0.3.0 did not record them. */
+  /** The source's properties at the start of the range. Undefined if unknown: release 0.3.0 did not record them. */
   readonly before: SeriesProperties | undefined;
-  /** True when another series of the source has given up, within the range, the alias that this one has now. */
+  /** True when another source series released, within the range, the alias that this series has now. */
   readonly isAliasFreed?: boolean;
-  /** The same for the name of this series. */
+  /** Like `isAliasFreed`, for the name of this series. */
   readonly isNameFreed?: boolean;
-  /** True once the receiver knows of the conflicts. Until then the leader refuses the item with SOURCE_CONFLICT. */
+  /** True once the sync server knows the conflicts. Until then the leader rejects the item with SOURCE_CONFLICT. */
   readonly isReported?: boolean;
 }
 
 export type DeletionItem = Extract<ImportItem, { readonly kind: "deletion" }>;
 export type SeriesItem = Extract<ImportItem, { readonly kind: "series" }>;
 
-/** A part of the range of a feed, as a copy takes it. */
+/** One item of a change range, as a sync target or export receives it. */
 export type ImportItem = { readonly place: RangePlace } & (
   | (OfDevice & {
       /** See `beginRange`. */
       readonly kind: "begin";
-      /** The range follows the one that ended there. Undefined: it is the first. */
+      /** The end of the previous range. Undefined for the first range. */
       readonly done: Border | undefined;
     })
   | (OfDevice & {
@@ -134,74 +134,74 @@ export type ImportItem = { readonly place: RangePlace } & (
       readonly from: bigint;
       readonly to: bigint;
       /**
-       * True when it may only take effect on series that have no rows in its time range. The rows that the source had were
-       * deleted by earlier items, so any others are not the source's to delete. The leader checks this.
+       * True when the deletion may apply only to series with no rows in its time range; the leader checks this. Earlier
+       * items have deleted the source's rows, so any that remain are not the source's to delete.
        */
       readonly isGuarded?: boolean;
     })
-  /** `measurements` has one name. Without `change`, the properties replace all that the series has, as in release 0.3.0. */
+  /** `measurements` has one name. Without `change`, the properties replace the existing ones, as in release 0.3.0. */
   | (OfDevice & SeriesDefinition & { readonly kind: "series"; readonly change?: PropertyChange | undefined })
   | (DeviceBlock & { readonly kind: "rows" })
 );
 
-/** A series of an import that the group cannot take as it is. SOURCE_CONFLICT lists them as `details.conflicts`. */
+/** A series of an import that conflicts with the group's state. SOURCE_CONFLICT lists them in `details.conflicts`. */
 export interface ImportConflict {
   readonly place: RangePlace;
   readonly measurement: string;
-  /** For the operator of the source. */
+  /** An explanation for the source cluster's operator. */
   readonly reason: string;
 }
 
-/** Takes over what another cluster has, from the range of a feed. What the group has of it already has no effect. */
+/** Imports items of another cluster's change range. Items that the group has already applied have no effect. */
 export interface ImportCommand {
   readonly kind: "import";
   readonly origin: Origin;
-  /** Where the range ends. */
+  /** The feed position at which the range ends. */
   readonly border: Border;
-  /** A random number, another one whenever the rows of the range may come in other blocks. */
+  /** A fingerprint of how the range is divided into blocks. It changes whenever the division may have changed. */
   readonly cut: number;
   /**
-   * What the items know of splits: of the origin, and of the groups from which it has split off. What comes later from one of
-   * these groups, and was read before the split, is refused: it could replace what the parts have sent since.
+   * The splits known when the items were read: those of the origin and of its ancestors. Items that one of these groups
+   * read before its split are rejected from then on, because they could overwrite what the parts have sent since.
    */
   readonly splits: readonly KnownSplit[];
-  /** In order of their places, and all of one kind. */
+  /** The items in order of position, all of one kind. */
   readonly items: readonly ImportItem[];
 }
 
-/** Deletes points of these devices up to a time, because their time to live is over. Copies outside keep them. */
+/** Deletes the points of these devices up to `to` because their TTL has expired. Sync targets and exports keep them. */
 export interface ExpireCommand {
   readonly kind: "expireData";
   readonly devices: readonly string[];
   readonly to: bigint;
-  /** The copies of these feeds lack some of the points, the oldest of which is not before `from`. */
+  /** The feeds that have not delivered some of the points. None of those points is earlier than `from`. */
   readonly lackedBy: readonly number[];
   readonly from: bigint;
 }
 
-/** What is known of a data file before it is there. */
+/** Identifies the content of a data file that is not in the manifest yet. */
 export interface FileContentIdentity {
   readonly sizeBytes: number;
   readonly digest: string;
   readonly points: number;
 }
 
-/** Puts another file in the place of a damaged one of which no replica has all. What the new file lacks is lost. */
+/** Replaces a damaged file, of which no replica has an intact copy, with a salvaged one. The missing data is lost. */
 export interface ReplaceFileCommand {
   readonly kind: "replaceFile";
   /** The damaged file: its index and digest. */
   readonly file: { readonly index: number; readonly digest: string };
-  /** Undefined: nothing of the file is left. */
+  /** The salvaged file. Undefined if nothing could be salvaged. */
   readonly by: FileContentIdentity | undefined;
 }
 
-/** The plain rows of one request. They take effect together, or are declined. */
+/** The unencoded single rows of one request. They are applied or declined together. */
 export interface PlainInsert {
   readonly request: RequestId;
   readonly rows: readonly PlainRow[];
 }
 
-/** A command of a data group's log. It takes effect as a whole or not at all. So does each of several plain inserts. */
+/** A command in a data group's log. It is atomic, except in `insertPlain`, where each insert is atomic on its own. */
 export type Command =
   | { readonly kind: "insertPlain"; readonly inserts: readonly PlainInsert[] }
   | (Insert & { readonly kind: "insertBlocks"; readonly blocks: readonly DeviceBlock[] })
@@ -210,7 +210,9 @@ export type Command =
   | EnsureSeriesCommand
   | AlterSeriesCommand
   | DeactivateTemplateCommand
-  /** A pattern also matches all series below it. The coordinator, which asks all groups, answers PATH_NOT_FOUND. */
+  /**
+   * A pattern also matches all series below it. Only the coordinator, which sees all groups, reports PATH_NOT_FOUND.
+   */
   | { readonly kind: "deleteSeries"; readonly patterns: readonly string[] }
   /** Times are inclusive. */
   | { readonly kind: "deleteData"; readonly patterns: readonly string[]; readonly from: bigint; readonly to: bigint }
@@ -224,25 +226,25 @@ export type Command =
 export interface DecodedCommand {
   readonly request: RequestId | undefined;
   /**
-   * True when a series may have other series below it. Entries of early versions, which did not allow that, refuse such
-   * series, also when they are applied again.
+   * True when a series may have other series below it. Early versions did not allow that, so their entries reject such
+   * series, also on replay.
    */
   readonly pathsNest: boolean;
-  /** The epoch of the group for which the command was made; see ReplicaStorage. */
+  /** The group epoch that the command is addressed to; see `ReplicaStorage.epoch`. */
   readonly epoch: number;
   readonly command: Command;
-  /** Present when the group has to record for sync what the command changes. Empty unless the command deletes. */
+  /** Present when the group must record the command's changes for sync. Empty unless the command deletes. */
   readonly visible?: VisibleRows;
 }
 
 /**
- * The rules by which a write is accepted and its values are converted. "first release" holds while nodes of the first
- * release may be members, so that the result does not depend on who leads. Rows in the format of `encodeWrittenRows`,
- * which only later releases write, always follow the newest rules.
+ * The rules for accepting a write and converting its values. "first release" applies while nodes of the first release
+ * may be members, so that the result does not depend on which node leads. Rows from `encodeWrittenRows`, which only
+ * later releases send, always follow the newest rules.
  */
 export type WriteRules = "first release" | "newest";
 
-/** What a leader is asked to write: a command, except that the leader must prepare single rows for the log. */
+/** A write as a leader receives it: a command whose single rows still have to be prepared for the log. */
 export type Write =
   | Exclude<Command, { readonly kind: "insertRows" }>
   | (Insert & { readonly kind: "insertRows"; readonly rows: readonly WrittenRow[] });

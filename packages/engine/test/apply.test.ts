@@ -296,7 +296,7 @@ describe("deletions", () => {
 });
 
 describe("exactly once", () => {
-  it("gives a repeat the first outcome, also after a checkpoint and a restart", async () => {
+  it("gives a duplicate the first outcome, also after a checkpoint and a restart", async () => {
     const host = await start();
     const request = (sequence: number, retry: boolean): RequestId => ({ session: 7, sequence, acknowledged: 0, retry });
     const insert = row(1n, { s: integer(1n) });
@@ -314,7 +314,7 @@ describe("exactly once", () => {
 });
 
 describe("check", () => {
-  it("refuses values that do not fit their series, but not in a repeat, which may have been applied before", async () => {
+  it("refuses incompatible values, except in a retry, which may have been applied before", async () => {
     const host = await start();
     host.apply(create(["root.sg.d.s", DataType.INT32]));
     const wrong: readonly (readonly [string, Command])[] = [
@@ -342,7 +342,7 @@ describe("check", () => {
     const large = ofColumns(7);
     expect(check([large])).not.toThrow();
     expect(check([ofColumns(9)])).toThrow(expect.objectContaining({ code: "TABLET_TOO_LARGE" }));
-    expect(check(Array.from({ length: 80 }, () => large))).toThrow(/send fewer at a time/);
+    expect(check(Array.from({ length: 80 }, () => large))).toThrow(/send fewer per request/);
   });
 
   const good = block("root.sg.d", [1n, 2n], ["s", DataType.INT32, [1, 2]]);

@@ -6,8 +6,7 @@ import { blockSource } from "../src/sources/source.ts";
 import { blocksForFile } from "../src/writing/blocks-for-file.ts";
 
 /**
- * Makes one block of two rows, each with a value of one series only. Returns the blocks that a file gets after series 1
- * was deleted.
+ * Builds a block of two rows, each with a value of one series only. Returns the blocks written after deleting series 1.
  */
 async function fileBlocks(isDeleted: boolean) {
   const columns = [
@@ -28,7 +27,7 @@ async function fileBlocks(isDeleted: boolean) {
   return entries.flatMap(({ seriesIds, blocks }) => blocks.map((one) => ({ seriesIds, rows: openBlock(one).rows })));
 }
 
-it("leaves out rows without any value left, also from a block that is not merged with others", async () => {
+it("drops rows with no values left, also from a block that is not merged with others", async () => {
   expect(await fileBlocks(false)).toEqual([{ seriesIds: [1, 2], rows: 2 }]);
   expect(await fileBlocks(true)).toEqual([{ seriesIds: [2], rows: 1 }]);
 });

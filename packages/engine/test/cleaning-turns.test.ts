@@ -15,7 +15,7 @@ function make() {
   return { turns, a, b, other };
 }
 
-it("takes one file through all parts before the next", () => {
+it("lets all parts clean one file before the next", () => {
   const { turns, a, b, other } = make();
   expect(turns.take(a, "2", 1000, 0)).toBe(false);
   expect(turns.take(a, "1", 1000, 0)).toBe(true);
@@ -27,7 +27,7 @@ it("takes one file through all parts before the next", () => {
   expect(turns.take(other, "9", 1000, 0)).toBe(true);
 });
 
-it("begins with room for what all parts keep of a file, and goes on with room for what one keeps", () => {
+it("starts a file with disk space for all parts, and continues with space for one", () => {
   const { turns, a, b } = make();
   expect(turns.take(a, "1", 99, 0)).toBe(false);
   expect(turns.take(a, "1", 100, 0)).toBe(true);
@@ -36,7 +36,7 @@ it("begins with room for what all parts keep of a file, and goes on with room fo
   expect(turns.take(b, "1", 50, 0)).toBe(true);
 });
 
-it("after a restart, first goes on with a file that some parts have cleaned", () => {
+it("after a restart, first finishes a file that some parts have cleaned", () => {
   const { turns, a, b } = make();
   const c = partWith("1", "2");
   turns.add(c);
@@ -50,7 +50,7 @@ it("after a restart, first goes on with a file that some parts have cleaned", ()
   expect(turns.take(b, "2", 100, 0)).toBe(true);
 });
 
-it("passes over a file that a part does not clean, until the part does", () => {
+it("skips a file that a part does not clean, until the part does", () => {
   const { turns, a, b } = make();
   expect(turns.take(a, "1", 1000, 0)).toBe(true);
   a.files = ["2"];

@@ -75,7 +75,7 @@ describe("commands as log payloads", () => {
     },
   );
 
-  it("refuses times and whole numbers beyond 64 bits, and rows with unequal lists", () => {
+  it("refuses times and integers beyond 64 bits, and rows with unequal lists", () => {
     const insert = (row: Partial<{ time: bigint; integer: bigint; measurements: string[] }>) => () =>
       encodeCommand(undefined, {
         kind: "insertRows",

@@ -6,7 +6,7 @@ import { insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 
 const startHost = useHosts();
 
-/** A host that has to compact two files, and has no room yet. */
+/** Starts a host that must compact two files but has no disk space for it yet. */
 async function startFull(keepFreeBytes: number) {
   const clock = new HastyClock();
   const room = { freeBytes: 0, totalBytes: 100_000 };
@@ -26,7 +26,7 @@ async function startFull(keepFreeBytes: number) {
   return { host, room, attempts, sizeBytes: files.reduce((bytes, file) => bytes + file.sizeBytes, 0) };
 }
 
-it("compacts without room beside the reserve only for a group that splits", async () => {
+it("uses reserved disk space for a compaction only in a group that splits", async () => {
   const { host, room, attempts, sizeBytes } = await startFull(10_000);
   room.freeBytes = sizeBytes + 5000;
   await attempts();

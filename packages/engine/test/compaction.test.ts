@@ -17,7 +17,7 @@ const start = useHosts();
 const directory = useDirectories();
 const OTHER = "root.sg.e";
 
-/** Makes files of 100 rows each, one after the other in time. */
+/** Writes files of 100 rows each, with consecutive time ranges. */
 async function withFiles(count: number, options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 1000, ...options });
   for (let i = 0; i < count; i++) {
@@ -32,7 +32,7 @@ function indexes(host: Host): number[] {
 }
 
 describe("a compaction", () => {
-  it("makes one file of several, and keeps their place in the order of files", async () => {
+  it("combines several files into one, which keeps their position in the file order", async () => {
     const host = await withFiles(4);
     const [first = 0, second = 0, third = 0, last = 0] = indexes(host);
     host.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 9n });
@@ -120,7 +120,7 @@ describe("a compaction", () => {
     expect(await host.engine.findGarbage()).toBe(indexes(host)[0]);
   });
 
-  it("knows the oldest point that was written after an entry, in files and in memory", async () => {
+  it("knows the oldest point written after an entry, in files and in memory", async () => {
     const host = await withFiles(3);
     const [first = 0, , third = 0] = indexes(host);
     const { engine } = host;
@@ -255,7 +255,7 @@ describe("a deletion that a later one covers", () => {
     for (const host of hosts) host.apply({ kind: "deleteData", patterns: ["root.**"], from: MIN_TIME, to });
   };
 
-  it("is forgotten at the next checkpoint: repeated deletions leave one for each device", async () => {
+  it("is dropped at the next checkpoint: repeated deletions leave one per device", async () => {
     const host = await withFiles(1);
     for (let round = 1; round <= 6; round++) {
       deleteUpTo(BigInt(round), host);
@@ -269,7 +269,7 @@ describe("a deletion that a later one covers", () => {
     expect(await rows(host, OTHER)).toEqual(expectedRows(7, 3));
   });
 
-  it("is kept for a compaction between the two in the log, until that is carried out", async () => {
+  it("is kept for a compaction between the two in the log, until that has run", async () => {
     const whole = await withFiles(2);
     const host = await withFiles(2, { clock: new HastyClock() });
     const { name = "" } = host.engine.files()[0] ?? {};
@@ -312,7 +312,7 @@ describe("a crash", () => {
     const kept = await rows(whole);
     expect(kept.length).toBe(280);
     let outcomes = "";
-    const apart = amount(3, 1); // both names that are lost and names that are not
+    const apart = amount(3, 1); // covers both lost and preserved directory entries
     for (let changes = 0; changes < 24; changes += apart) {
       const failures: RingtideError[] = [];
       const host = await withFiles(3, { onFailure: (error) => failures.push(error) });

@@ -11,7 +11,7 @@ import { randomCommand } from "./support/workload.ts";
 const start = useHosts();
 const directory = useDirectories();
 
-/** The digest at the last entry of the log, once it is made. */
+/** Waits for the digest at the last entry of the log. */
 async function contentOf({ engine, log }: Host): Promise<Content> {
   const found = () => engine.contentDigests.find(({ index }) => index === log.length);
   await engine.settled();
@@ -25,7 +25,7 @@ async function expectSame(hosts: readonly Host[]): Promise<void> {
   for (const other of others) expect(other).toEqual(first);
 }
 
-it.each(seeds(amount(1, 20)))("is the same whenever a replica restarts and merges (SEED=%i)", async (seed) => {
+it.each(seeds(amount(1, 20)))("is the same whenever a replica restarts and compacts (SEED=%i)", async (seed) => {
   const random = new SeededRandom(seed);
   const model = new Model();
   const hosts = [await start(), await start()] as const;
@@ -39,13 +39,13 @@ it.each(seeds(amount(1, 20)))("is the same whenever a replica restarts and merge
     const files = hosts[0].engine.files().map(({ index }) => index);
     if (files.length > 2 && random.chance(60)) for (const host of hosts) host.append({ compact: files });
     if (random.chance(50)) await expectSame(hosts);
-    // From here on, one of them merges before the next entries, and the other one later.
+    // From here on, one of them compacts before the next entries, and the other one later.
     if (random.chance(30)) await hosts[1].restart();
     if (random.chance(50)) await hosts[random.below(2)]?.engine.compacted();
   }
 });
 
-it("is that of its log position, though the replica goes on while it is made", async () => {
+it("reflects its log position, even if the replica applies more entries meanwhile", async () => {
   const hosts = [await start(), await start()] as const;
   for (const host of hosts) {
     for (let i = 0; i < 3; i++) {
@@ -67,7 +67,7 @@ it("is that of its log position, though the replica goes on while it is made", a
   expect(busy.engine.files()).toHaveLength(0);
 });
 
-it("says which kind of thing differs", async () => {
+it("shows which category differs", async () => {
   const [good, bad] = [await start(), await start()];
   for (const host of [good, bad]) {
     insert(host, rowsFrom(0, 10));
@@ -100,7 +100,7 @@ it("is the same for a replica that got its state from another one", async () => 
   await expectSame(hosts);
 });
 
-it("ends with the storage, also while it waits for files to be merged", async () => {
+it("stops when the engine closes, also while it waits for a compaction", async () => {
   const host = await start({ compactionTurn: 1000, compactionBytesPerSecond: 1 });
   for (let i = 0; i < 2; i++) {
     insert(host, rowsFrom(100 * i, 10));

@@ -53,9 +53,9 @@ it("a deletion is covered if a single later one deletes as much, unless a file i
 
 const REMOVE = { kind: "deleteData", patterns: ["root.sg.d.*"], from: 10n, to: 20n } as const;
 
-it("replicas forget the same deletions, whether they merge files before the next deletion or after it", async () => {
+it("replicas drop the same deletions, whether they compact before the next deletion or after it", async () => {
   const quick = await start();
-  // It leaves the other replicas so much time that it merges only when asked.
+  // Its turn is so late that it compacts only when a caller waits.
   const slow = await start({ compactionTurn: 1e9 });
   const onBoth = async (change: (replica: Host) => void) => {
     for (const replica of [quick, slow]) {
@@ -77,7 +77,7 @@ it("replicas forget the same deletions, whether they merge files before the next
   expect(await slow.records()).toEqual(await quick.records());
 });
 
-it("a replica forgets covered deletions that release 0.2.0 has kept", async () => {
+it("a replica drops covered deletions that release 0.2.0 kept", async () => {
   const stores: Kv[] = [];
   const wrapKv = (kv: Kv) => {
     stores.push(kv);

@@ -20,7 +20,7 @@ const { signal } = new AbortController();
 const DEVICES = ["root.sg.d", "root.sg.e"];
 const CORRUPT = expect.objectContaining({ code: "DISK_CORRUPT" });
 
-/** Makes three files that both devices are in: rows 0 to 299 of the one, 0 to 89 of the other. */
+/** Writes three files that each contain both devices: rows 0 to 299 of one, 0 to 89 of the other. */
 async function filled(options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 40, ...options });
   for (let i = 0; i < 3; i++) {
@@ -49,8 +49,8 @@ function noteDamage(host: Host): FileIdentity[] {
 }
 
 /**
- * Reads everything in every way. Each answer must be right, or DISK_CORRUPT with the file's name. Returns how many
- * reads failed.
+ * Runs every kind of read. Each must be correct, or fail with DISK_CORRUPT and the file's name. Returns the failure
+ * count.
  */
 async function readAll(host: Host, name: string): Promise<number> {
   let failures = 0;
@@ -85,7 +85,7 @@ async function readAll(host: Host, name: string): Promise<number> {
 describe.each(["header", "blocks", "index", "directory", "trailer"] as const)(
   "a byte changed in the %s of a file",
   (region) => {
-    it(`is never in an answer, is reported once, and is repaired by a good copy; seed ${SEED}`, async () => {
+    it(`is never served, is reported once, and is repaired from an intact copy; seed ${SEED}`, async () => {
       const host = await filled();
       const random = new SeededRandom(SEED);
       const path = pathOf(host, 1);
@@ -109,7 +109,7 @@ describe.each(["header", "blocks", "index", "directory", "trailer"] as const)(
         expect(host.engine.damagedFiles()).toEqual([identity]);
         expect(noted).toEqual(isOpen || isMet ? [identity] : []);
         expect(await readAll(host, basename(path))).toBe(8);
-        // Puts a copy of the copy in place: the file is linked, so later damage would change the original copy, too.
+        // Install a second copy: the file is hard-linked, so later damage would change the saved copy too.
         const good = join(directory(), "good");
         copyFileSync(copy, good);
         await host.engine.replaceFile(basename(path), good);
@@ -131,7 +131,7 @@ describe("a file of the manifest", () => {
     ["cut", (path) => truncateSync(path, 100)],
     ["empty", (path) => truncateSync(path, 0)],
     ["another one", (path) => copyFileSync(path.replace(/\d(?=\.tsfile$)/, "2"), path)],
-  ])("that is %s when the engine opens makes reads fail, but not writes and closes", async (_name, damage) => {
+  ])("that is %s when the engine opens makes reads fail, but not writes and flushes", async (_name, damage) => {
     const host = await filled();
     const path = pathOf(host, 1);
     const copy = keptCopy(host, 1);
@@ -235,7 +235,7 @@ describe("replacing a file", () => {
     expect(await readAll(host, "")).toBe(0);
   });
 
-  it("lets the reads that are under way end, with the right answer or DISK_CORRUPT", async () => {
+  it("lets reads in progress end with the right result or DISK_CORRUPT", async () => {
     const host = await filled({ maxBatchRows: 10 });
     const copies = range(0, 3).map((file) => keptCopy(host, file));
     const running = range(0, 4).map(() => scan(host));
@@ -280,7 +280,7 @@ describe("replacing a file", () => {
 });
 
 describe("verifying", () => {
-  it("keeps to the given rate, and ends when its signal aborts", async () => {
+  it("respects the rate limit, and ends when its signal aborts", async () => {
     const clock = new HastyClock();
     const host = await start({ clock });
     const noise = range(0, 60_000).map((i) => Math.sin(i));

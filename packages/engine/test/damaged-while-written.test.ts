@@ -6,7 +6,7 @@ import { expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtur
 
 const startHost = useHosts();
 
-it("writes a data file again that the disk has damaged before anybody opened it", async () => {
+it("rewrites a data file that the disk damaged before it was first opened", async () => {
   const real = unsyncedDisk();
   let damages = 2;
   const disk = wrapDisk(real, {

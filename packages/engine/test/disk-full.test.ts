@@ -59,8 +59,8 @@ class FillingPorts {
   }
 }
 
-describe.each(CALLS)("a close for which the disk is full at %s", (call) => {
-  it("waits for room, and then has the usual result", async () => {
+describe.each(CALLS)("a flush that finds the disk full at %s", (call) => {
+  it("waits for disk space, and then has the usual result", async () => {
     const whole = await start();
     const clock = new HastyClock();
     const ports = new FillingPorts();
@@ -101,7 +101,7 @@ describe.each(CALLS)("a close for which the disk is full at %s", (call) => {
     expect(await rows(host)).toEqual(expected);
   });
 
-  it("does not delay the stop of the engine, and is repeated from the log after the next start", async () => {
+  it("does not delay the engine's shutdown, and is replayed from the log after the next start", async () => {
     const ports = new FillingPorts();
     const host = await start(ports);
     insert(host, rowsFrom(0, 100));

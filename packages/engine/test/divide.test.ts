@@ -12,7 +12,7 @@ const start = useHosts();
 
 const ITEM: ImportItem = { kind: "rows", place: { major: 2, minor: 3 * ITEM_ROOM }, ...rowsFrom(0, 50) };
 
-it("divides an item into parts whose places lie behind the item before it, and ascend", () => {
+it("divides an item into parts with ascending positions after the previous item", () => {
   const random = new SeededRandom(1);
   const minors = partsOf(ITEM, random).map(({ place }) => place.minor);
   expect(minors.length).toBeGreaterThan(1);
@@ -21,7 +21,7 @@ it("divides an item into parts whose places lie behind the item before it, and a
   expect(minors.at(-1)).toBe(3 * ITEM_ROOM);
 });
 
-it("loses nothing when parts are sent again after a break, divided otherwise", async () => {
+it("loses nothing when parts are resent with another division after an interruption", async () => {
   const random = new SeededRandom(SEED);
   for (let run = 0; run < 20; run++) {
     const host = await start();
@@ -54,6 +54,6 @@ it("divides single rows and deletions by their series, and cannot divide one val
     [["b"], 1],
   ]);
   expect(parts?.map(divideItem)).toEqual([undefined, undefined]);
-  // A faulty sender leaves no room.
+  // A faulty sync client leaves no free position.
   expect(divideItem({ ...ITEM, place: { major: 2, minor: 1 } })).toBeUndefined();
 });

@@ -16,8 +16,8 @@ function news(id: number, has?: Border, note?: Uint8Array): FeedNews {
   return { id, has, note };
 }
 
-describe("what a group knows of its feeds", () => {
-  it("moves a feed on only when its copy has the very border at which the range ends", () => {
+describe("the feed table", () => {
+  it("advances a feed only when its consumer confirms the exact position at which the range ends", () => {
     const table = new FeedTable([], []);
     const close = (index: number, border: number, ...some: FeedNews[]) =>
       table.flush(index, { border, news: some, flushedMs: 0, gone: [] }, 5);
@@ -26,18 +26,18 @@ describe("what a group knows of its feeds", () => {
     expect(table.list).toEqual([
       { id: 1, done: undefined, end, missedDeletions: 0, lost: undefined, note: new Uint8Array(0) },
     ]);
-    // The same log index with another name: the copy belongs to another life of this group.
+    // The same log index with another name: the consumer followed another incarnation of this group.
     close(20, 222, news(1, { index: 10, name: 999 }));
     expect(table.list[0]).toMatchObject({ done: undefined, end });
     close(30, 333, news(1, { index: 10, name: 111 }, NOTE));
     expect(table.list[0]).toMatchObject({ done: end, end: { index: 30, name: 333 }, note: NOTE });
-    // A repeat has no effect, and the note stays.
+    // A duplicate has no effect, and the note stays.
     close(40, 444, news(1, { index: 10, name: 111 }));
     expect(table.list[0]).toMatchObject({ done: end, end: { index: 30, name: 333 }, note: NOTE });
     expect(table.newestBorder).toBe(30);
   });
 
-  it("names what a copy has lost until somebody knows that, and then only what it loses later", () => {
+  it("reports a feed's losses until they are acknowledged, and then only later ones", () => {
     const table = new FeedTable([], [], 10);
     const close = (index: number, ...some: FeedNews[]) =>
       table.flush(index, { border: index, news: some, flushedMs: 0, gone: [] }, 5);
@@ -72,7 +72,7 @@ describe("what a group knows of its feeds", () => {
     ]);
   });
 
-  it("gives one border to all feeds that wait for one", () => {
+  it("gives the same position to all feeds that wait for one", () => {
     const table = new FeedTable([], []);
     table.flush(10, { border: 0, news: [news(1), news(2)], flushedMs: 0, gone: [] }, 1);
     expect(table.newestBorder).toBe(0);
@@ -98,7 +98,7 @@ describe("what a group knows of its feeds", () => {
     expect(table.capture().forgotten).toEqual([{ index: 15, bytes: 2 }]);
   });
 
-  it("forgets the oldest deletions above its limit, and notes it for the feeds that lack them", () => {
+  it("drops the oldest deletions above its limit, and records that for the feeds that miss them", () => {
     const table = new FeedTable([], [], 3);
     table.flush(10, { border: 7, news: [news(1)], flushedMs: 0, gone: [] }, 1);
     for (const index of [11, 12, 13]) table.keep(index, NOTE);
@@ -115,13 +115,13 @@ describe("what a group knows of its feeds", () => {
     expect(Array.from(new Set(missed))).toEqual([0, 21, 32]);
   });
 
-  it("notes the times that a copy will never have", () => {
+  it("records the times that a consumer will never receive", () => {
     const table = new FeedTable([], []);
     table.flush(10, { border: 7, news: [news(1), news(2)], flushedMs: 0, gone: [] }, 1);
     const lost = () => table.list.map((feed) => feed.lost);
     table.lose([1, 3], { from: 5n, to: 9n });
     table.lose([1], { from: 6n, to: 8n });
-    // The third one has not asked for a range yet.
+    // The third feed has not requested a range yet.
     expect(lost()).toEqual([{ from: 5n, to: 9n }, undefined, { from: 5n, to: 9n }]);
     table.lose([1, 2], { from: 3n, to: 12n });
     expect(lost()).toEqual([
@@ -152,11 +152,11 @@ describe("what a group knows of its feeds", () => {
     expect(table.capture().forgotten).toEqual([{ index: 11, bytes: kept?.encoded.length }]);
   });
 
-  it("reads the news that it wrote, and refuses others", () => {
+  it("decodes the feed updates that it encoded, and refuses other bytes", () => {
     const update = { border: 7, news: [news(1, { index: 9, name: 8 }, NOTE), news(2)], flushedMs: 0, gone: [3] };
     const bytes = encodeFeedUpdate(update);
     expect(decodeFeedUpdate(bytes)).toEqual(update);
     expect(() => decodeFeedUpdate(bytes.subarray(1))).toThrowError(/unknown version/);
-    expect(() => decodeFeedUpdate(bytes.subarray(0, -1))).toThrowError(/news of feeds/);
+    expect(() => decodeFeedUpdate(bytes.subarray(0, -1))).toThrowError(/feed update/);
   });
 });

@@ -13,7 +13,7 @@ import { randomCommand } from "./support/workload.ts";
 const STEPS = amount(120, 200);
 const FEED = 7;
 
-/** A group of two replicas, and a copy of its rows outside. */
+/** A group of two replicas, and a sync target that follows it. */
 class World {
   readonly random: SeededRandom;
   readonly model = new Model();
@@ -41,7 +41,7 @@ class World {
     if (this.leader.outcomes.at(-1)?.ok) this.model.apply(command);
   }
 
-  /** Proposes a merge as a leader would that may have missed the newest border. */
+  /** Proposes a compaction like a leader that may have missed the newest feed position. */
   merge(): void {
     const { engine } = this.leader;
     if (engine.pendingCompactions > 0) return;
@@ -56,7 +56,7 @@ class World {
     this.append({ compact: inputs.map(({ index }) => index), border: newest });
   }
 
-  /** Has the copy take what it lacks, from any replica. */
+  /** Sends the sync target its missing changes, from any replica. */
   async round({ isInterrupted = false } = {}): Promise<void> {
     const { random, copy, replicas } = this;
     const news = [{ id: FEED, has: copy.has, note: undefined }];
@@ -83,8 +83,8 @@ class World {
   }
 }
 
-describe.each(seeds(amount(1, 30)))("a copy that follows a feed, seed %i", (seed) => {
-  it("equals the group, whatever is written, deleted, merged, restarted and sent twice meanwhile", async () => {
+describe.each(seeds(amount(1, 30)))("a sync target that follows a feed, seed %i", (seed) => {
+  it("equals the group, whatever is written, deleted, compacted, restarted and sent twice meanwhile", async () => {
     const options = { blockRows: 32, maxBatchRows: 24 };
     const replicas = [await Host.start(options), await Host.start(options)];
     const copy = await Copy.start(new SeededRandom(seed + 1000), FEED);

@@ -13,7 +13,7 @@ import { type Host, hostStateAt } from "./support/host.ts";
 const { signal } = new AbortController();
 const start = useHosts();
 
-describe("closing a memtable", () => {
+describe("flushing a memtable", () => {
   it("moves the checkpoint, frees memory and calls the listeners, also when there is nothing to write", async () => {
     const host = await start();
     const told: number[] = [];
@@ -35,7 +35,7 @@ describe("closing a memtable", () => {
     expect(await rows(host)).toEqual([...expectedRows(0, 150), ...expectedRows(200, 10)]);
   });
 
-  it("copies blocks that overlap no other unchanged, and joins small neighbours", async () => {
+  it("copies blocks that overlap no other unchanged, and joins small neighbors", async () => {
     const host = await start({ blockRows: 1000 });
     const noise = range(0, 500).map((i) => Math.sin(i));
     const noisy = block(DEVICE, range(0, 500).map(BigInt), ["s", DataType.DOUBLE, noise]);
@@ -84,7 +84,7 @@ describe("closing a memtable", () => {
 });
 
 describe("reads", () => {
-  it("see the state at their call, whatever is applied and closed while they run", async () => {
+  it("see the state at their call, whatever is applied and flushed while they run", async () => {
     const host = await start({ maxBatchRows: 10 });
     insert(host, rowsFrom(0, 30));
     await host.flushMemtable();
@@ -99,7 +99,7 @@ describe("reads", () => {
     expect(await rows(host)).toEqual(expectedRows(60, 30));
   });
 
-  it("leave out blocks that are not needed, unless another one overlaps them", async () => {
+  it("skip blocks that are not needed, unless another one overlaps them", async () => {
     const host = await start();
     for (const from of [0, 1000, 2000]) insert(host, rowsFrom(from, 1000));
     await host.flushMemtable();
@@ -119,7 +119,7 @@ describe("reads", () => {
     expect(times).toEqual(range(1000, 2000));
   });
 
-  it("give statistics only for spans that no other version, deletion or edge of the range touches", async () => {
+  it("return statistics only for spans that no other version, deletion or range boundary touches", async () => {
     const host = await start();
     for (const from of [0, 1000, 2000, 3000]) insert(host, rowsFrom(from, 1000));
     await host.flushMemtable();
@@ -182,7 +182,7 @@ it("an engine may be closed twice, as by a node that stops during the installati
 });
 
 describe("a crash", () => {
-  it("at any moment of a close loses nothing, and the repeated close makes the same file", async () => {
+  it("at any moment of a flush loses nothing, and the replayed flush writes the same file", async () => {
     const whole = await start();
     const load = (host: Host) => {
       for (let i = 0; i < 5; i++) insert(host, rowsFrom(i * 60, 100), rowsFrom(0, 10, `root.sg.e${i}`));

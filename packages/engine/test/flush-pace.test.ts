@@ -18,14 +18,14 @@ function nextCheckpoint(host: Host): Promise<number> {
   return new Promise((resolve) => host.engine.onCheckpoint(resolve));
 }
 
-/** Inserts a row now, and one whenever the close waits. */
+/** Inserts a row now, and one whenever the flush sleeps. */
 function keepWriting(host: Host, clock: HastyClock): void {
   const write = (time: number) => insert(host, rowsFrom(time, 1, "root.sg.new"));
   write(0);
   clock.onWait = write;
 }
 
-it("writes a file slowly while new rows come", async () => {
+it("throttles a flush while new rows arrive", async () => {
   const clock = new HastyClock({ isStill: true });
   const host = await startHost({ clock });
   fill(host, 8);
@@ -38,7 +38,7 @@ it("writes a file slowly while new rows come", async () => {
   expect(clock.waits.length).toBeGreaterThan(0);
 });
 
-it("writes a file at once when no new rows come", async () => {
+it("flushes at full speed when no new rows arrive", async () => {
   const clock = new HastyClock();
   const host = await startHost({ clock });
   fill(host, 8);
@@ -50,7 +50,7 @@ it("writes a file at once when no new rows come", async () => {
 it.each([
   { waits: "nobody", share: 0.6 },
   { waits: "a caller", share: 0.3 },
-])("leaves the main loop to new rows when it encodes single ones, and $waits waits", async ({ waits, share }) => {
+])("yields the event loop to new rows while it encodes single rows, and $waits waits", async ({ waits, share }) => {
   const clock = new HastyClock({ isStill: true, lookMs: 0.1 });
   const host = await startHost({ clock });
   for (let i = 0; i < 200; i++) insert(host, rowsFrom(0, 3, `root.sg.d${i}`));
@@ -62,7 +62,7 @@ it.each([
   expect(restedMs / (clock.monotonicMs() - beganMs)).toBeGreaterThan(share);
 });
 
-it("writes a file at once when someone waits for it", async () => {
+it("flushes at full speed when a caller waits for the file", async () => {
   const clock = new HastyClock();
   const host = await startHost({ clock });
   fill(host, 8);
@@ -70,7 +70,7 @@ it("writes a file at once when someone waits for it", async () => {
   expect(clock.waits).toEqual([]);
 });
 
-it("writes a file at once when newer rows fill memory", async () => {
+it("flushes at full speed when newer rows fill memory", async () => {
   const clock = new HastyClock();
   const host = await startHost({ clock });
   fill(host, 8);

@@ -56,18 +56,18 @@ describe("rows that another cluster sends", () => {
     }
   });
 
-  it("go on behind what was taken, also when they come in other pieces", async () => {
+  it("resume after the last applied item, also when they arrive in different batches", async () => {
     const host = await start();
     send(host, [TEN]);
     host.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 4n });
     expect(send(host, [TEN, rowsAt(2, rowsFrom(10, 2))])).toEqual({ ok: true, affected: 2 });
     expect(await rows(host)).toEqual(expectedRows(5, 7));
-    // Its blocks may be divided otherwise now. So a device that was half taken begins anew.
+    // Its blocks may be divided differently now, so a partly imported device starts from scratch.
     expect(send(host, [TEN], { cut: 2 })).toEqual({ ok: true, affected: 10 });
     expect(send(host, [rowsAt(1, rowsFrom(0, 1), 1)], { cut: 2 })).toEqual({ ok: true, affected: 0 });
   });
 
-  it("are refused when their source had another range at that place", async () => {
+  it("are refused when their source sent another range at that position", async () => {
     const host = await start();
     send(host, [TEN]);
     for (const border of [
@@ -93,7 +93,7 @@ describe("rows that another cluster sends", () => {
       await prepare();
       expect(send(host, [rowsAt(2, rowsFrom(0, 10))])).toMatchObject({ ok: false, code: "SOURCE_SPLIT" });
     }
-    // The part that keeps the number goes on with its own rows. So does a group of which nothing had come.
+    // The part that keeps the number continues with its own rows. So does a group that had sent nothing.
     expect(send(host, [rowsAt(2, rowsFrom(20, 1))], { splits: [{ group: 3, epoch: 150, parts: [] }] })).toMatchObject({
       ok: true,
     });
@@ -148,7 +148,7 @@ describe("rows that another cluster sends", () => {
     expect(await rows(host)).toEqual(left);
   });
 
-  it("note a series that was there already: it stays deleted here when it is sent again", async () => {
+  it("record the position of a series that already existed: it stays deleted here when it is resent", async () => {
     const host = await start();
     send(host, [TEN], { group: 4 });
     const series: ImportItem = {
@@ -161,7 +161,7 @@ describe("rows that another cluster sends", () => {
     expect(host.engine.schema.seriesCount).toBe(0);
   });
 
-  it("are no news when they come again and the series has another type by now", async () => {
+  it("count as duplicates when they are resent and the series has another type by now", async () => {
     const host = await start();
     send(host, [TEN]);
     host.apply({ kind: "deleteSeries", patterns: [DEVICE] });
@@ -197,7 +197,7 @@ describe("rows that another cluster sends", () => {
   });
 });
 
-it("an item takes no more bytes than its size says, whatever its names are", () => {
+it("an item's encoding never exceeds its estimated size, whatever its names are", () => {
   const names = ["s", "ä", "表", "😀", "x".repeat(300)];
   const common = { place: { major: 2 ** 52, minor: 2 ** 52 }, device: "root.表.😀" };
   const kinds: readonly ImportItem[] = [
@@ -243,7 +243,7 @@ describe("ranges of one source", () => {
     }
   });
 
-  it("are refused when the source is a copy of another one, or was set back", async () => {
+  it("are refused when the source is a clone of another one, or was rolled back", async () => {
     const host = await start();
     begin(host, undefined, FIRST);
     begin(host, FIRST, SECOND);
@@ -251,11 +251,11 @@ describe("ranges of one source", () => {
       expect(begin(host, FIRST, border)).toMatchObject(REFUSED);
     expect(begin(host, undefined, THIRD)).toMatchObject(REFUSED);
     expect(begin(host, THIRD, { index: 400, name: 4 })).toMatchObject({
-      message: expect.stringContaining("this cluster has lost what it had behind entry 200"),
+      message: expect.stringContaining("this cluster has lost the changes after entry 200"),
     });
     expect(begin(host, { ...SECOND, name: 7 }, THIRD)).toMatchObject(REFUSED);
     expect(begin(host, SECOND, THIRD)).toEqual(TAKEN);
-    // A part of a split group, or a copy that begins anew, has a history that nobody knows here.
+    // The history of a split part, or of a sync that starts from scratch, is unknown here.
     expect(begin(host, SECOND, { index: 210, name: 8 }, 4)).toEqual(TAKEN);
   });
 
@@ -306,7 +306,7 @@ describe("ranges of one source", () => {
     }
   });
 
-  it("are judged only by a replica that has applied what was acknowledged", async () => {
+  it("are checked only by a replica that has applied all acknowledged entries", async () => {
     const host = await start();
     begin(host, undefined, FIRST);
     const origin = { feed: 9, group: 3 };
@@ -324,7 +324,7 @@ describe("ranges of one source", () => {
     expect(decodeCommand(encodeCommand(undefined, command)).command).toEqual(command);
   });
 
-  it("do not begin among the items that a source sends", () => {
-    expect(() => decodeItems(encodeItems([beginRange({ feed: 9, group: 3 }, FIRST)]))).toThrow("a range that begins");
+  it("cannot have a begin item among the items that a source sends", () => {
+    expect(() => decodeItems(encodeItems([beginRange({ feed: 9, group: 3 }, FIRST)]))).toThrow("unexpected begin item");
   });
 });

@@ -21,7 +21,7 @@ it("an index cache keeps the entries that were used last, within its size limit"
   expect(a.get(1)).toBe("x");
 });
 
-it("columns take a quarter of the cache at most, and no room from indexes", () => {
+it("columns use at most a quarter of the cache, and never evict indexes", () => {
   const cache = new IndexCache(1000);
   const [indexes, columns] = [cache.part<string>(), cache.columnPart<string>()];
   for (const name of ["a", "b", "c"]) columns.put(name, "x", 100);

@@ -37,7 +37,7 @@ async function replica(files: number, ownFrom?: number): Promise<Host> {
   return host;
 }
 
-/** All of the state that callers can see. */
+/** Returns all state that callers can observe. */
 async function seen(host: Host) {
   const { checkpointIndex, checkpointState } = host.engine;
   return {
@@ -71,7 +71,7 @@ describe("installing a snapshot", () => {
     expect(target.engine.damagedFiles()).toEqual([]);
   });
 
-  it("does not need files that the replica has already, and says which these are", async () => {
+  it("does not need files that the replica already has, and lists them", async () => {
     const source = await replica(4);
     const { at, manifest } = await snapshotOf(source);
     const target = await replica(3, 2);
@@ -116,7 +116,7 @@ describe("installing a snapshot", () => {
     expect(target.engine.damagedFiles().map(({ name }) => name)).toEqual([rotten]);
   });
 
-  it("accepts links to the replica's own files", async () => {
+  it("accepts hard links to the replica's own files", async () => {
     const source = await replica(2);
     const { at, manifest } = await snapshotOf(source);
     await source.stop();
@@ -130,7 +130,7 @@ describe("installing a snapshot", () => {
     expect(await rows(source)).toEqual(expectedRows(0, 20));
   });
 
-  it("changes nothing when a file is missing, cut, damaged or of another snapshot", async () => {
+  it("changes nothing when a file is missing, truncated, damaged or from another snapshot", async () => {
     const source = await replica(3);
     const target = await replica(2, 1);
     const before = await seen(target);

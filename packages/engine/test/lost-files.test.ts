@@ -21,7 +21,7 @@ const directory = useDirectories();
 const { signal } = new AbortController();
 const OTHER = "root.sg.e";
 
-/** Makes three files that both devices are in: rows 0 to 299 of the one, 0 to 89 of the other. */
+/** Writes three files that each contain both devices: rows 0 to 299 of one, 0 to 89 of the other. */
 async function filled(options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 40, ...options });
   for (let i = 0; i < 3; i++) {
@@ -35,7 +35,7 @@ function pathOf(host: Host, file = 1): string {
   return join(host.filesDirectory, host.engine.files()[file]?.name ?? "");
 }
 
-/** Makes what is left of a file ready on the hosts, and appends the entry that puts it in place. */
+/** Stages the salvaged file on the hosts, and appends the entry that installs it. */
 async function acceptLoss([first, ...others]: readonly [Host, ...Host[]], file = 1): Promise<SalvageReport> {
   const { name = "", index = 0, digest = "" } = { ...first.engine.files()[file] };
   const made = { directory: directory(), name: "made" };
@@ -56,7 +56,7 @@ function replaceFile(host: Host, index: number, digest: string, { file: by }: Sa
   });
 }
 
-/** Rows of a device as they were, without those that the report names. */
+/** Returns a device's original rows, without those that the report lists as lost. */
 function left(all: ReturnType<typeof expectedRows>, { losses }: SalvageReport, device: string) {
   const mine = losses.filter((loss) => loss.device === device);
   return all.filter(
@@ -79,7 +79,7 @@ async function expectWhole(host: Host): Promise<void> {
 describe.each(["header", "blocks", "index", "directory", "trailer"] as const)(
   "a byte changed in the %s of a file",
   (region) => {
-    it("costs what was named, and nothing else", async () => {
+    it("loses only the rows that were reported", async () => {
       const host = await filled();
       const { index: wholeIndex } = { index: regionsOf(pathOf(host))[region] };
       flipByte(pathOf(host), Math.floor((wholeIndex[0] + wholeIndex[1]) / 2));
@@ -123,7 +123,7 @@ it("keeps the rows of all other files when one is gone", async () => {
   expect(await rows(host)).toEqual([...expectedRows(0, 100), ...expectedRows(200, 100)]);
 });
 
-it("keeps what can be proven of a file that was cut", async () => {
+it("keeps the verifiable parts of a truncated file", async () => {
   const host = await filled();
   const { directory: places } = regionsOf(pathOf(host));
   truncateSync(pathOf(host), places[1] - 20);
@@ -136,7 +136,7 @@ it("keeps what can be proven of a file that was cut", async () => {
   expect(count).toBe(390 - report.points + report.wholePoints);
 });
 
-it("leaves replicas identical, and one that lacks the new file gets it", async () => {
+it("leaves replicas identical, and one that is missing the new file fetches it", async () => {
   const hosts = [await filled(), await filled()] as const;
   const [first, second] = hosts;
   for (const host of hosts) {
@@ -157,7 +157,7 @@ it("leaves replicas identical, and one that lacks the new file gets it", async (
   expect(second.engine.stateDigests).toEqual(first.engine.stateDigests);
 });
 
-it("goes along with snapshots and splits", async () => {
+it("carries over to snapshots and splits", async () => {
   const host = await filled();
   flipByte(pathOf(host), 60);
   await host.engine.verify(signal);
@@ -183,7 +183,7 @@ it("goes along with snapshots and splits", async () => {
   }
 });
 
-it("goes into the ranges of copies outside", async () => {
+it("carries over to change ranges", async () => {
   const host = await start({ blockRows: 40 });
   insert(host, rowsFrom(0, 200));
   const news = [{ id: 1, has: undefined, note: undefined }];
@@ -207,7 +207,7 @@ it("goes into the ranges of copies outside", async () => {
   expect(wholePoints).toBeLessThan(200);
 });
 
-it("ends a merge that waited for the file, and later ones take the new file", async () => {
+it("voids a compaction that waited for the file, and later ones use the new file", async () => {
   const host = await filled({ clock: new HastyClock() });
   const files = host.engine.files().map(({ index }) => index);
   flipByte(pathOf(host), 60);
@@ -225,7 +225,7 @@ it("ends a merge that waited for the file, and later ones take the new file", as
   await expectLeft(host, report);
 });
 
-it("ends a merge that reads a good copy while the file is replaced", async () => {
+it("voids a compaction that reads an intact copy while the file is replaced", async () => {
   const disk = unsyncedDisk();
   const isReplaced = Promise.withResolvers<void>();
   let waitingFor = "";
@@ -253,7 +253,7 @@ it("ends a merge that reads a good copy while the file is replaced", async () =>
   expect(merging.engine.files()).toHaveLength(3);
 });
 
-it("tells a replica apart that had merged a good copy before", async () => {
+it("changes the digest of a replica that had already compacted an intact copy", async () => {
   const [damaged, merged] = [await filled(), await filled()];
   const files = damaged.engine.files().map(({ index }) => index);
   flipByte(pathOf(damaged), 60);
@@ -273,7 +273,7 @@ it("tells a replica apart that had merged a good copy before", async () => {
   expect(await rows(merged)).toEqual(expectedRows(0, 300));
 });
 
-it("does not bring back what was deleted, and says where older values show again", async () => {
+it("does not restore deleted points, and reports where older values become visible", async () => {
   const host = await start({ blockRows: 40 });
   insert(
     host,

@@ -9,7 +9,7 @@ import { randomCommand } from "./support/workload.ts";
 
 const STEPS = 220;
 
-/** Chooses files as a leader would: neighbours, and only while no compaction is pending. */
+/** Chooses files as a leader would: adjacent ones, and only while no compaction is pending. */
 function compactSome(random: SeededRandom, host: Host, replica: Host): void {
   if (host.engine.pendingCompactions > 0) return;
   const files = host.engine.files().map(({ index }) => index);
@@ -19,7 +19,7 @@ function compactSome(random: SeededRandom, host: Host, replica: Host): void {
 }
 
 describe.each(seeds(amount(2, 6)))("an engine under random commands, seed %i", (seed) => {
-  it("answers like a map of points, over closes and restarts, and equals a replica that never restarted", async () => {
+  it("behaves like a map of points across flushes and restarts, and equals a replica that never restarted", async () => {
     const random = new SeededRandom(seed);
     const model = new Model();
     const encoderVersionAt = (index: number) => ((index * seed) % 3 === 0 ? 1 : 2);

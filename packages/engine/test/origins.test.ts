@@ -42,7 +42,7 @@ it("keeps the notes of many origins apart, in little memory", () => {
   ]);
 });
 
-it("takes a device that is half there anew from other files, and one that is whole never", () => {
+it("restarts a partly imported device when the files differ, but never a complete one", () => {
   const origins = new Origins([{ feed: 1, group: 5, note: note(10, 2) }]);
   const { border, cut, place } = note(10, 1);
   const misses = (minor: number, itsCut: number) => {
@@ -62,7 +62,7 @@ it("refuses a feed that claims more groups than a cluster has", () => {
   expect(origins.missing({ feed: 2, group: 20_000 }, range)).not.toBe("mismatch");
 });
 
-it("notes no more groups than a cluster has, also when a feed names splits of many", () => {
+it("records no more groups than a cluster has, also when a feed lists splits of many", () => {
   const known = Array.from({ length: 16_000 }, (_, group) => ({ feed: 1, group, note: note(1, 1) }));
   const origins = new Origins(known);
   origins.noteSplits(
@@ -74,7 +74,7 @@ it("notes no more groups than a cluster has, also when a feed names splits of ma
   expect(origins.isTooOld({ feed: 1, group: 16_384 }, 4)).toBe(false);
 });
 
-it("keeps few notes of transfers that are over, the same ones on each replica", () => {
+it("keeps few notes of finished transfers, the same ones on each replica", () => {
   const alias = (i: number) => PASSING_GROUPS.first + ((i * 7919) % 5000);
   const known = Array.from({ length: 1000 }, (_, i) => ({ feed: 1, group: alias(i), note: note(1, 1) }));
   const forgotten = [known, known.toReversed()].map((some) => {
@@ -98,12 +98,12 @@ describe("parts of a group that has split", () => {
     return missing !== "mismatch" && [4, 5, 6].map((minor) => missing(at(minor)));
   };
 
-  it("go on from where that was, whoever sends something first", () => {
+  it("resume at their parent's position, whichever sends first", () => {
     const origins = new Origins([{ feed: 1, group: 5, note: note(10, 4) }]);
     const alone = new Origins([{ feed: 1, group: 5, note: note(10, 4) }]);
     alone.noteSplits(1, [{ group: 5, epoch: 100, parts: [] }, FIRST]);
     expect(takes(alone, 6, [FIRST]), "named twice").toEqual([false, true, true]);
-    // Nobody has said anything of the split yet.
+    // No import has mentioned the split yet.
     expect(takes(origins, 6, [FIRST])).toEqual([false, true, true]);
     expect(takes(origins, 6, [])).toEqual([true, true, true]);
     origins.noteSplits(1, [FIRST]);
@@ -116,13 +116,13 @@ describe("parts of a group that has split", () => {
     expect(takes(origins, 7, [FIRST])).toEqual([false, true, true]);
   });
 
-  it("go on from there also when they have split again, and nothing has come since the first split", () => {
+  it("resume there also after a second split, when nothing has arrived since the first", () => {
     const THIRD = { group: 7, epoch: 150, parts: [9] };
     const origins = new Origins([{ feed: 1, group: 5, note: note(10, 4) }]);
     origins.noteSplits(1, [{ group: 9, epoch: 150, parts: [] }, THIRD, FIRST]);
     for (const group of [6, 7, 9]) expect(takes(origins, group, [FIRST])).toEqual([false, true, true]);
     expect([5, 7, 9].map((group) => origins.isTooOld({ feed: 1, group }, 99))).toEqual([true, true, true]);
-    // What is noted is not what came last of the part itself: its first range may begin anywhere.
+    // The recorded progress is inherited, not the part's own, so its first range may begin anywhere.
     expect(origins.lastRange({ feed: 1, group: 6 })).toBeUndefined();
     origins.note({ feed: 1, group: 6 }, { border, cut, place });
     expect(origins.lastRange({ feed: 1, group: 6 })).toEqual(border);

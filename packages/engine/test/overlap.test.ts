@@ -43,7 +43,7 @@ describe("many versions of the same times", () => {
   const total = rows + 39;
   const newest = (time: number) => Math.min(time, 39);
 
-  it("are cut into parts that fit in memory together", () => {
+  it("are split into parts that fit in memory together", () => {
     expect(partsNeeded(versions.slice(0, 9), wanted)).toBe(1);
     expect(partsNeeded(versions, wanted)).toBe(Math.ceil((40 * rows * 11 * 8) / (32 * MIB)));
     const later = range(0, 40).map((v) => ({

@@ -52,7 +52,7 @@ async function pointsOf({ engine }: Host, device: string) {
   return rowsOf(await collect(engine.scan({ device, measurements, range: ALWAYS, descending: false, signal })));
 }
 
-it("each insert of an entry is taken or declined by itself, with all its rows", async () => {
+it("each insert of an entry is accepted or declined independently, with all its rows", async () => {
   const host = await start();
   host.apply(create("root.sg.a.s", DataType.DOUBLE));
   host.apply(create("root.sg.b.s", DataType.FLOAT));
@@ -73,7 +73,7 @@ it("each insert of an entry is taken or declined by itself, with all its rows", 
   expect(await pointsOf(host, "root.sg.new")).toEqual([[2n, 2]]);
 });
 
-it("a request takes effect once, in whichever form it comes again, also after a restart", async () => {
+it("a request takes effect once, in whichever form it is retried, also after a restart", async () => {
   const host = await start();
   const nth = (n: number) => ({ request: request(n), rows: [double("root.sg.a", 1, n)] });
   const [first, second, third] = [nth(1), nth(2), nth(3)];
@@ -146,7 +146,7 @@ const VALUES: readonly LooseValue[] = [
 ];
 
 describe.each(["exact", "float"] as const)("values of statements, with %s numbers", (numbers) => {
-  it("become what the leader would make of them, or are left to the leader, who refuses them", async () => {
+  it("are converted as the leader would convert them, or are left to the leader, which refuses them", async () => {
     const host = await start();
     const { schema } = host.engine;
     for (const [name, type] of Object.entries(SeriesType).filter(([one]) => one !== "BLOB")) {

@@ -35,7 +35,7 @@ it("writes a device without properties as the released versions do", () => {
   );
 });
 
-it("takes 64 KiB of tags and attributes for a series, and changes nothing for one byte more", async () => {
+it("accepts 64 KiB of tags and attributes for a series, and changes nothing for one byte more", async () => {
   const host = await start();
   const half = (key: string) => new Map([[key, `${"ä".repeat(16_383)}x`]]);
   const full = { tags: half("a"), attributes: half("b") };
@@ -47,7 +47,7 @@ it("takes 64 KiB of tags and attributes for a series, and changes nothing for on
   expect(host.engine.schema.find(DEVICE, "s")).toMatchObject(full);
 });
 
-it("never lets an alias in an entry stand for its series", async () => {
+it("never resolves an alias in a log entry", async () => {
   const host = await start();
   host.apply(create({ alias: "open" }));
   const insert: Command = { kind: "insertBlocks", blocks: [block(DEVICE, [1n], ["open", DataType.DOUBLE, [5]])] };
@@ -59,7 +59,7 @@ it("never lets an alias in an entry stand for its series", async () => {
   expect(await rows(host)).toEqual([[1n, 5]]);
 });
 
-it("tells replicas whose tags differ by both digests", async () => {
+it("detects replicas whose tags differ with both digests", async () => {
   const hosts = [await start(), await start()];
   for (const [i, host] of hosts.entries()) {
     host.apply(create());

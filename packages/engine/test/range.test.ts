@@ -13,7 +13,7 @@ const start = useHosts();
 const directories = useDirectories();
 const FEED = 7;
 
-/** Closes a file with a border, and tells the group what the copy has. */
+/** Flushes with a new feed position, and reports the consumer's position to the group. */
 async function close(host: Host, name: number, has?: Border): Promise<Border> {
   host.append({ close: { border: name, news: [{ id: FEED, has, note: undefined }], flushedMs: 0, gone: [] } });
   await host.engine.settled();
@@ -26,7 +26,7 @@ async function itemsOf(directory: string): Promise<readonly ImportItem[]> {
   return Array.fromAsync(reader.items());
 }
 
-it("gives items by ascending places, also when an older device has got a series since", async () => {
+it("yields items in ascending position, also when an older device has gained a series", async () => {
   const host = await start();
   const series = (path: string) => ({ path, type: DataType.INT32, encoding: "PLAIN", compression: "" });
   for (const path of ["root.a.s", "root.b.s", "root.c.s", "root.a.t", "root.b.t"])
@@ -40,14 +40,14 @@ it("gives items by ascending places, also when an older device has got a series 
   expect(places).toEqual(places.toSorted((a, b) => a.major - b.major || a.minor - b.minor));
 });
 
-it("gives no range that its feed has left behind while the files were linked", async () => {
+it("exports no range that its feed has passed while the files were hard-linked", async () => {
   const host = await start();
   insert(host, rowsFrom(0, 5));
   const first = await close(host, 1);
   host.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 1n });
   const second = await close(host, 2, first);
   const exported = host.engine.exportRange(FEED, second, join(directories(), "range"));
-  // Another program has copied the same range meanwhile, so the group forgets its deletions.
+  // Another client has transferred the same range meanwhile, so the group drops its deletions.
   await close(host, 3, second);
   await expect(exported).rejects.toMatchObject({ code: "BORDER_UNKNOWN" });
 });
@@ -99,7 +99,7 @@ it("reports the same progress after a restart as without one", async () => {
   expect(percents.at(-1)).toBeGreaterThan(90);
 });
 
-it("goes on behind any place, and reads little of what lies before", async () => {
+it("resumes after any position, and reads little of what precedes it", async () => {
   const host = await start({ blockRows: 64 });
   // Blocks that overlap nothing are copied, the others are merged.
   for (let at = 0; at < 40; at++) insert(host, noise(at * 640, 640, "root.a"), rowsFrom(at, 30, "root.b"));
@@ -136,7 +136,7 @@ it("goes on behind any place, and reads little of what lies before", async () =>
   expect(again.cut).toBe(reader.cut);
 });
 
-it("gives an item again of which only a part was taken, also the last one of a device", async () => {
+it("yields a partly applied item again, also the last one of a device", async () => {
   const host = await start({ blockRows: 64 });
   insert(host, noise(0, 640, "root.a"), noise(0, 30, "root.b"));
   host.apply({ kind: "deleteData", patterns: ["root.*"], from: 5n, to: 9n });
@@ -157,7 +157,7 @@ it("gives an item again of which only a part was taken, also the last one of a d
   }
 });
 
-it("gives deletions another number when the group has forgotten some of them since", async () => {
+it("has another `cut` when the group has dropped some retained deletions", async () => {
   const host = await start();
   // One deletion of this device takes a MiB, and the group keeps 64.
   const names = Array.from({ length: 1024 }, (_, i) => `s${i}`.padEnd(1000, "x"));
@@ -186,6 +186,6 @@ it("gives deletions another number when the group has forgotten some of them sin
   expect(after.items).toEqual(
     before.items.slice(5).map((item, i) => ({ ...item, place: { major: 0, minor: (i + 1) * ITEM_ROOM } })),
   );
-  // Else a copy that has three deletions would take these for the same, and leave them out.
+  // Otherwise a consumer that has three deletions would mistake these for the same ones, and skip them.
   expect(after.cut).not.toBe(before.cut);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { readAhead, type Upcoming } from "../src/snapshot/read-ahead.ts";
 
-/** Sequences of two values. `log` says when each begins, gets its turn, and ends. */
+/** Sequences of two values. `log` records when each starts, is reached, and ends. */
 async function* sequences(log: string[], bytes: number, count = 5): AsyncGenerator<Upcoming<number>> {
   for (let at = 0; at < count; at++) {
     const values = async function* () {
@@ -18,7 +18,7 @@ async function* sequences(log: string[], bytes: number, count = 5): AsyncGenerat
   }
 }
 
-it("gives the values in order, and fails only where the failed sequence has its turn", async () => {
+it("yields the values in order, and fails only when it reaches the failed sequence", async () => {
   const [found, log]: [number[], string[]] = [[], []];
   const reading = async () => {
     for await (const value of readAhead(sequences(log, 1), 100)) found.push(value);
@@ -29,7 +29,7 @@ it("gives the values in order, and fails only where the failed sequence has its 
   expect(log.filter((line) => line.startsWith("ends"))).toHaveLength(5);
 });
 
-it("begins no more than fits, and ends what it began when the caller has enough", async () => {
+it("starts no more sequences than fit, and closes them when the caller stops", async () => {
   const log: string[] = [];
   for await (const value of readAhead(sequences(log, 60, 3), 100)) if (value === 1) break;
   expect(log).toEqual(["begins 0", "begins 1", "turn 0", "ends 0", "ends 1"]);

@@ -19,7 +19,7 @@ function counted(table = new RequestTable(limits)) {
 const lost = expect.objectContaining({ ok: false, code: "OUTCOME_UNKNOWN" });
 
 describe("request table", () => {
-  it("performs a request once and answers repeats with its outcome", () => {
+  it("performs a request once and answers duplicates with its outcome", () => {
     const { ask, effects } = counted();
     const first = ask(request(1, 1));
     expect(ask(request(1, 1, { retry: true }))).toEqual(first);

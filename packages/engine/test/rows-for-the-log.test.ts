@@ -34,7 +34,7 @@ function logged(type: DataType | undefined, ...values: readonly LooseValue[]): u
   return fitRows(rowsOf(...values), schemaOf(type === undefined ? {} : { s: type })).map((row) => row.values[0]);
 }
 
-it("names the times of all rows whose value a series cannot take, for those who write the others", () => {
+it("lists the times of all rows with a rejected value, so that clients can resend the others", () => {
   const rows = rowsOf(integer(1n), text("bad"), integer(3n), text("worse"));
   const error = expect.objectContaining({
     details: expect.objectContaining({
@@ -44,7 +44,7 @@ it("names the times of all rows whose value a series cannot take, for those who 
   expect(() => fitRows(rows, schemaOf({ s: DataType.INT32 }), "float")).toThrow(error);
 });
 
-describe("whole numbers", () => {
+describe("integers", () => {
   it.each<[string, DataType | undefined, LooseValue, string]>([
     ["2^53 + 1 where a number creates the series", undefined, integer(9007199254740993n), "INT64"],
     ["-(2^53 + 1) in a DOUBLE", DataType.DOUBLE, integer(-9007199254740993n), "INT64"],
@@ -82,7 +82,7 @@ describe("whole numbers", () => {
   });
 });
 
-it("whole numbers beyond 64 bits do not fit INT32 and INT64", () => {
+it("integers beyond 64 bits do not fit INT32 and INT64", () => {
   for (const type of [DataType.INT32, DataType.INT64]) {
     for (const typed of ["99999999999999999999", "-9223372036854775809"])
       expect(() => logged(type, decimal(typed))).toThrow(expect.objectContaining({ code: "VALUE_OUT_OF_RANGE" }));
@@ -90,8 +90,8 @@ it("whole numbers beyond 64 bits do not fit INT32 and INT64", () => {
   }
 });
 
-describe("values of another kind than their series", () => {
-  it("become the typed text in a TEXT series", () => {
+describe("values of another type than their series", () => {
+  it("become their original literal in a TEXT series", () => {
     const typed = [integer(5n), integer(7n, "007"), decimal("1.50"), boolean(true), boolean(false, "FALSE"), text("x")];
     expect(logged(DataType.TEXT, ...typed)).toEqual(["5", "007", "1.50", "true", "FALSE", "x"].map(text));
   });

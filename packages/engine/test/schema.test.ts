@@ -52,7 +52,7 @@ describe("a schema", () => {
     );
   });
 
-  it("leaves out what is removed while somebody lists it", () => {
+  it("skips series that are removed during a listing", () => {
     const schema = new Schema(STRATEGY);
     const [first, ...others] = ["root.a", "root.b", "root.c"].map((device) => schema.add(plain(device, "s")));
     const devices = schema.matchDevices(new PathPattern("root"));

@@ -26,7 +26,7 @@ async function snapshotOf(host: Host) {
 }
 
 describe("a snapshot", () => {
-  it("has the state of the last checkpoint as links and one more file, and no later entry", async () => {
+  it("has the state of the last checkpoint as hard links and a state file, and no later entry", async () => {
     const source = await start();
     insert(source, rowsFrom(0, 100));
     await source.flushMemtable();
@@ -50,7 +50,7 @@ describe("a snapshot", () => {
     expect(await rows(target)).toEqual(expectedRows(6, 144));
   });
 
-  it("belongs to one checkpoint, also if memtables are closed while it is taken", async () => {
+  it("belongs to one checkpoint, also if memtables are flushed while it is taken", async () => {
     const real = unsyncedDisk();
     let source: Host | undefined;
     const close = async () => {
@@ -59,7 +59,7 @@ describe("a snapshot", () => {
       const files = source.engine.files().length + 1;
       source.append("close");
       const turn = () => new Promise((resolve) => setImmediate(resolve));
-      // Gives the close the time that it would need if nothing blocked it.
+      // Gives the flush the time that it would need if nothing blocked it.
       for (let turns = 0; turns < 2000 && source.engine.files().length < files; turns++) await turn();
     };
     const link = async (existing: string, added: string) => {
@@ -228,7 +228,7 @@ function replayed(host: Host, index: number): Model {
 }
 
 describe.each(seeds(amount(1, 3)))("snapshots under random commands, seed %i", (seed) => {
-  it("are exact while entries are applied and memtables closed, and replicas made of them stay equal", async () => {
+  it("are exact while entries are applied and memtables flushed, and replicas made of them stay equal", async () => {
     const random = new SeededRandom(seed);
     const options = { blockRows: 32, maxBatchRows: 24 };
     const source = await start(options);

@@ -28,7 +28,7 @@ function ownerOf(device: string): number {
   return PARTS.findIndex(({ slots: [[, to] = [0, 0]] }) => slot < to);
 }
 
-/** Drops foreign data from the files of a part, as its leader would have it done. */
+/** Drops the other parts' data from the files of a part, as its leader would. */
 async function clean(part: Engine): Promise<void> {
   let index = part.appliedIndex;
   for (const file of part.filesToClean())
@@ -81,7 +81,7 @@ it("counts the files that have to be cleaned also while the storage closes, for 
   }
 });
 
-it("keeps the requests in all parts, and refuses commands for the group as it was", async () => {
+it("keeps the requests in all parts, and refuses commands for the old epoch", async () => {
   const host = await start();
   const request = { session: 1, sequence: 1, acknowledged: 0, retry: false };
   const command = { kind: "insertBlocks", blocks: [rowsFrom(0, 3)] } as const;

@@ -40,7 +40,7 @@ it.each(seeds(amount(2, 20)))("depends on nothing but the log (SEED=%i)", async 
       const outcomes = [steady, other].map((host) => host.append(payload));
       expect(outcomes[1]).toEqual(outcomes[0]);
     }
-    // The other replica restarts, merges at another time, and gets snapshots.
+    // The other replica restarts, compacts at another time, and installs snapshots.
     if (random.chance(30)) await other.restart();
     for (const host of [steady, other]) host.append("close");
     await steady.engine.settled();
@@ -56,7 +56,7 @@ it.each(seeds(amount(2, 20)))("depends on nothing but the log (SEED=%i)", async 
   }
 });
 
-it("differs from the first checkpoint on whose state differs, and for ever", async () => {
+it("differs permanently from the first checkpoint whose state differs", async () => {
   const [good, bad] = [await start(), await start()];
   for (const host of [good, bad]) {
     insert(host, rowsFrom(0, 10));
@@ -74,7 +74,7 @@ it("differs from the first checkpoint on whose state differs, and for ever", asy
   }
 });
 
-it("is made only when the log asks for it, and begins anew after that", async () => {
+it("is computed only when the log requests it, and starts a new chain after a gap", async () => {
   const hosts = [await start({ digestVersionAt: (index) => (index < 5 ? 0 : 1) }), await start()];
   for (const host of hosts) {
     insert(host, rowsFrom(0, 10));

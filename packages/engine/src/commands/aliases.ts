@@ -11,8 +11,8 @@ interface Named {
 }
 
 /**
- * Returns a write in which series have their names instead of their aliases; the payload itself if it has none. Leaders do
- * this for writers that may use aliases. Where an entry is applied, an alias never stands for its series.
+ * Returns the write with aliases replaced by measurement names, or the same payload if it uses none. The leader does
+ * this for clients that may use aliases, because `apply` never resolves them.
  */
 export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array {
   const { request, epoch, write, numbers } = decodeWrite(payload);
@@ -26,7 +26,7 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
   }
   if (write.kind === "deleteSeries" || write.kind === "deleteData") {
     const aliased = write.patterns.flatMap((text) => [...matchAliases(schema, new PathPattern(text))]);
-    // An alias stands for its series, not for those below that.
+    // An alias matches only its own series, not the series below it.
     const patterns = [...write.patterns, ...aliased.map(({ device, measurement }) => `${device}.${measurement}!`)];
     return aliased.length === 0 ? payload : encodeCommand(request, { ...write, patterns }, epoch);
   }
@@ -49,15 +49,15 @@ function renamed<T extends Named>(items: readonly T[], schema: Aliases): readonl
 }
 
 /**
- * The error of a write that had aliases, with the names that its writer has used. He finds the values that were refused by
- * them, and sends the rest again.
+ * Rewrites an error to use the aliases that the client wrote. The client identifies the rejected values by those names,
+ * and resends the rest.
  */
 export function withAliases(error: unknown, payload: Uint8Array, schema: Aliases): unknown {
   if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return error;
   const { write } = decodeWrite(payload);
   const items: readonly Named[] =
     write.kind === "insertBlocks" ? write.blocks : write.kind === "insertRows" ? write.rows : [];
-  /** How each series was written, by its path. */
+  /** The names that the client used for each series, by series path. */
   const written = new Map<unknown, Set<string>>();
   for (const { device, measurements } of items)
     for (const name of measurements) {

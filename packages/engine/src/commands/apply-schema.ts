@@ -29,7 +29,7 @@ export function ensureSeries(
     const { device, measurement } = splitSeries(definition.path);
     if (creations.typeOf(device, measurement) !== undefined) continue;
     if (replaces) {
-      // A copy must not get stuck on a template that its device has from elsewhere.
+      // Sync must not stall because the device already uses a different template.
       const isFree = (creations.templateOf(device) ?? definition.template) === definition.template;
       const template = isFree ? definition.template : undefined;
       creations.plan(device, measurement, { ...definition, alias: undefined, template });
@@ -46,7 +46,7 @@ function replaceProperties(state: ReplicaState, definition: SeriesDefinition): v
   const device = state.schema.device(path);
   const series = device?.byName.get(measurement);
   assert(device !== undefined && series !== undefined, `series ${definition.path} was ensured`);
-  // A series keeps its name.
+  // A measurement name takes precedence over an alias.
   const alias = definition.alias !== undefined && device.byName.has(definition.alias) ? undefined : definition.alias;
   const other = alias === undefined ? undefined : device.byAlias?.get(alias);
   if (other !== undefined && other !== series) state.changeSeries(device, other, { ...other, alias: undefined });
@@ -62,13 +62,13 @@ export function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
   return a.alias === b.alias && isSame("tags") && isSame("attributes") && isSame("settings");
 }
 
-/** PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID without any effect. `isTracked`: see `ReplicaState.changeSeries`. */
+/** Throws PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID before any change. `isTracked`: see `changeSeries`. */
 export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand, isTracked: boolean): number {
   const names = splitSeries(path);
   const device = state.schema.device(names.device);
   const series = device?.byName.get(names.measurement);
   if (device === undefined || series === undefined)
-    throw new RingtideError("PATH_NOT_FOUND", `no series ${path} exists`, { details: { path } });
+    throw new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist`, { details: { path } });
   const properties = altered(path, series, alteration);
   const { alias } = properties;
   if (alias !== undefined && alias !== series.alias && (device.byName.has(alias) || device.byAlias?.has(alias)))

@@ -36,17 +36,15 @@ import { insertPlain } from "./plain-inserts.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
 
 /**
- * Blocks up to this size are split into rows, which are gathered with others. As a block, each would take kilobytes of
- * memory, and a step of every read and close.
+ * Blocks up to this size are split into rows and buffered with other single rows. Kept as a block, each would cost
+ * kilobytes of memory and one step in every read and flush.
  */
 const MAX_GATHERED_ROWS = 16;
 const MAX_GATHERED_BYTES = 16 * 1024;
 /** A block is copied if its buffer is more than this many times as large. */
 const MAX_BUFFER_SHARE = 8;
 
-/*
- * Inserts are checked as a whole before anything changes. So a refused command leaves no trace.
- */
+/* An insert is validated in full before anything changes, so a rejected command leaves no trace. */
 
 /** Which series inserts may create. */
 interface CreationRules extends NamingRules {
@@ -61,7 +59,7 @@ interface EntryRules extends CreationRules {
   readonly visible?: VisibleRows | undefined;
 }
 
-/** The log entry that deletes. */
+/** The log entry that contains a deletion. */
 interface Deleter extends Pick<EntryRules, "visible"> {
   readonly index: number;
 }
@@ -106,8 +104,8 @@ interface Cells {
 }
 
 /**
- * Adds the rows of a small block one by one. Returns false, without any effect, if a value is a NaN with unusual bits:
- * a JavaScript number need not keep them.
+ * Adds the rows of a small block one by one. Returns false, changing nothing, if a value is a non-canonical NaN: a
+ * JavaScript number may not preserve its bits.
  */
 function gather(
   memtable: Memtable,
@@ -125,14 +123,14 @@ function gather(
   return true;
 }
 
-/** Leaves out the series that have no value. */
+/** Builds a row from the series that have a value. */
 function rowOf(time: bigint, series: readonly Series[], values: readonly (Value | null)[]): Row {
   if (!values.includes(null)) return { time, series, values: values as readonly Value[] };
   const isThere = (_: unknown, i: number) => values[i] !== null;
   return { time, series: series.filter(isThere), values: values.filter((value) => value !== null) };
 }
 
-/** The row of a block with a single row. The block's directory has all values, so nothing is decoded. */
+/** Reads a single-row block from its directory, which contains all values, so nothing is decoded. */
 function onlyRow(view: BlockView): Cells {
   const values: (Value | null)[] = [];
   for (let i = 0; i < view.columnCount; i++) values.push(view.first(i) ?? null);
@@ -181,21 +179,19 @@ function judgeBlock(
   return view;
 }
 
-/** Copies a block that is a small part of its buffer. Otherwise it would keep the whole message in memory. */
+/** Copies a block that is a small part of its buffer, so that it does not keep the whole message in memory. */
 function owned(block: Uint8Array): Uint8Array {
   return block.length * MAX_BUFFER_SHARE < block.buffer.byteLength ? block.slice() : block;
 }
 
-/**
- * Like insertBlocks, for single rows. Values take the type of their series; VALUE_OUT_OF_RANGE when one does not fit.
- */
+/** Like `insertBlocks`, for single rows. Casts values to their series' type, or throws VALUE_OUT_OF_RANGE. */
 function insertRows(state: ReplicaState, index: number, rows: readonly LooseRow[], rules: CreationRules): number {
   const creations = new Creations(state.schema, rules);
   for (const row of rows) judgeRow(creations, row, rules);
   state.create(creations);
   for (const { device: path, time, measurements, values } of rows) {
     const device = state.schema.device(path);
-    if (device === undefined) continue; // nothing but nulls, which create nothing
+    if (device === undefined) continue; // the row has only nulls, which create no series
     const row = { time, series: [] as Series[], values: [] as Value[] };
     values.forEach((loose, i) => {
       const series = device.byName.get(measurements[i] as string);
@@ -219,7 +215,7 @@ function judgeRow(creations: Creations, { device, measurements, values }: LooseR
   });
 }
 
-/** Plans the series for a value. Undefined for null, which creates nothing. */
+/** Plans a new series for a value and returns its type. Returns undefined for null, which creates no series. */
 function plannedType(
   creations: Creations,
   device: string,
@@ -234,7 +230,7 @@ function plannedType(
 }
 
 function notFound(path: string): RingtideError {
-  return new RingtideError("PATH_NOT_FOUND", `no series ${path}, and automatic creation is off`, {
+  return new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist, and automatic creation is off`, {
     details: { path },
   });
 }
@@ -252,10 +248,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
   "VALUE_OUT_OF_RANGE",
 ]);
 
-/**
- * Applies one command at a log position, completely or not at all. A refusal is an outcome with its reason. The outcome
- * is the same on every replica.
- */
+/** Applies one command atomically. A rejection is returned as an outcome, which is the same on every replica. */
 export function applyCommand(state: ReplicaState, index: number, command: Command, rules: EntryRules): ApplyOutcome {
   if (command.kind === "insertPlain") return insertPlain(state, index, command.inserts);
   try {
@@ -304,7 +297,7 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
   }
 }
 
-/** Takes what the group does not have yet, and notes its place. All items are of one kind. */
+/** Applies the items that the group is missing and records the last one's position. All are of one kind. */
 function importItems(state: ReplicaState, index: number, command: ImportCommand, rules: EntryRules): number {
   const { pathsNest, visible } = rules;
   const missing = missingOf(command, state.origins);
@@ -317,7 +310,7 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
     const entry = { index, visible };
     affected += item.dropsSeries ? deleteSeries(state, entry, matched) : deleteData(state, entry, matched, item);
   }
-  // A series may be there already, for instance from another source. Its rows tell whether the type fits.
+  // A series may already exist, for example from another source. A type conflict surfaces when its rows arrive.
   const series = missing.filter((item) => item.kind === "series");
   affected += series.every(({ change }) => change === undefined)
     ? ensureSeries(state, { series, existing: "replace" }, pathsNest)
@@ -330,7 +323,7 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   return affected;
 }
 
-/** The series of an item that are there. */
+/** Returns those series of an item that exist. */
 function matchItem(schema: Schema, { device: path, measurements }: ImportItem): Matched {
   const device = schema.device(path);
   const ids = measurements.flatMap((measurement) => device?.byName.get(measurement)?.id ?? []);
@@ -347,7 +340,7 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
   });
 }
 
-/** Deletes series. A deletion over all time removes their data: nothing reads it again, and compactions drop it. */
+/** Drops series. A deletion over all time hides their data from reads, and compaction later removes it. */
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
   keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
   const count = deletePoints(state, entry.index, matched, MIN_TIME, MAX_TIME);
@@ -356,14 +349,14 @@ function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): nu
   return count;
 }
 
-/** Returns the number of series that got a deletion. */
+/** Returns the number of series that the deletion applies to. */
 function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { from, to }: TimeRange): number {
   if (from > to) return 0;
   keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);
 }
 
-/** Copies outside get a deletion as the series that it hits now. */
+/** Retains a deletion for the change feeds, resolved to the series that it matches now. */
 function keepForFeeds(
   { feeds }: ReplicaState,
   { index, visible }: Deleter,
@@ -383,10 +376,10 @@ function deletePoints(state: ReplicaState, index: number, matched: Matched, from
   return count;
 }
 
-/** Matching series as ids by device. A million series are too many to go through one by one. */
+/** Matching series ids, grouped by device: processing a million series one by one would take too long. */
 type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
 
-/** The series of exactly these devices. Those below them may have another time to live. */
+/** Matches the series of exactly these devices. Devices below them may have a different TTL. */
 function matchDevices(schema: Schema, devices: readonly string[]): Matched {
   const named = new Set(devices);
   return matchAll(schema, devices).filter(([{ path }]) => named.has(path));

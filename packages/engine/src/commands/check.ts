@@ -43,7 +43,7 @@ import { checkMeaning, noDate } from "./meanings.ts";
 import { checkAlias } from "./properties.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
-/** The last tick of the year 9999. Nanoseconds of 64 bits do not reach that year. */
+/** The last tick of the year 9999. A 64-bit nanosecond timestamp does not reach that year. */
 export const LAST_TICKS: Readonly<Record<Precision, bigint>> = {
   ms: 253_402_300_799_999n,
   us: 253_402_300_799_999_999n,
@@ -51,8 +51,8 @@ export const LAST_TICKS: Readonly<Record<Precision, bigint>> = {
 };
 const NAMES: Readonly<Record<Precision, string>> = { ms: "milliseconds", us: "microseconds", ns: "nanoseconds" };
 /**
- * TIME_OUT_OF_RANGE for rows beyond the year 9999. The likely cause is a time in a finer unit than the cluster's, and
- * the message says so. Such a row would stay the last one of its device.
+ * Throws TIME_OUT_OF_RANGE for rows after the year 9999: such a row would stay its device's last row forever. The
+ * likely cause is a timestamp in a finer unit than the cluster's, and the message says so.
  */
 function refuseLate(spans: Iterable<DeviceSpan>, precision: Precision): void {
   const last = LAST_TICKS[precision];
@@ -61,63 +61,58 @@ function refuseLate(spans: Iterable<DeviceSpan>, precision: Precision): void {
     const meant = precision === "ms" && to / 1000n <= last ? "us" : "ns";
     throw new RingtideError(
       "TIME_OUT_OF_RANGE",
-      `${device}: time ${to} lies beyond the year 9999; this looks like ${NAMES[meant]}, and the cluster keeps ${NAMES[precision]}. Nodes with allow_times_after_9999 take such times`,
+      `${device}: time ${to} is beyond the year 9999; this looks like ${NAMES[meant]}, and the cluster uses ${NAMES[precision]}. Set allow_times_after_9999 to accept such times`,
       { details: { device, time: to, precision, meant } },
     );
   }
 }
 
-/** What a check needs of a schema. */
 type KnownSeries = Pick<SchemaView, "find">;
 
-/**
- * Limit for the decoded size of all blocks of a write. Encoded blocks may be far smaller, and the check decodes all of
- * them.
- */
+/** Limits the decoded size of a write's blocks. The check decodes them all, and they may be tiny when encoded. */
 const MAX_DECODED_BYTES = 256 * 1024 * 1024;
 
-/** The most characters in the texts of a row. In UTF-8 they fit in a block, together with the rest of the row. */
+/** The maximum text length of a row, in characters. As UTF-8, this fits in a block with the rest of the row. */
 const MAX_ROW_TEXT = MAX_BLOCK_DECODED_BYTES / 4;
 
 export interface CheckOptions {
   readonly maxEntryBytes: number;
   /** The cluster's precision. If given, times beyond the year 9999 are refused. */
   readonly timeLimit: Precision | undefined;
-  /** True when the replica has applied all that was acknowledged. Then types are checked, too. */
+  /** True when the replica has applied all acknowledged entries. Value types are then checked too. */
   readonly isCurrent: boolean;
-  /** The newest rules if left out. */
+  /** Default: "newest". */
   readonly rules?: WriteRules;
   /**
-   * False for a repeat of a write that took effect: it was accepted then, so it must not be refused now. If left out,
-   * every retry counts as such a repeat.
+   * False for a duplicate of a write that took effect: it was accepted then, so it must not be rejected now. By
+   * default, every retry counts as such a duplicate.
    */
   readonly isNew?: (request: RequestId) => boolean;
-  /** Throws for an import that does not go on from what the replica has of its source. */
+  /** Throws for an import that does not continue from the replica's position in that source. */
   readonly checkOrigin?: (command: ImportCommand) => unknown;
 }
 
-/** Throws for a value that does not fit the type of its series. False means that types are not checked. */
+/** Throws for a value that is incompatible with its series' type. `false` disables type checks. */
 type TypeCheck = false | ((value: LooseValue, type: SeriesType, path: string) => unknown);
 
-/** What a check collects on its way; see CheckedWrite. */
+/** The findings of a check so far; see `CheckedWrite`. */
 interface Found {
   readonly spans: DeviceSpan[];
   readonly creates: Set<string>;
   readonly deletes: PathPattern[];
   /** The types of the series that the blocks create, by path. */
   readonly types: Map<string, DataType>;
-  /** One for each column of another type than its series. */
+  /** One error for each column whose type does not match its series. */
   readonly mismatches: RingtideError[];
   hasBlobs: boolean;
 }
 
 /**
- * Checks a payload completely before it may enter the log. Nothing that passes makes `apply` throw. No step takes
- * longer than one block. Errors say what is wrong and where.
+ * Validates a payload before it enters the log. A payload that passes never makes `apply` throw. Each step handles at
+ * most one block.
  *
- * Names that `schema` has are valid, which saves work. If the schema is current, a value of another type than its
- * series is refused, as `apply` would refuse it. This does not hold for retries: they may have taken effect under
- * another schema.
+ * Names that are already in `schema` are not validated again. If the schema is current, a value of the wrong type is
+ * rejected here, as `apply` would reject it. Retries are exempt: they may have taken effect under an earlier schema.
  */
 export function* checkPayload(
   payload: Uint8Array,
@@ -125,10 +120,7 @@ export function* checkPayload(
   { maxEntryBytes, timeLimit, isCurrent, rules = "newest", isNew = () => false, checkOrigin }: CheckOptions,
 ): Generator<void, CheckedWrite> {
   if (payload.length > maxEntryBytes)
-    throw new RingtideError(
-      "TABLET_TOO_LARGE",
-      `a write of ${payload.length} bytes, at most ${maxEntryBytes} are taken`,
-    );
+    throw new RingtideError("TABLET_TOO_LARGE", `the write has ${payload.length} bytes; the limit is ${maxEntryBytes}`);
   const { request, epoch, write, numbers } = decodeWrite(payload);
   const settles = numbers !== undefined || rules === "newest";
   const isFirst = request?.retry !== true;
@@ -141,7 +133,7 @@ export function* checkPayload(
     hasBlobs: false,
   };
   const isLimited = numbers === undefined || numbers === "exact";
-  // For other rows `fitRows` tells all values that do not fit.
+  // With the other number rules, `fitRows` reports all incompatible values.
   const checksTypes = isCurrent && isFirst && isLimited;
   const checkType = checksTypes && (settles ? fitLoose : castLoose);
   if (write.kind === "import") {
@@ -165,13 +157,13 @@ export function* checkPayload(
 function takesTooMuch(): RingtideError {
   return new RingtideError(
     "TABLET_TOO_LARGE",
-    `the blocks of a write take more than ${MAX_DECODED_BYTES} bytes of memory: send fewer at a time`,
+    `the blocks of the write exceed ${MAX_DECODED_BYTES} bytes when decoded; send fewer per request`,
   );
 }
 
 /**
- * Types are checked also for what the replica has already. It may have taken that without a column, and the answer that
- * named the column may be lost.
+ * Also checks the types of items that the replica has already applied. It may have applied one without a rejected
+ * column, and the response that named the column may have been lost.
  */
 function* checkImport(
   { items }: ImportCommand,
@@ -182,7 +174,8 @@ function* checkImport(
   const kind = items[0]?.kind;
   for (const item of items) {
     const { device, measurements } = item;
-    if (item.kind !== kind) throw new RingtideError("FRAME_MALFORMED", "an import has items of one kind");
+    if (item.kind !== kind)
+      throw new RingtideError("FRAME_MALFORMED", "all items of an import must be of the same kind");
     if (item.kind !== "rows") for (const measurement of measurements) splitSeries(`${device}.${measurement}`);
     if (item.kind === "series") {
       checkDefinition(item);
@@ -222,7 +215,7 @@ function* checkWrite(
       break;
     }
     case "deactivateTemplate":
-      // The series lie below the devices, also below those of a fixed depth.
+      // The series are below the matched devices, even if the pattern has a fixed depth.
       for (const pattern of command.patterns) found.deletes.push(new PathPattern(new PathPattern(pattern).path));
       break;
     case "deleteSeries":
@@ -231,17 +224,17 @@ function* checkWrite(
     case "deleteData":
       for (const pattern of command.patterns) new PathPattern(pattern);
       if (command.from > command.to)
-        throw new RingtideError("TIME_OUT_OF_RANGE", `a range from ${command.from} to ${command.to} has no times`);
+        throw new RingtideError("TIME_OUT_OF_RANGE", `the time range from ${command.from} to ${command.to} is empty`);
       break;
     case "insertPlain":
       throw new RingtideError(
         "FRAME_MALFORMED",
-        "plain inserts are taken or declined one by one, not checked as a whole",
+        "plain inserts are accepted or declined individually and cannot be checked as one write",
       );
     case "expireData":
-      throw new RingtideError("FRAME_MALFORMED", "leaders delete what has expired, and nobody asks them to");
+      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that deletes expired data");
     case "replaceFile":
-      throw new RingtideError("FRAME_MALFORMED", "leaders replace files, and nobody asks them to by a write");
+      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");
     case "dropStorageGroup":
       splitPath(command.storageGroup);
       found.deletes.push(new PathPattern(command.storageGroup));
@@ -297,7 +290,7 @@ function checkDeviceBlock(
   return view;
 }
 
-/** Throws the first of the errors. If there are more, its details name all series. */
+/** Throws the first error. If there are several, its details list all affected series. */
 function refuseMismatches(mismatches: readonly RingtideError[]): void {
   const [first] = mismatches;
   if (first === undefined) return;
@@ -319,7 +312,7 @@ function checkRow(
   if (measurements.length > MAX_BLOCK_COLUMNS)
     throw new RingtideError(
       "TABLET_SHAPE",
-      `a row of ${device} has ${measurements.length} values, at most ${MAX_BLOCK_COLUMNS} are taken`,
+      `a row of ${device} has ${measurements.length} values; the limit is ${MAX_BLOCK_COLUMNS}`,
     );
   const textLength = values.reduce(
     (length, one) => length + (one.kind === "text" || one.kind === "blob" ? one.value.length : 0),
@@ -328,7 +321,7 @@ function checkRow(
   if (textLength > MAX_ROW_TEXT)
     throw new RingtideError(
       "TABLET_TOO_LARGE",
-      `a row of ${device} has texts of ${textLength} characters, at most ${MAX_ROW_TEXT} are taken`,
+      `a row of ${device} has ${textLength} characters of text; the limit is ${MAX_ROW_TEXT}`,
     );
   const known = checkNames(device, measurements, schema);
   if (time !== undefined) found.spans.push({ device, from: time, to: time });
@@ -339,20 +332,23 @@ function checkRow(
   });
 }
 
-/** Checks the names. Returns the existing series: one place for each measurement, undefined where there is none. */
+/** Validates the names. Returns the series of each measurement, or undefined where it does not exist yet. */
 function checkNames(
   device: string,
   measurements: readonly string[],
   schema: KnownSeries,
 ): readonly (Series | undefined)[] {
-  if (measurements.length === 0) throw new RingtideError("TABLET_SHAPE", `a write to ${device} without measurements`);
+  if (measurements.length === 0) throw new RingtideError("TABLET_SHAPE", `a write to ${device} has no measurements`);
   const known = measurements.map((measurement) => schema.find(device, measurement));
   let isNewDevice = true;
   measurements.forEach((measurement, i) => {
     if (known[i] !== undefined) return;
     const path = `${device}.${measurement}`;
     if (path.length > MAX_PATH_LENGTH || !isNode(measurement))
-      throw new RingtideError("PATH_INVALID", `'${measurement}' is no measurement: it has to be one node of a path`);
+      throw new RingtideError(
+        "PATH_INVALID",
+        `'${measurement}' is not a valid measurement name: it must be a single path node`,
+      );
     // All measurements have the same device, so the full path is checked once.
     if (isNewDevice) splitSeries(path);
     isNewDevice = false;
@@ -363,14 +359,14 @@ function checkNames(
 }
 
 /**
- * Returns a payload without blocks of newer encoders than `encoderVersion`. Such blocks are encoded again; without any,
- * the payload itself is returned. Throws what `decodeWrite` throws, BLOCK_MALFORMED or TABLET_TOO_LARGE.
+ * Re-encodes the blocks whose encoder is newer than `encoderVersion`. Returns the same payload if there are none.
+ * Throws BLOCK_MALFORMED, TABLET_TOO_LARGE, or the errors of `decodeWrite`.
  */
 export async function recoded(payload: Uint8Array, encoderVersion: EncoderVersion, clock: Clock): Promise<Uint8Array> {
   const { request, epoch, write } = decodeWrite(payload);
   const given = write.kind === "insertBlocks" ? write.blocks : write.kind === "import" ? write.items : [];
   const pacer = new Pacer(clock);
-  /** By the block that it replaces. */
+  /** The re-encoded blocks, by original block. */
   const changed = new Map<Uint8Array, Uint8Array>();
   let decodedBytes = 0;
   for (const item of given) {

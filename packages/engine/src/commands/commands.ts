@@ -21,14 +21,14 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
  *   an epoch, 16 = new devices are aligned, 32 = has visible rows), [u53 session, u53 sequence, u53 acknowledged] if it
  *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] if it has them.
- * Plain inserts have requests of their own: each is u8 flags, the three u53, and a list of plain rows.
+ * Each plain insert carries its own request: u8 flags, the three u53, and a list of unencoded rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
 const PAYLOAD_VERSION = 1;
 const HAS_REQUEST = 1;
 const IS_RETRY = 2;
 const PATHS_NEST = 4;
-/** Groups that have never split have epoch 0, which is left out. */
+/** Groups that have never split have epoch 0, which is omitted. */
 const HAS_EPOCH = 8;
 const IS_ALIGNED = 16;
 /** Only leaders set it, from cluster version 4 on. */
@@ -53,19 +53,19 @@ const KIND_CODES = {
   deactivateTemplate: 16,
   insertPlain: 21,
 } as const satisfies Record<Command["kind"], number>;
-/** `createSeries` with a definition that earlier releases do not know. */
+/** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
-/** `insertBlocks` with the meanings of the columns behind each block. */
+/** `insertBlocks` with each block followed by the logical types (`Meaning`) of its columns. */
 const BLOCKS_WITH_MEANINGS = 20;
-/** Rows on their way to a leader, by what happens to their numbers. These kinds are never in the log. */
+/** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
 const HEAD_BYTES = 128;
 const ITEM_OVERHEAD_BYTES = 32;
 
 /**
- * Encodes a command as the payload of a log entry. The buffer belongs to the caller. Blocks are copied once.
- * TIME_OUT_OF_RANGE or VALUE_OUT_OF_RANGE when a time or a whole number does not fit in signed 64 bits.
+ * Encodes a command as the payload of a log entry, copying each block once. The caller owns the buffer. Throws
+ * TIME_OUT_OF_RANGE or VALUE_OUT_OF_RANGE if a time or an integer does not fit in signed 64 bits.
  */
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
@@ -78,10 +78,7 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
   return writer.view();
 }
 
-/**
- * Encodes rows as they were typed. The leader prepares them for its log. All members must know this format (cluster
- * version 2).
- */
+/** Encodes rows as the client typed them, for the leader to convert. Requires cluster version 2. */
 export function encodeWrittenRows(
   request: RequestId | undefined,
   rows: readonly WrittenRow[],
@@ -109,7 +106,7 @@ function writeRequest(writer: ByteWriter, { session, sequence, acknowledged }: R
   writer.u53(session).u53(sequence).u53(acknowledged);
 }
 
-/** Large enough if names are ASCII. So the writer seldom grows, and wastes little memory. */
+/** The estimate is large enough for ASCII names, so the writer rarely grows and wastes little memory. */
 function estimateBytes(command: Command): number {
   if (command.kind === "insertRows") return estimateRowBytes(command.rows);
   let bytes = HEAD_BYTES;
@@ -122,7 +119,7 @@ function estimateBytes(command: Command): number {
   return bytes;
 }
 
-/** The most bytes that an insert adds to its entry: its flags, its request, and the list of its rows. */
+/** An upper bound for the bytes that an insert adds to its entry: flags, request and rows. */
 export function plainInsertBytes({ rows }: Pick<PlainInsert, "rows">): number {
   return 1 + REQUEST_BYTES + 4 + plainBytes(rows);
 }
@@ -227,12 +224,12 @@ export function addsRows(payload: Uint8Array): boolean {
   );
 }
 
-/** True when the payload comes from another cluster. Does not check it either. */
+/** True when the payload is an import from another cluster. Does not validate the payload. */
 export function isImport(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === KIND_CODES.import;
 }
 
-/** True when the payload has plain inserts. Does not check it either. */
+/** True when the payload contains plain inserts. Does not validate the payload. */
 export function isPlain(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === KIND_CODES.insertPlain;
 }
@@ -246,13 +243,13 @@ function numbersOf(kind: number | undefined): NumberRules | undefined {
   return (Object.keys(WRITTEN_ROWS) as NumberRules[]).find((rules) => WRITTEN_ROWS[rules] === kind);
 }
 
-/** Sets the flag of a payload that allows a series to have others below it; see DecodedCommand. */
+/** Sets the payload flag that allows series below a series; see `DecodedCommand.pathsNest`. */
 export function markPathsNest(payload: Uint8Array, pathsNest: boolean): void {
   const flags = payload[1] ?? 0;
   payload[1] = pathsNest ? flags | PATHS_NEST : flags & ~PATHS_NEST;
 }
 
-/** A copy of the payload with what sync has to know of it; see DecodedCommand. */
+/** Returns a copy of the payload with the visible rows appended; see `DecodedCommand.visible`. */
 export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint8Array {
   const writer = new ByteWriter(HEAD_BYTES);
   writeVisibleRows(writer, visible);
@@ -262,8 +259,8 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
 }
 
 /**
- * Decodes what encodeCommand wrote. The blocks are views of `payload`. FRAME_MALFORMED when the bytes are no command,
- * FORMAT_UNKNOWN when a later version wrote them.
+ * Decodes the output of `encodeCommand`. The blocks are views of `payload`. Throws FRAME_MALFORMED if the bytes are not
+ * a command, and FORMAT_UNKNOWN if a later version wrote them.
  */
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
@@ -294,17 +291,19 @@ export function decodeWrite(payload: Uint8Array): {
 }
 
 function aligned<T extends Write>(write: T, reader: ByteReader): T {
-  if (write.kind !== "insertBlocks" && write.kind !== "insertRows") reader.fail("only inserts are aligned");
+  if (write.kind !== "insertBlocks" && write.kind !== "insertRows")
+    reader.fail("only inserts can have the aligned flag");
   return { ...write, isAligned: true };
 }
 
-/** `otherFlags` are allowed too, and left to the caller. */
+/** `otherFlags` are additional allowed flags, which the caller interprets. */
 function readHead(
   reader: ByteReader,
   otherFlags = 0,
 ): Omit<DecodedCommand, "command"> & { readonly isAligned: boolean } {
   const version = reader.u8();
-  if (version !== PAYLOAD_VERSION) throw new RingtideError("FORMAT_UNKNOWN", `command of format version ${version}`);
+  if (version !== PAYLOAD_VERSION)
+    throw new RingtideError("FORMAT_UNKNOWN", `unknown command format version ${version}`);
   const flags = reader.u8();
   const pathsNest = (flags & PATHS_NEST) !== 0;
   const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | IS_ALIGNED | otherFlags));
@@ -314,7 +313,7 @@ function readHead(
 
 function readRequest(reader: ByteReader, flags: number): RequestId | undefined {
   if (flags === 0) return undefined;
-  if ((flags & ~IS_RETRY) !== HAS_REQUEST) reader.fail(`flags ${flags}`);
+  if ((flags & ~IS_RETRY) !== HAS_REQUEST) reader.fail(`invalid flags ${flags}`);
   const session = reader.u53();
   const sequence = reader.u53();
   const acknowledged = reader.u53();

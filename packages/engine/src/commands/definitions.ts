@@ -5,12 +5,12 @@ import { hasExtras, readExtras, readPairs, writeExtras, writePairs } from "../st
 import { checkMeaning } from "./meanings.ts";
 import { checkAlias, checkSize } from "./properties.ts";
 
-/** False for a definition that all releases know. */
+/** False for a definition that every release can decode. */
 export function isExtended(definition: SeriesDefinition): boolean {
   return definition.isAligned === true || hasExtras(definition);
 }
 
-/** With `extended`, a u8 that says whether the device is aligned and the extras follow what all releases write. */
+/** With `extended`, the basic fields are followed by a u8 (1 = aligned device) and the extras. */
 export function writeDefinition(writer: ByteWriter, definition: SeriesDefinition, extended: boolean): void {
   const { path, type, encoding, compression, isAligned } = definition;
   writer.text(path).u8(type).text(encoding).text(compression);
@@ -32,12 +32,12 @@ export function checkDefinition(definition: SeriesDefinition): void {
   const { path, alias, template } = definition;
   const { device } = splitSeries(path);
   if (alias !== undefined) checkAlias(device, alias);
-  if (template === "") throw new RingtideError("FRAME_MALFORMED", `${path} comes from a template without a name`);
+  if (template === "") throw new RingtideError("FRAME_MALFORMED", `${path} has an empty template name`);
   checkMeaning(path, definition);
   checkSize(path, definition);
 }
 
-/** The position is the code. */
+/** An alteration's position in this list is its stored code. */
 const ALTERATIONS: readonly Alteration["kind"][] = ["rename", "set", "drop", "addTags", "addAttributes", "upsert"];
 
 export function writeAlteration(writer: ByteWriter, alteration: Alteration): void {
@@ -62,7 +62,7 @@ export function writeAlteration(writer: ByteWriter, alteration: Alteration): voi
 }
 
 export function readAlteration(reader: ByteReader): Alteration {
-  const kind = ALTERATIONS[reader.u8()] ?? reader.fail("an unknown change of a series");
+  const kind = ALTERATIONS[reader.u8()] ?? reader.fail("unknown series alteration");
   switch (kind) {
     case "rename":
       return { kind, from: reader.text(), to: reader.text() };

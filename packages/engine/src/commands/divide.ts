@@ -10,19 +10,19 @@ import {
 } from "@ringtide/tsfile";
 import type { DeviceBlock, ImportItem } from "../api.ts";
 
-/** Of each row. A block has no more columns. */
+/** The positions reserved for each row: one for every column that a block can have. */
 const COLUMN_ROOM = MAX_BLOCK_COLUMNS;
 /**
- * The `minor` places of neighbouring items are so far apart. So parts of an item have places of their own, which say how much
- * of it is still to come: they mean the same however somebody else divides it.
+ * The distance between the `minor` positions of adjacent items. It gives each part of a divided item its own position,
+ * which encodes how much of the item remains, and so means the same however the item is divided.
  */
 export const ITEM_ROOM = MAX_BLOCK_ROWS * COLUMN_ROOM;
 
 type Halves = readonly [ImportItem, ImportItem];
 
 /**
- * Two items that together do the same, the first one at a place before it. Undefined when there is nothing to divide, or no
- * room before the item, as a faulty sender may place it.
+ * Divides an item into two with the same combined effect; the first gets an earlier position. Returns undefined if the
+ * item is indivisible, or if a faulty sync client left no free position before it.
  */
 export function divideItem(item: ImportItem): Halves | undefined {
   const halves = divideRows(item) ?? divideSeries(item);
@@ -57,7 +57,7 @@ function divideSeries(item: ImportItem): Halves | undefined {
   return [part(0, middle), part(middle, measurements.length)];
 }
 
-/** The rows with these of their columns. */
+/** Returns the rows with only the given columns. */
 export function withOnlyColumns<Rows extends DeviceBlock>(rows: Rows, kept: readonly number[]): Rows {
   const { measurements, block, meanings } = rows;
   return {

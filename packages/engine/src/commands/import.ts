@@ -15,51 +15,55 @@ import { isAheadNumber, type Origins } from "../feeds/origins.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 
 /**
- * Has to be taken before anything else of a range. One group of the cluster takes it for all: the one that has the slot of
- * a device which is made up for the origin. It refuses an origin that was copied or set back, before any row comes.
+ * Returns the item that must be applied before any other of a change range. It names a synthetic device derived from
+ * the origin, so one group checks it for the whole cluster. That group rejects an origin that was cloned or rolled
+ * back, before any row arrives.
  */
 export function beginRange({ feed, group }: Origin, done: Border | undefined): ImportItem {
   return { kind: "begin", place: { major: 0, minor: 0 }, device: `root.f${feed}.g${group}`, measurements: [], done };
 }
 
 /**
- * What the group does not have yet of an import. SOURCE_SPLIT when it was read before a split, and parts have sent something
- * since. SOURCE_MISMATCH when the group knows another range there.
+ * Returns the items that the group has not applied yet. Throws SOURCE_SPLIT if they were read before a split whose
+ * parts have sent data since, and SOURCE_MISMATCH if the group has recorded a conflicting change range.
  */
 export function missingOf(command: ImportCommand, origins: Origins): readonly ImportItem[] {
   const { origin, border, splits, items } = command;
   const epoch = Math.max(0, ...splits.filter(({ group }) => group === origin.group).map((split) => split.epoch));
   if (origins.isTooOld(origin, epoch))
-    throw new RingtideError("SOURCE_SPLIT", `group ${origin.group} of the source has split since this was read`);
+    throw new RingtideError(
+      "SOURCE_SPLIT",
+      `group ${origin.group} of the source has split since these changes were read`,
+    );
   for (const item of items) if (item.kind === "begin") requireNext(origin, border, item.done, origins);
   const isMissing = origins.missing(origin, command);
   if (isMissing === "mismatch")
     throw new RingtideError(
       "SOURCE_MISMATCH",
-      `group ${origin.group} of the source had another range at or after its entry ${border.index}`,
+      `group ${origin.group} of the source already sent a different change range at or after its log entry ${border.index}`,
     );
   return items.filter(({ place }) => isMissing(place));
 }
 
-/** Checks that a range follows the one that came last, or is that very range. */
+/** Checks that a change range follows the last one received, or is that same range. */
 function requireNext({ feed, group }: Origin, border: Border, done: Border | undefined, origins: Origins): void {
   const last = origins.lastRange({ feed, group });
   if (last === undefined || isSameBorder(last, done) || isSameBorder(last, border)) return;
   const from = done?.index ?? 0;
-  // What lies between has come under the usual number.
+  // The changes in between arrived under the group's regular number.
   if (isAheadNumber(group) && from > last.index) return;
   const reason =
     from > last.index
-      ? `this cluster has lost what it had behind entry ${last.index}, for instance by a forced quorum: let the source send everything again`
-      : `another range of it came last, up to entry ${last.index}`;
+      ? `this cluster has lost the changes after entry ${last.index}, for example through a forced quorum; make the source send everything again`
+      : `the last change range received from it was a different one, up to entry ${last.index}`;
   throw new RingtideError(
     "SOURCE_MISMATCH",
-    `group ${group} of the source goes on behind its entry ${from}, but ${reason}`,
+    `group ${group} of the source resumes after its log entry ${from}, but ${reason}`,
   );
 }
 
 const ITEM_CODES = { deletion: 1, series: 2, rows: 3, begin: 4 } as const satisfies Record<ImportItem["kind"], number>;
-/** Rows with the meanings of their columns behind the block. They make a series again that was deleted at the centre. */
+/** Rows followed by their columns' logical types, needed to recreate a series that the target cluster has dropped. */
 const ROWS_WITH_MEANINGS = 5;
 /** These two need sync protocol 2 and cluster version 4. */
 const GUARDED_DELETION = 6;
@@ -72,20 +76,20 @@ function codeOf(item: ImportItem): number {
   return item.kind === "series" && item.change !== undefined ? CHANGED_SERIES : ITEM_CODES[item.kind];
 }
 
-/** True for items that release 0.3.0 does not know. The leader compares them with its own state before it takes them. */
+/** True for item types added after release 0.3.0. The leader checks them against its state before proposing them. */
 export function isChecked(item: ImportItem): boolean {
   return codeOf(item) >= GUARDED_DELETION;
 }
 
 /**
- * For a deletion of release 0.3.0, which did not record the rows that it hit. One without a lower bound reaches back to rows
- * that its source may not have had, so it is guarded. One that names its first time applies as it was ordered.
+ * Handles a deletion from release 0.3.0, which did not record the rows that it removed. Without a lower bound it may
+ * cover rows that its source never had, so it is guarded. With a lower bound it applies as issued.
  */
 export function guardedIfOpen(item: DeletionItem): DeletionItem {
   return item.from === MIN_TIME ? { ...item, isGuarded: true } : item;
 }
 
-/** The leader reads each series of a guarded deletion. So a chunk or an entry has at most this many, or one item. */
+/** The leader reads every series of a guarded deletion, so a chunk or entry has at most this many, or one item. */
 export const MAX_GUARDED_SERIES = 4096;
 
 export function guardedSeriesOf(item: ImportItem): number {
@@ -152,13 +156,13 @@ function readChange(reader: ByteReader): PropertyChange {
   };
 }
 
-/** Numbers, lengths and the names of encodings. */
+/** Covers an item's numbers, lengths and encoding names. */
 const ITEM_HEAD_BYTES = 64;
-/** Of a unit of a name, at most. */
+/** The maximum UTF-8 size of one UTF-16 code unit. */
 const UNIT_BYTES = 3;
 const MEANING_BYTES = 2;
 
-/** At least what an encoded item takes. */
+/** An upper bound for the encoded size of an item. */
 export function itemBytes(item: ImportItem): number {
   const names = item.measurements.reduce((bytes, { length }) => bytes + 4 + UNIT_BYTES * length, 0);
   const content =
@@ -177,24 +181,24 @@ function propertyBytes({ alias, tags, attributes, settings }: SeriesProperties):
   return bytes;
 }
 
-/** Encodes items of a range, as they travel between clusters. */
+/** Encodes the items of a change range for transfer between clusters. */
 export function encodeItems(items: readonly ImportItem[]): Uint8Array {
-  // With enough room from the beginning, nothing is copied: chunks are large, and keep the garbage collector busy.
+  // Sizing the buffer up front avoids copies: chunks are large and put pressure on the garbage collector.
   const writer = new ByteWriter(items.reduce((bytes, item) => bytes + itemBytes(item), 4));
   writeItems(writer, items);
   return writer.view();
 }
 
-/** The blocks are views of `bytes`, and not checked. FRAME_MALFORMED when the bytes are no items. */
+/** The blocks are unvalidated views of `bytes`. Throws FRAME_MALFORMED if the bytes are not a list of items. */
 export function decodeItems(bytes: Uint8Array): readonly ImportItem[] {
-  const reader = new ByteReader(bytes, "items of a range");
+  const reader = new ByteReader(bytes, "change range items");
   const items = readItems(reader);
-  if (items.some(({ kind }) => kind === "begin")) reader.fail("a range that begins among its items");
+  if (items.some(({ kind }) => kind === "begin")) reader.fail("unexpected begin item");
   reader.end();
   return items;
 }
 
-/** The blocks are views of what is read. FRAME_MALFORMED when it is no import. */
+/** The blocks are views of the reader's bytes. Throws FRAME_MALFORMED if these are not an import. */
 export function readImport(reader: ByteReader): ImportCommand {
   const origin = { feed: reader.u53(), group: reader.u32() };
   const border = { index: reader.u53(), name: reader.u53() };
@@ -231,7 +235,7 @@ function readItem(reader: ByteReader): ImportItem {
     case CHANGED_SERIES: {
       const type = reader.u8();
       if (measurements.length !== 1 || !Object.values<number>(DataType).includes(type))
-        reader.fail("a malformed series");
+        reader.fail("malformed series item");
       const path = `${device}.${measurements[0]}`;
       return {
         ...common,
@@ -255,6 +259,6 @@ function readItem(reader: ByteReader): ImportItem {
         meanings: measurements.map(() => readExtras(reader).meaning),
       };
     default:
-      return reader.fail(`an item of kind ${code}`);
+      return reader.fail(`unknown item kind ${code}`);
   }
 }

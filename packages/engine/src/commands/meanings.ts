@@ -13,13 +13,13 @@ import {
 } from "@ringtide/tsfile";
 import type { LooseValue } from "../api.ts";
 
-/** FRAME_MALFORMED when values of that type cannot have the meaning. */
+/** Throws FRAME_MALFORMED if the logical type (`meaning`) is not stored as `type`. */
 export function checkMeaning(path: string, { type, meaning }: Typed): void {
   if (meaning === undefined || storedType(SeriesType[meaning]) === type) return;
   throw new RingtideError("FRAME_MALFORMED", `${path}: a ${meaning} is not stored as ${typeName(type)}`);
 }
 
-/** The error for a value that is no day. `have` and `want` tell writers that no other type would help. */
+/** The error for an invalid DATE value. `have` and `want` tell clients that converting the value would not help. */
 export function noDate(path: string, shown: string | number): RingtideError {
   return new RingtideError("VALUE_OUT_OF_RANGE", `${path} is DATE: ${String(shown).slice(0, 40)} is not ${DATES}`, {
     details: { path, have: "INT32", want: "DATE" },
@@ -27,14 +27,14 @@ export function noDate(path: string, shown: string | number): RingtideError {
 }
 
 /**
- * What a value stands for in a DATE, a TIMESTAMP or a BLOB, as these are stored. Other values stay as they are. Throws
- * `noDate`.
+ * Converts a value to the stored form of a DATE, TIMESTAMP or BLOB, and leaves other values unchanged. Throws the error
+ * of `noDate` for an invalid date.
  */
 export function asMeant(value: LooseValue, type: SeriesType, path: string): LooseValue {
   if (type === SeriesType.DATE) return asDate(value, path);
   if (value.kind !== "text") return value;
   if (type === SeriesType.TIMESTAMP && value.ticks !== undefined) return { kind: "integer", value: value.ticks };
-  // Clients of IoTDB that send all values as texts write X'CAFE'.
+  // IoTDB clients that send all values as text write X'CAFE'.
   const bytes = type === DataType.BLOB ? blobBytes(value.value.replace(/^[Xx]'(\w*)'$/, "0x$1")) : undefined;
   return bytes === undefined ? value : { kind: "blob", value: blobText(bytes) };
 }
@@ -47,7 +47,7 @@ function asDate(value: LooseValue, path: string): LooseValue {
   return { kind: "integer", value: BigInt(date) };
 }
 
-/** True for the ticks of a date without quotes. */
+/** True for an unquoted date literal, which the parser has converted to ticks. */
 export function isWrittenAsTime(value: LooseValue): boolean {
   return value.kind === "integer" && value.text !== undefined && /\d[-/.]\d/.test(value.text);
 }

@@ -6,9 +6,9 @@ import { areSame } from "./apply-schema.ts";
 import { MAX_PROPERTY_BYTES, shown, sizeOf } from "./properties.ts";
 
 /*
- * Merges the properties that a source sends with those of this cluster, key by key. A key that the source has not changed
- * stays as it is here. A change takes effect unless this cluster has a value of its own for the key: that is a conflict, and
- * the value here stays.
+ * Merges the series properties that a sync source sends with this cluster's, key by key. A key that the source has not
+ * changed keeps its local value. A change takes effect unless this cluster has set its own value for the key: that is a
+ * conflict, and the local value wins.
  */
 
 type Names = Pick<SchemaView, "find" | "findByAlias">;
@@ -38,7 +38,7 @@ export function mergeSeries(
     const holder = properties.alias === undefined ? undefined : device.byAlias?.get(properties.alias);
     if (holder !== undefined && holder !== series)
       state.changeSeries(device, holder, { ...holder, alias: undefined }, isTracked);
-    // Not being aligned is the default, not something that the source has set.
+    // Unaligned is the default rather than a setting, so it never overrides the local flag.
     const aligns = item.isAligned === true && !device.isAligned;
     if (aligns) device.isAligned = true;
     if (aligns || !areSame(series, properties)) state.changeSeries(device, series, properties, isTracked);
@@ -46,12 +46,12 @@ export function mergeSeries(
   return created;
 }
 
-/** The conflicts that `mergeSeries` would meet in an item, as texts for the operator of the source. */
+/** Describes the conflicts that `mergeSeries` would find in an item, for the source cluster's operator. */
 export function conflictsOf(schema: Names, item: SeriesItem): readonly string[] {
   const conflicts: string[] = [];
   const namesake = schema.findByAlias(item.device, nameOf(item));
   if (namesake !== undefined && item.change?.isNameFreed !== true)
-    conflicts.push(`its name was the alias of ${namesake.measurement} at the centre, which loses that alias`);
+    conflicts.push(`its name was the alias of ${namesake.measurement} in the target cluster; that alias is removed`);
   merged(schema, schema.find(item.device, nameOf(item)) === undefined ? asNew(item) : item, conflicts);
   return conflicts;
 }
@@ -75,9 +75,9 @@ function merged(schema: Names, item: SeriesItem, conflicts: string[]): SeriesPro
     // Without the earlier value, every change at the source would look like a conflict and never take effect.
     const outcome =
       before === undefined
-        ? `was ${shown(here)} at the centre and is replaced:`
-        : `stays ${shown(here)} at the centre, but`;
-    conflicts.push(`${what} ${outcome} the edge has ${atEdge}`);
+        ? `was ${shown(here)} in the target cluster and is replaced:`
+        : `stays ${shown(here)} in the target cluster, but`;
+    conflicts.push(`${what} ${outcome} the source cluster has ${atEdge}`);
     return before === undefined ? sent : here;
   };
   const pairsOf = (kind: keyof typeof KINDS): Pairs => {
@@ -107,8 +107,8 @@ function isFree(schema: Names, { device, change }: SeriesItem, alias: string, co
   const takes = named === undefined && change?.before === undefined;
   conflicts.push(
     takes
-      ? `alias ${shown(alias)} is taken from ${holder.measurement} at the centre`
-      : `alias ${shown(alias)} is not set: at the centre it names the series ${holder.measurement}`,
+      ? `alias ${shown(alias)} is taken from ${holder.measurement} in the target cluster`
+      : `alias ${shown(alias)} is not set: in the target cluster it names the series ${holder.measurement}`,
   );
   return takes;
 }

@@ -16,17 +16,17 @@ import type { ReplicaState } from "../memory/state.ts";
 import { castLoose, fitExactly, fitLoose } from "./values.ts";
 
 /*
- * Plain rows are only for series that exist and have the same types. An insert with any other row is declined: nothing
- * of it is written or remembered, and its sender repeats it as another command. So the rules for new series and for
- * values that do not fit stand in one place.
+ * Plain inserts carry unencoded single rows, and only for existing series of the same types. An insert with any other
+ * row is declined: nothing is written or remembered, and the sender retries it as a regular insert. This keeps the
+ * rules for new series and incompatible values in one place.
  */
 
-/** True when all series of the row exist, and have its types. */
+/** True when all series of the row exist with matching types. */
 export function hasSeriesOf({ rowTargets }: OwnSchema, { device, layout }: PlainRow): boolean {
   return rowTargets.find(device, layout) !== undefined;
 }
 
-/** Applies each insert by itself. A repeat counts as taken if its first attempt was. */
+/** Applies each insert independently. A duplicate counts as accepted if its first attempt was. */
 export function insertPlain(state: ReplicaState, index: number, inserts: readonly PlainInsert[]): ApplyOutcome {
   const { schema, requests, memtable } = state;
   const declined: number[] = [];
@@ -48,8 +48,8 @@ export function insertPlain(state: ReplicaState, index: number, inserts: readonl
 }
 
 /**
- * A row of a statement with the values that its series would store. Undefined when it has no time, or when a series is
- * missing or does not take its value. `schema` may be outdated, because the types are compared again in the log.
+ * Converts a statement's row to the values that its series would store. Returns undefined if it has no time, or a
+ * series is missing or rejects its value. `schema` may be stale, because `apply` compares the types again.
  */
 export function asPlainRow(row: WrittenRow, schema: OwnSchema, numbers: NumberRules = "exact"): PlainRow | undefined {
   const { device, time, measurements, values } = row;
@@ -66,7 +66,7 @@ export function asPlainRow(row: WrittenRow, schema: OwnSchema, numbers: NumberRu
     const stored = types.map((type, i) => castLoose(fit(values[i] as LooseValue, type, device), type, device) ?? null);
     return plainRow({ device, measurements, types }, time, stored);
   } catch (error) {
-    // The leader refuses the row, if its schema says the same.
+    // The leader will reject the row if its schema agrees.
     if (hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return undefined;
     throw error;
   }
@@ -76,7 +76,7 @@ function isInt64(value: bigint): boolean {
   return value >= MIN_TIME && value <= MAX_TIME;
 }
 
-/** The same row as a block. */
+/** Encodes the row as a block. */
 export function blockOfRow(row: PlainRow, encoderVersion: EncoderVersion): DeviceBlock {
   const { device, layout } = row;
   const meanings = layout.types.map((type) => typedAs(type).meaning);

@@ -1,10 +1,7 @@
 import { isNode, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesProperties } from "../api.ts";
 
-// The IoTDB port, also that of released nodes, matches some error messages of this file.
-// Do not reword those listed in iotdb/src/apply-errors.ts.
-
-/** Of all keys and values of a series together, in UTF-8. Entries are applied by it, so it never changes. */
+/** Limits the UTF-8 size of a series' keys and values together. `apply` depends on it, so it must never change. */
 export const MAX_PROPERTY_BYTES = 64 * 1024;
 
 export function sizeOf({ tags, attributes, settings }: SeriesProperties): number {
@@ -14,17 +11,17 @@ export function sizeOf({ tags, attributes, settings }: SeriesProperties): number
   return bytes;
 }
 
-/** PROPERTY_INVALID when the properties are too large. */
+/** Throws PROPERTY_INVALID if the properties are too large. */
 export function checkSize(path: string, properties: SeriesProperties): void {
   const bytes = sizeOf(properties);
   if (bytes > MAX_PROPERTY_BYTES)
-    throw invalid(path, `would have ${bytes} bytes of tags and attributes, at most ${MAX_PROPERTY_BYTES} are taken`);
+    throw invalid(path, `would have ${bytes} bytes of tags and attributes; the limit is ${MAX_PROPERTY_BYTES}`);
 }
 
-/** PATH_INVALID unless a measurement of the device could have this name. */
+/** Throws PATH_INVALID unless the alias is a valid measurement name for the device. */
 export function checkAlias(device: string, alias: string): void {
   if (!isNode(alias))
-    throw new RingtideError("PATH_INVALID", `'${alias}' is no alias: it has to be one node of a path`);
+    throw new RingtideError("PATH_INVALID", `'${alias}' is not a valid alias: it must be a single path node`);
   splitSeries(`${device}.${alias}`);
 }
 
@@ -32,14 +29,19 @@ function invalid(path: string, reason: string): RingtideError {
   return new RingtideError("PROPERTY_INVALID", `${path} ${reason}`, { details: { path } });
 }
 
-/** The most characters of a key in a message, which the request table keeps. */
+/** Keys in messages are truncated to this length, because the request table stores the messages. */
 const MAX_SHOWN = 100;
 
 export function shown(key: string): string {
   return `'${key.length > MAX_SHOWN ? `${key.slice(0, MAX_SHOWN).toWellFormed()}…` : key}'`;
 }
 
-/** The properties of the series at `path` after a change. PROPERTY_INVALID when it cannot be made. */
+/**
+ * Returns the properties of the series at `path` after a change, or throws PROPERTY_INVALID.
+ *
+ * Do not reword the errors, or change how `invalid` and `shown` format them: the IoTDB port of other nodes, including
+ * older releases, matches them (iotdb/src/series-sentences.ts).
+ */
 export function altered(path: string, old: SeriesProperties, alteration: Alteration): SeriesProperties {
   const [tags, attributes] = [new Map(old.tags), new Map(old.attributes)];
   const holderOf = (key: string) => {

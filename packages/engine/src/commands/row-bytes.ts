@@ -4,15 +4,15 @@ import type { LooseRow, LooseValue, WrittenRow } from "../api.ts";
 
 /*
  * A row is encoded as text device, i64 time, u32 count; then for each value: text measurement, u8 kind, value.
- * A row on its way to a leader has a u8 before the time: 1 if there is a time, 0 if not. If the kind of a
- * value has the bit TYPED, the typed text comes before the value.
+ * A row sent to a leader has a u8 before the time: 1 if there is a time, 0 if not. If a value's kind has the TYPED bit,
+ * the original literal precedes the value.
  */
 const VALUE_CODES = { null: 0, boolean: 1, integer: 2, decimal: 3, text: 4, blob: 5 } as const satisfies Record<
   LooseValue["kind"],
   number
 >;
 const TYPED = 0x80;
-/** A text and an i64 with its ticks. Only on the way to a leader. */
+/** A text followed by its i64 ticks. Used only in rows sent to a leader. */
 const TIME_TEXT = 6;
 
 export function writeTime(writer: ByteWriter, time: bigint): ByteWriter {
@@ -70,7 +70,7 @@ function writeValue(writer: ByteWriter, value: LooseValue): void {
       break;
     case "integer":
       if (BigInt.asIntN(64, value.value) !== value.value)
-        throw new RingtideError("VALUE_OUT_OF_RANGE", `whole number ${value.value} does not fit in signed 64 bits`);
+        throw new RingtideError("VALUE_OUT_OF_RANGE", `integer ${value.value} does not fit in signed 64 bits`);
       writer.i64(value.value);
       break;
     case "decimal":
@@ -97,7 +97,7 @@ export function readRow(reader: ByteReader): LooseRow {
 export function readWrittenRow(reader: ByteReader): WrittenRow {
   const device = reader.text();
   const hasTime = reader.u8();
-  if (hasTime > 1) reader.fail(`${hasTime} where a row says whether it has a time`);
+  if (hasTime > 1) reader.fail(`invalid time flag ${hasTime} in a row`);
   const time = hasTime === 1 ? reader.i64() : undefined;
   return { device, time, ...readValues(reader, () => readTypedValue(reader)) };
 }
@@ -120,7 +120,7 @@ function readTypedValue(reader: ByteReader): LooseValue {
   const text = reader.text();
   const value = readValue(reader, code & ~TYPED);
   return value.kind === "null" || value.kind === "text" || value.kind === "blob"
-    ? reader.fail(`a ${value.kind} with a text`)
+    ? reader.fail(`a ${value.kind} value cannot carry a literal`)
     : { ...value, text };
 }
 
@@ -130,7 +130,7 @@ function readValue(reader: ByteReader, code: number): LooseValue {
       return { kind: "null" };
     case VALUE_CODES.boolean: {
       const value = reader.u8();
-      return value <= 1 ? { kind: "boolean", value: value === 1 } : reader.fail(`boolean ${value}`);
+      return value <= 1 ? { kind: "boolean", value: value === 1 } : reader.fail(`invalid boolean ${value}`);
     }
     case VALUE_CODES.integer:
       return { kind: "integer", value: reader.i64() };

@@ -6,22 +6,22 @@ import { asMeant, isWrittenAsTime } from "./meanings.ts";
 /** The types that round values. */
 type Real = typeof DataType.FLOAT | typeof DataType.DOUBLE;
 
-/** Up to this size, each type has every whole number. */
+/** Each type represents every integer up to this magnitude exactly. */
 const EXACT_UP_TO: Readonly<Record<Real, number>> = { [DataType.FLOAT]: 2 ** 24, [DataType.DOUBLE]: 2 ** 53 };
 /** The number of significant digits that identifies every value of the type. */
 const MAX_DIGITS: Readonly<Record<Real, number>> = { [DataType.FLOAT]: 9, [DataType.DOUBLE]: 17 };
 
 const DECIMAL = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
 
-/** True when a series of `type` stores this whole number unchanged. */
+/** True when a series of `type` stores this integer unchanged. */
 function keepsInteger(value: bigint, type: Real): boolean {
   return BigInt(rounded(Number(value), type)) === value;
 }
 
 /**
- * True when a series of `type` keeps the whole part of a decimal. The fraction may be rounded. A number that is too
- * large to be exact is judged by the shortest decimal for the stored value, because that is what users see: 1e23 is
- * kept, 9007199254740993.5 is not. `text` is the decimal as it was typed.
+ * True when a series of `type` preserves the integer part of a decimal; the fraction may be rounded. A number too large
+ * to be exact is compared with the shortest decimal for the stored value, because that is what users see: 1e23 is
+ * preserved, 9007199254740993.5 is not. `text` is the original literal.
  */
 function keepsWholePart(value: number, text: string, type: Real): boolean {
   if (!Number.isFinite(value) || Math.abs(value) < EXACT_UP_TO[type]) return true;
@@ -46,8 +46,8 @@ function shortestText(value: number, type: Real): string {
 }
 
 /**
- * The whole part of a decimal. Undefined when the text is no decimal. The decimal must fit a double, so the result has
- * at most 309 digits.
+ * Returns the integer part of a decimal, or undefined if the text is not one. The decimal must fit in a double, so the
+ * result has at most 309 digits.
  */
 function wholePartOf(text: string): bigint | undefined {
   const match = DECIMAL.exec(text);
@@ -60,13 +60,13 @@ function wholePartOf(text: string): bigint | undefined {
   return sign === "-" ? -size : size;
 }
 
-/** The most characters of a number in a message. */
+/** Numbers in messages are truncated to this length. */
 const MAX_SHOWN = 40;
 const MIN_HUGE_INTEGER = 2 ** 63;
 
 /**
- * The type of a series that an insert creates. Numbers become DOUBLE: the first value may have no fraction, but the
- * next one may. Undefined for null, which says nothing.
+ * The type of a series that an insert creates, or undefined for null. All numbers become DOUBLE, because a later value
+ * may have a fraction even if the first has none.
  */
 export function inferredType(value: LooseValue): DataType | undefined {
   switch (value.kind) {
@@ -84,7 +84,7 @@ export function inferredType(value: LooseValue): DataType | undefined {
   }
 }
 
-/** Whole numbers beyond it, numbers with an exponent and NaN make a DOUBLE series even then. */
+/** Under the `float` rules, larger integers, numbers with an exponent and NaN still create a DOUBLE series. */
 const MAX_FLOAT_INTEGER = 2n ** 25n;
 
 /** The type of a series that an insert creates under these rules. Undefined for null. */
@@ -98,10 +98,7 @@ export function newType(value: LooseValue, numbers: NumberRules): DataType | und
   return isLarge ? DataType.DOUBLE : DataType.FLOAT;
 }
 
-/**
- * Converts a value to the form that the log has for a series of `type`. TYPE_MISMATCH or VALUE_OUT_OF_RANGE when it
- * does not fit the series.
- */
+/** Converts a value to its log form for a series of this type. Throws TYPE_MISMATCH or VALUE_OUT_OF_RANGE. */
 export function fitLoose(value: LooseValue, seriesType: SeriesType, path: string): LooseValue {
   const type = storedType(seriesType);
   const fitting = convertLoose(asMeant(value, seriesType, path), type);
@@ -111,14 +108,14 @@ export function fitLoose(value: LooseValue, seriesType: SeriesType, path: string
   return fitting;
 }
 
-/** Like `fitLoose`, and VALUE_OUT_OF_RANGE for a number that its series would change. */
+/** Like `fitLoose`, but also throws VALUE_OUT_OF_RANGE if rounding would change a number's integer part. */
 export function fitExactly(value: LooseValue, type: SeriesType, path: string): LooseValue {
   const fitted = fitLoose(value, type, path);
   refuseChange(fitted, type, path);
   return fitted;
 }
 
-/** Whole numbers beyond 64 bits arrive as decimals. */
+/** Integers beyond 64 bits arrive as decimals. */
 function isHugeInteger(value: LooseValue): value is Extract<LooseValue, { readonly kind: "decimal" }> {
   return (
     value.kind === "decimal" &&
@@ -127,7 +124,7 @@ function isHugeInteger(value: LooseValue): value is Extract<LooseValue, { readon
   );
 }
 
-/** A TEXT series takes any value but a BLOB as text. A BOOLEAN series takes 0 and 1 as false and true. */
+/** A TEXT series accepts any value but a BLOB as text. A BOOLEAN series accepts 0 and 1 as false and true. */
 function convertLoose(value: LooseValue, type: DataType): LooseValue {
   if (value.kind === "null" || value.kind === "text" || value.kind === "blob") return value;
   if (type === DataType.TEXT) return { kind: "text", value: value.text ?? String(value.value) };
@@ -135,10 +132,7 @@ function convertLoose(value: LooseValue, type: DataType): LooseValue {
   return { kind: "boolean", value: value.value === 1n };
 }
 
-/**
- * VALUE_OUT_OF_RANGE when a series of `type` would change a whole number by rounding. The error names a type that keeps
- * it.
- */
+/** Throws VALUE_OUT_OF_RANGE, naming a suitable type, if a series of `type` would round the integer part. */
 function refuseChange(value: LooseValue, type: SeriesType, path: string): void {
   if (type !== DataType.FLOAT && type !== DataType.DOUBLE) return;
   if (value.kind === "integer" && !keepsInteger(value.value, type)) throw changed(path, value.value, type, "INT64");
@@ -155,7 +149,7 @@ function changed(path: string, value: bigint | string, type: Real, keeps: "INT64
   const want = type === DataType.FLOAT && fitsDouble ? "DOUBLE" : keeps;
   return new RingtideError(
     "VALUE_OUT_OF_RANGE",
-    `${path}: a series of type ${typeName(type)} would make another number of ${shorten(String(value))}; create it as ${want} for such values`,
+    `${path}: a series of type ${typeName(type)} cannot store ${shorten(String(value))} exactly; create it as ${want} for such values`,
     { details: { path, have: typeName(type), want } },
   );
 }
@@ -165,9 +159,9 @@ function shorten(text: string): string {
 }
 
 /**
- * Converts a value to what the series at `path` stores; undefined for null. Entries are applied with this function, so
- * its rules never change: what should not be stored is refused before the log. TYPE_MISMATCH when the kinds differ:
- * whole numbers fit every number type, fractions fit FLOAT and DOUBLE. VALUE_OUT_OF_RANGE when the number does not fit.
+ * Converts a value to what the series at `path` stores, or undefined for null. `apply` uses this function, so its rules
+ * must never change: reject unwanted values before they enter the log. Integers are compatible with every numeric type,
+ * and decimals with FLOAT and DOUBLE. Throws TYPE_MISMATCH or VALUE_OUT_OF_RANGE.
  */
 export function castLoose(value: LooseValue, seriesType: SeriesType, path: string): Value | undefined {
   const type = storedType(seriesType);
@@ -197,7 +191,7 @@ export function castLoose(value: LooseValue, seriesType: SeriesType, path: strin
   throw typeMismatch(path, value.kind, seriesType);
 }
 
-/** Writers change their values to the type in `want`. It is the stored one, because released clients know no others. */
+/** Clients convert their values to `details.want`. It names the storage type, as released clients know no others. */
 export function typeMismatch(path: string, have: string, want: SeriesType): RingtideError {
   const { type, meaning } = typedAs(want);
   return new RingtideError("TYPE_MISMATCH", `${path} is ${typeName(want)}, the value is ${have}`, {
@@ -206,7 +200,7 @@ export function typeMismatch(path: string, have: string, want: SeriesType): Ring
 }
 
 function noSeriesForTime(path: string): RingtideError {
-  const message = `${path} does not exist: create it as TIMESTAMP or DATE, or put the date in quotes for a TEXT`;
+  const message = `${path} does not exist: create it as TIMESTAMP or DATE, or quote the date to store it as TEXT`;
   return new RingtideError("TYPE_MISMATCH", message, { details: { path } });
 }
 
@@ -227,28 +221,28 @@ function outOfRange(path: string, value: number | bigint | string, type: string)
   });
 }
 
-/** A series that cannot take its values, as the details of an error tell it. */
+/** An entry of `details.refused`: a series that rejected its values. */
 interface RefusedValues {
   readonly path: string;
   readonly message: string;
-  /** The type that the values of a block have, and that of the series. */
+  /** The type of the block's values (`have`) and of the series (`want`). */
   readonly have?: string;
   readonly want?: string;
   /** The times of the rows with such values. */
   readonly times?: string[];
 }
 
-/** The error for the first refused series. Its details name all of them. */
+/** Returns the error of the first rejected series, with all of them listed in its details. */
 export function refusalOf(first: RingtideError, refused: readonly RefusedValues[]): RingtideError {
   return new RingtideError(first.code, first.message, { details: { ...first.details, refused } });
 }
 
-/** Collects the values that do not fit. */
+/** Collects incompatible values, so that one error can report them all. */
 class Mismatches {
   #first: RingtideError | undefined;
   readonly #refused = new Map<string, RefusedValues & { readonly times: string[] }>();
 
-  /** The value as its series takes it, or as it is when the series cannot take it. */
+  /** Returns the converted value. If the series rejects it, records the error and returns the value unchanged. */
   fit(value: LooseValue, type: SeriesType, path: string, time: bigint | undefined): LooseValue {
     try {
       return fitLoose(value, type, path);
@@ -268,9 +262,9 @@ class Mismatches {
 }
 
 /**
- * Converts rows to the form in which they may enter the log. Entries are applied as they are, so each value must fit
- * its series, which exists or will be created. TYPE_MISMATCH or VALUE_OUT_OF_RANGE when a value does not fit. Unless
- * numbers are exact, `details.refused` then has all such series with the times of their rows.
+ * Converts rows to their log form. Entries are applied as they are, so each value must be compatible with its existing
+ * or new series; otherwise this throws TYPE_MISMATCH or VALUE_OUT_OF_RANGE. Unless `numbers` is "exact",
+ * `details.refused` then lists all such series with the times of their rows.
  */
 export function fitRows(
   rows: readonly WrittenRow[],

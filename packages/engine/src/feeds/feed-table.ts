@@ -1,34 +1,34 @@
 import { concatBytes } from "@ringtide/common";
 import { type Border, type Feed, type FeedUpdate, isSameBorder, type KnownBorder, type LostTimes } from "./feed.ts";
 
-/** The deletions that a group keeps for its feeds take at most this much. Above it, the oldest are forgotten. */
+/** Limits the size of the deletions that a group retains for its feeds. Beyond it, the oldest are dropped. */
 const MAX_KEPT_BYTES = 64 * 1024 * 1024;
-/** This share of the limit is left then. Going through the list for each new deletion would take too long. */
+/** Dropping continues down to this share of the limit, so that not every new deletion has to scan the list. */
 const LEFT_SHARE = 15 / 16;
 
-/** The kept deletions of one log entry. What they delete is in the store. */
+/** The size of the deletions retained for one log entry. Their content is in the store. */
 export interface KeptSize {
   readonly index: number;
   readonly bytes: number;
 }
 
-/** Kept deletions that are not in the store yet. */
+/** Retained deletions that are not in the store yet. */
 interface NewKept {
   readonly index: number;
   readonly encoded: Uint8Array;
 }
 
-/** The changes of feeds since the last FLUSH, for the store. */
+/** The feed changes since the last FLUSH, to be written to the store. */
 export interface FeedChanges {
-  /** By id. Undefined for a feed that is gone. */
+  /** The changed feeds by id. The value is undefined for a removed feed. */
   readonly feeds: ReadonlyMap<number, Feed | undefined>;
   readonly kept: readonly NewKept[];
   readonly forgotten: readonly KeptSize[];
 }
 
 /**
- * What a group knows of the copies of its rows outside. It follows from the log alone, so it is the same on every
- * replica.
+ * Tracks a group's change feeds and the deletions retained for them. The table depends only on the log, so it is the
+ * same on every replica.
  */
 export class FeedTable {
   readonly #maxKeptBytes: number;
@@ -51,17 +51,17 @@ export class FeedTable {
     return Array.from(this.#feeds.values());
   }
 
-  /** The log index of the newest border that a feed still has; 0: none. Files are never merged across a border. */
+  /** The log index of the newest feed position in use, or 0. Files are never compacted across a feed position. */
   get newestBorder(): number {
     return bordersOf(this.list).at(-1) ?? 0;
   }
 
-  /** The `nextSeriesId` of each border that a feed still has. */
+  /** The `nextSeriesId` of each feed position in use. */
   get seriesBorders(): readonly number[] {
     return this.list.flatMap(({ done, end }) => [done, end].flatMap((border) => border?.nextSeriesId ?? []));
   }
 
-  /** Applies what the FLUSH at `index` says of feeds. The next new series gets `nextSeriesId`. */
+  /** Applies the feed update of the FLUSH at `index`. `nextSeriesId` is the id of the next new series. */
   flush(index: number, { border, flushedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
     for (const id of gone) if (this.#feeds.delete(id)) this.#changedFeeds.set(id, undefined);
     for (const { id, has, note, acknowledgesLosses } of news) {
@@ -82,22 +82,22 @@ export class FeedTable {
     this.#changedFeeds.set(feed.id, feed);
   }
 
-  /** The log index of the newest kept deletion; 0: none. */
+  /** The log index of the newest retained deletion, or 0. */
   get newestKept(): number {
     return this.#kept.at(-1)?.index ?? 0;
   }
 
-  /** True when a deletion that is applied now has to be kept. */
+  /** True when a deletion that is applied now must be retained. */
   get keepsDeletions(): boolean {
     return this.#neededAfter() < Number.POSITIVE_INFINITY;
   }
 
-  /** Some feed needs the deletions after this log index. */
+  /** Returns the log index after which at least one feed needs the deletions. */
   #neededAfter(): number {
     return Math.min(...this.list.map(keptAfter));
   }
 
-  /** Keeps a deletion. One entry may bring several. */
+  /** Retains a deletion. One log entry may contain several. */
   keep(index: number, encoded: Uint8Array): void {
     const last = this.#newKept.get(index);
     if (last === undefined) {
@@ -116,7 +116,7 @@ export class FeedTable {
     });
   }
 
-  /** Notes that points were deleted which the copies of these feeds lack, also of those that have not asked for a range yet. */
+  /** Records that points expired before these feeds delivered them, even if a feed has not requested a range yet. */
   lose(ids: readonly number[], { from, to }: LostTimes): void {
     for (const id of ids) {
       const feed = this.#feeds.get(id) ?? newFeed(id, undefined);
@@ -139,7 +139,7 @@ export class FeedTable {
     if (count > 0) this.#kept = this.#kept.slice(count);
   }
 
-  /** Hands over all changes since the last call. */
+  /** Returns and resets the changes since the last call. */
   capture(): FeedChanges {
     const kept = Array.from(this.#newKept, ([index, parts]) => ({ index, encoded: concatBytes(parts) }));
     const changes = { feeds: this.#changedFeeds, kept, forgotten: this.#forgotten };
@@ -150,27 +150,27 @@ export class FeedTable {
   }
 }
 
-/** The log indexes of all borders that feeds still have, ascending. */
+/** Returns the log indexes of all feed positions in use, ascending. */
 export function bordersOf(feeds: readonly Feed[]): readonly number[] {
   const all = feeds.flatMap(({ done, end }) => [done?.index ?? 0, end?.index ?? 0]).filter((index) => index > 0);
   return Array.from(new Set(all)).sort((a, b) => a - b);
 }
 
-/** What feeds know of a border. Undefined: none of them has it. */
+/** Looks up a feed position among the feeds. Returns undefined if none of them uses it. */
 export function knownBorder(feeds: readonly Feed[], border: Border | undefined): KnownBorder | undefined {
   if (border === undefined) return undefined;
   return feeds.flatMap(({ done, end }) => [done, end]).find((known) => isSameBorder(known, border));
 }
 
 /**
- * The feed needs the deletions after this log index. Its first range has the rows as they are at its end, so only later
- * deletions matter to it.
+ * Returns the log index after which the feed needs the deletions. Its first range contains the rows as of the range's
+ * end, so only later deletions matter.
  */
 function keptAfter({ done, end }: Feed): number {
   return (done ?? end)?.index ?? Number.POSITIVE_INFINITY;
 }
 
-/** Its copy may have what that of another feed has, or will have. */
+/** A new feed may start at a position of another feed (`done`), if its consumer has the same data. */
 function newFeed(id: number, done: KnownBorder | undefined): Feed {
   return { id, done, end: undefined, missedDeletions: 0, lost: undefined, note: new Uint8Array(0) };
 }

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
 
 /**
- * A place of the group's log at which a memtable was closed. After a forced quorum or in a copied directory, log indexes
- * come again. Random names do not.
+ * A feed position: a FLUSH in the group's log that ends a change range. It has a random name, because log indexes
+ * repeat after a forced quorum or in a copied data directory.
  */
 export interface Border {
   readonly index: number;
@@ -10,11 +10,11 @@ export interface Border {
   readonly name: number;
 }
 
-/** A border as the group remembers it. */
+/** A feed position with the details that the group records for it. */
 export interface KnownBorder extends Border {
-  /** The id that the next new series got. So later series are known by their ids, and so are later changes of series. */
+  /** The id of the next new series at that point. Later series and later alterations have ids from this one up. */
   readonly nextSeriesId: number;
-  /** What the leader's wall clock showed, in milliseconds since 1970. */
+  /** The leader's wall clock time, in milliseconds since 1970. */
   readonly flushedMs: number;
 }
 
@@ -24,46 +24,46 @@ export interface LostTimes {
   readonly to: bigint;
 }
 
-/** What a group knows of one copy of its rows outside of the cluster. */
+/** A change feed: the group's record of how far one consumer (a sync target or an export) has received its data. */
 export interface Feed {
   /** A random number above 0, the same in all groups. */
   readonly id: number;
-  /** The copy has everything up to this border. Undefined: it has nothing yet. */
+  /** The consumer has everything up to this position. Undefined if it has nothing yet. */
   readonly done: KnownBorder | undefined;
-  /** Where the range ends that the copy is getting. It begins behind `done`. Undefined: there is no such range. */
+  /** The end of the change range in transfer, which starts after `done`. Undefined if there is none. */
   readonly end: KnownBorder | undefined;
-  /** Deletions up to this log index were forgotten before the copy had them. 0: none. */
+  /** Deletions up to this log index were dropped before the consumer received them. 0 if there were none. */
   readonly missedDeletions: number;
-  /** Points of these times expired before the copy had them. Undefined: none. */
+  /** Points in this time range expired before the consumer received them. */
   readonly lost: LostTimes | undefined;
-  /** Only the program that makes the copy reads it. */
+  /** Opaque state of the sync client or exporter. The engine only stores it. */
   readonly note: Uint8Array;
 }
 
-/** What a FLUSH says of one feed. */
+/** The update that a FLUSH carries for one feed. */
 export interface FeedNews {
   readonly id: number;
-  /** The newest border that the copy has. Undefined: none, or it has not changed. */
+  /** The newest position that the consumer has reached. Undefined if there is none or it has not changed. */
   readonly has: Border | undefined;
-  /** Undefined: the note stays. */
+  /** Undefined leaves the note unchanged. */
   readonly note: Uint8Array | undefined;
-  /** An operator knows what the copy will never get: it is not told any more. */
+  /** Clears `missedDeletions` and `lost`, because an operator has acknowledged them. */
   readonly acknowledgesLosses?: boolean;
 }
 
-/** What a FLUSH brings for feeds. */
+/** The feed updates that a FLUSH carries. */
 export interface FeedUpdate {
-  /** The name of the border that this FLUSH is. 0: it is none. */
+  /** The name of the feed position that this FLUSH creates, or 0 if it creates none. */
   readonly border: number;
   /** See KnownBorder. */
   readonly flushedMs: number;
   readonly news: readonly FeedNews[];
-  /** Feeds that are given up: copies of these rows, or of those that another cluster sends here. */
+  /** The removed feeds: this cluster's own, or those of other clusters that send rows here. */
   readonly gone: readonly number[];
 }
 
 const VERSION = 1;
-/** A note is one value of the store. */
+/** A note must fit in one value of the key-value store. */
 const MAX_NOTE_BYTES = 64 * 1024;
 const HAS_NOTE = 1;
 const ACKNOWLEDGES_LOSSES = 2;
@@ -83,15 +83,15 @@ export function encodeFeedUpdate({ border, flushedMs, news, gone }: FeedUpdate):
   return writer.finish();
 }
 
-/** FRAME_MALFORMED when the bytes are no update of feeds. */
+/** Throws FRAME_MALFORMED if the bytes are not a feed update. */
 export function decodeFeedUpdate(bytes: Uint8Array): FeedUpdate {
-  const reader = open(bytes, "news of feeds");
+  const reader = open(bytes, "feed update");
   const [border, flushedMs] = [reader.u53(), reader.u53()];
   const news = Array.from({ length: reader.count(25) }, (): FeedNews => {
     const [id, has] = [reader.u53(), readBorder(reader)];
     const flags = reader.u8();
     const note = (flags & HAS_NOTE) > 0 ? reader.bytes().slice() : undefined;
-    if (note !== undefined && note.length > MAX_NOTE_BYTES) reader.fail(`a note of ${note.length} bytes`);
+    if (note !== undefined && note.length > MAX_NOTE_BYTES) reader.fail(`a note of ${note.length} bytes is too large`);
     return { id, has, note, ...((flags & ACKNOWLEDGES_LOSSES) > 0 && { acknowledgesLosses: true }) };
   });
   const gone = Array.from({ length: reader.count(8) }, () => reader.u53());
@@ -99,7 +99,7 @@ export function decodeFeedUpdate(bytes: Uint8Array): FeedUpdate {
   return { border, flushedMs, news, gone };
 }
 
-/** The record of a feed in the key-value store. Its id is in the key. */
+/** Encodes a feed's record for the key-value store. Its id is in the key. */
 export function encodeFeed({ done, end, missedDeletions, lost, note }: Feed): Uint8Array {
   const writer = new ByteWriter(64 + note.length).u8(VERSION);
   for (const border of [done, end])
@@ -128,7 +128,7 @@ function open(bytes: Uint8Array, what: string): ByteReader {
   return reader;
 }
 
-/** Two zeros stand for no border. */
+/** An undefined position is written as two zeros. */
 function writeBorder(writer: ByteWriter, border: Border | undefined): ByteWriter {
   return writer.u53(border?.index ?? 0).u53(border?.name ?? 0);
 }

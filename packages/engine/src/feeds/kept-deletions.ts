@@ -1,15 +1,15 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
 import type { VisibleRows } from "./visible-rows.ts";
 
-/** Series of one device that a deletion has hit. */
+/** The series of one device that a deletion matched. */
 interface HitDevice {
   readonly path: string;
   readonly measurements: readonly string[];
 }
 
 /**
- * A deletion as feeds need it: with the series that it hit here, by path, because they may be gone by the time that the
- * copy gets it. A pattern would hit other series there.
+ * A deletion retained for the change feeds. It lists the matched series by path, because they may be gone by the time
+ * it is sent, and a pattern would match different series at the consumer.
  */
 export interface KeptDeletion {
   readonly index: number;
@@ -19,15 +19,15 @@ export interface KeptDeletion {
   readonly to: bigint;
   readonly devices: readonly HitDevice[];
   /**
-   * `limited`: the deletion as it was ordered, and `visible` records of the same entry say which rows it hit. `unlimited`:
+   * `limited`: the deletion as issued; `visible` records of the same entry list the rows that it removed. `unlimited`:
    * there are no such records, because the cluster did not sync or had nodes of release 0.3.0.
    */
   readonly role: (typeof ROLES)[number];
 }
 
-/** The position plus one is the version of the record. */
+/** A role's position in this list, plus one, is the record's version. */
 const ROLES = ["unlimited", "limited", "visible"] as const;
-/** In place of a number of measurements: the same ones as those of the device before. Fleets have equal devices. */
+/** Replaces the measurement count if the measurements equal the previous device's, which is common in a fleet. */
 const SAME = 0xffffffff;
 
 interface Device {
@@ -38,7 +38,7 @@ interface Device {
 type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
 type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;
 
-/** The encoded records of a deletion that hits these series now. */
+/** Returns the encoded records for a deletion that matches these series now. */
 export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRows | undefined): readonly Uint8Array[] {
   const devices = matched.map(([{ path, byName }, ids]) => {
     const names = Array.from(byName.keys());
@@ -98,9 +98,9 @@ export function encodeKeptDeletion({ dropsSeries, from, to, devices, role }: Omi
   return writer.finish();
 }
 
-/** The record of an entry has all that it deleted, one after the other. */
+/** Decodes the record of one log entry, which is the concatenation of all its deletions. */
 export function decodeKeptDeletions(index: number, bytes: Uint8Array): readonly KeptDeletion[] {
-  const reader = new ByteReader(bytes, `deletions kept of entry ${index}`);
+  const reader = new ByteReader(bytes, `retained deletions of entry ${index}`);
   const all: KeptDeletion[] = [];
   while (reader.remaining > 0) all.push(readKeptDeletion(index, reader));
   return all;
@@ -116,7 +116,7 @@ function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
     const path = reader.text();
     const count = reader.u32();
     if (count !== SAME) {
-      if (count * 4 > reader.remaining) reader.fail(`${count} measurements`);
+      if (count * 4 > reader.remaining) reader.fail(`invalid measurement count ${count}`);
       measurements = Array.from({ length: count }, () => reader.text());
     }
     return { path, measurements };

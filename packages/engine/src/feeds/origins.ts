@@ -1,16 +1,16 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type Border, isSameBorder } from "./feed.ts";
 
-/** A data group of another cluster, whose rows this group takes: the feed and the number that it has there. */
+/** An origin is a source cluster's data group from which this group imports: its feed id and group number there. */
 export interface Origin {
   readonly feed: number;
   readonly group: number;
 }
 
-/** Groups and parts of groups have smaller numbers. */
+/** Real groups, including the parts of splits, have smaller numbers. */
 const FIRST_AHEAD = 2 ** 31;
 
-/** The number under which a group sends newer ranges ahead, while an older one is on its way. */
+/** The group number under which a group sends newer ranges ahead while an older one is still in transfer. */
 export function aheadNumber(group: number): number {
   return FIRST_AHEAD + group;
 }
@@ -22,33 +22,33 @@ export function isAheadNumber(group: number): boolean {
 /** A split of a group of another cluster. */
 export interface KnownSplit {
   readonly group: number;
-  /** Its index in the log of the group. */
+  /** The split's index in the group's log. */
   readonly epoch: number;
-  /** The groups that it has made. */
+  /** The groups that the split created. */
   readonly parts: readonly number[];
 }
 
-/** A place in the range of a feed. Places ascend in the order in which a copy has to take things. */
+/** The position of an item in a change range. Items must be applied in ascending order of position. */
 export interface RangePlace {
   readonly major: number;
   readonly minor: number;
 }
 
 /**
- * `minor` of the last place of a device with rows. Whoever goes on, with whatever `cut`, has nothing of it to send again. It
- * leaves room for parts of the last item before it.
+ * The `minor` of a device's last rows item. It marks the device as complete, so a transfer that resumes with any `cut`
+ * skips it. The positions before it are free for the parts of a divided last item.
  */
 export const WHOLE_DEVICE = Number.MAX_SAFE_INTEGER;
 
-/** What a group has of an origin: everything of the range that ends at `border`, up to `place`. */
+/** The import progress for an origin: the group has applied the range that ends at `border`, up to `place`. */
 export interface OriginNote {
   readonly border: Border;
-  /** A random number. Places with the same `major` can be compared only if it is the same. */
+  /** See `ImportCommand.cut`. Positions with the same `major` are comparable only if their `cut` is equal. */
   readonly cut: number;
   readonly place: RangePlace;
-  /** What was read before this split of the origin comes too late. */
+  /** Items that were read before this split of the origin are rejected as stale. */
   readonly epoch: number;
-  /** The group from which the origin has split off has sent this. Nothing has come of the origin itself yet. */
+  /** True when the progress comes from the group that the origin split from, and the origin has sent nothing yet. */
   readonly isInherited: boolean;
 }
 
@@ -66,7 +66,7 @@ export function encodeOriginNote({ border, cut, place, epoch, isInherited }: Ori
 }
 
 export function decodeOriginNote(bytes: Uint8Array): OriginNote {
-  const reader = new ByteReader(bytes, "note of an origin");
+  const reader = new ByteReader(bytes, "import progress record");
   const version = reader.u8();
   if (version !== VERSION) reader.fail(`unknown version ${version}`);
   const border = { index: reader.u53(), name: reader.u53() };
@@ -79,38 +79,38 @@ export function decodeOriginNote(bytes: Uint8Array): OriginNote {
   return note;
 }
 
-/** An origin with what the group has of it. */
+/** An origin with its import progress. */
 export interface KnownOrigin extends Origin {
   readonly note: OriginNote;
 }
 
-/** What has changed of an origin. Undefined: the group has forgotten it. */
+/** An origin whose progress changed. `note` is undefined if the origin was removed. */
 export interface ChangedOrigin extends Origin {
   readonly note: OriginNote | undefined;
 }
 
-/** What a note takes: the group, and all numbers of an `OriginNote`. */
+/** The numbers stored per note: the group, and the fields of `OriginNote`. */
 const NOTE_LENGTH = 8;
 /** More than a cluster has data groups. */
 const MAX_GROUPS = 16_384;
-/** Numbers of groups that stand for one transfer each, which is not continued later. No group has them, also not to send ahead. */
+/** Group numbers for one-off transfers, which are never continued. No real group or `aheadNumber` uses them. */
 export const PASSING_GROUPS = { first: 2 ** 31 + 2 ** 29, count: 2 ** 29 } as const;
-/** So many notes of such groups are kept. */
+/** The maximum number of notes kept for one-off transfers. */
 const MAX_PASSING_GROUPS = 1000;
-/** Of a group of which nothing has come yet. */
+/** The progress of an origin that has sent nothing yet. */
 const NOTHING: OriginNote = {
   ...{ border: { index: 0, name: 0 }, cut: 0, place: { major: 0, minor: 0 } },
   ...{ epoch: 0, isInherited: false },
 };
 
 /**
- * How far a group has taken the ranges of its origins. The log entry that brings rows also brings their place, so that
- * they take effect once, however often they are sent.
+ * Tracks how far a group has imported each origin's change ranges. The log entry that carries the rows also carries
+ * their position, so they take effect exactly once however often they are sent.
  */
 export class Origins {
   /**
-   * By feed, the notes of its groups, one after the other. With a thousand feeds a node has more than a million of them, so
-   * they are no objects.
+   * The notes of each feed's groups, packed into one array per feed. With a thousand feeds a node holds more than a
+   * million notes, too many for objects.
    */
   readonly #notes = new Map<number, Float64Array>();
   #changed = new Map<number, Set<number>>();
@@ -120,14 +120,15 @@ export class Origins {
       this.#notes.set(feed, Float64Array.from(some.flatMap(({ group, note }) => numbersOf(group, note))));
   }
 
-  /** The feeds of which the group has notes. */
+  /** The ids of the feeds that have notes. */
   get feeds(): readonly number[] {
     return Array.from(this.#notes.keys());
   }
 
   /**
-   * What of a range is still to be taken. "mismatch": the group knows another range at or after this place of the origin's
-   * log, so the origin was copied or set back. `splits`: what the range knows of them. A part goes on where its group was.
+   * Returns a predicate for the positions of a range that are still missing. Returns "mismatch" if a different range is
+   * recorded at or after this index of the origin's log, which means that the origin was cloned or rolled back.
+   * `splits` are the splits known to the range: a part resumes at its parent's position.
    */
   missing(
     origin: Origin,
@@ -138,42 +139,42 @@ export class Origins {
     if (noted.border.index < border.index) return () => true;
     if (!isSameBorder(noted.border, border)) return "mismatch";
     const { major, minor } = noted.place;
-    // With another cut, a device that is half taken begins anew.
+    // With a different `cut`, a partly imported device starts from scratch.
     const isHalf = minor < WHOLE_DEVICE && cut !== noted.cut;
     return (place) => place.major > major || (place.major === major && (isHalf || place.minor > minor));
   }
 
-  /** Where the range ends that came last. Undefined: none has come. */
+  /** Returns the end of the last range received, or undefined if there is none. */
   lastRange(origin: Origin): Border | undefined {
     const { border, isInherited } = this.#noteOf(origin) ?? NOTHING;
     return border.index === 0 || isInherited ? undefined : border;
   }
 
-  /** True when parts that have split off from the origin have sent something since. */
+  /** True when the origin has split since `epoch` and its parts have already sent data. */
   isTooOld(origin: Origin, epoch: number): boolean {
     return (this.#noteOf(origin)?.epoch ?? 0) > epoch;
   }
 
   /**
-   * From now on, what was read before these splits is too old. Call it before `note`: the parts go on from where their group
-   * is now.
+   * Records splits, so that items read before them are rejected from now on. Call it before `note`: the parts resume at
+   * their parent's current position.
    */
   noteSplits(feed: number, splits: readonly KnownSplit[]): void {
     for (const [group, note] of this.#newsOf(feed, splits)) this.#put({ feed, group }, note);
   }
 
-  /** What splits change that the group has not heard of yet. By group of the feed. */
+  /** Returns the notes, by source group, that change because of splits not recorded yet. */
   #newsOf(feed: number, splits: readonly KnownSplit[]): ReadonlyMap<number, OriginNote> {
     const news = new Map<number, OriginNote>();
     const noteOf = (group: number) => news.get(group) ?? this.#noteOf({ feed, group });
     let count = this.#countOf(feed);
     const set = (group: number, note: OriginNote) => {
-      // From a feed with too many groups, nothing more is taken anyway: see `missing`.
+      // A feed with too many groups is rejected anyway; see `missing`.
       if (noteOf(group) === undefined && ++count > MAX_GROUPS) return;
       news.set(group, note);
     };
     for (const { group, epoch, parts } of splits.toSorted((a, b) => a.epoch - b.epoch)) {
-      // A split may be named twice, with its parts and without.
+      // A split may be listed twice, with and without its parts.
       if (epoch <= (this.#noteOf({ feed, group })?.epoch ?? 0)) continue;
       const note = noteOf(group) ?? NOTHING;
       for (const part of parts) {
@@ -215,12 +216,13 @@ export class Origins {
     this.#change(feed, [group]);
   }
 
-  /** Makes room for one more. */
+  /** Evicts the note of a one-off transfer if their limit is reached. */
   #forgetPassing(feed: number): void {
     const notes = this.#notes.get(feed) ?? new Float64Array(0);
     const passing = notes.filter((group, i) => i % NOTE_LENGTH === 0 && isPassing(group));
     if (passing.length < MAX_PASSING_GROUPS) return;
-    // The order of the notes differs from replica to replica. Their numbers are random, so this one is hardly in use.
+    // Evict by number, because the order of notes differs between replicas. Numbers are random, so the lowest is
+    // unlikely to be in use.
     const lowest = Math.min(...passing);
     const at = positionOf(notes, lowest);
     this.#notes.set(
@@ -230,7 +232,7 @@ export class Origins {
     this.#change(feed, [lowest]);
   }
 
-  /** The feed is given up. */
+  /** Removes all notes of a feed. */
   forget(feed: number): void {
     const notes = this.#notes.get(feed);
     if (notes === undefined) return;
@@ -247,7 +249,7 @@ export class Origins {
     for (const group of groups) changed.add(group);
   }
 
-  /** Hands over the changes since the last call. */
+  /** Returns and resets the changes since the last call. */
   capture(): readonly ChangedOrigin[] {
     const changed = Array.from(this.#changed, ([feed, groups]) =>
       Array.from(groups, (group) => ({ feed, group, note: this.#noteOf({ feed, group }) })),
@@ -270,7 +272,7 @@ function noteFrom(numbers: Iterable<number>): OriginNote {
   return { border: { index, name }, cut, place: { major, minor }, epoch, isInherited: inherited === 1 };
 }
 
-/** Where the note of a group begins. -1: there is none. */
+/** Returns the offset of a group's note, or -1 if there is none. */
 function positionOf(notes: Float64Array, group: number): number {
   for (let at = 0; at < notes.length; at += NOTE_LENGTH) if (notes[at] === group) return at;
   return -1;

@@ -11,13 +11,13 @@ interface Span {
  * keep rows for longer. Applying an entry reads no data files, so the leader finds the spans and appends them to the entry.
  */
 export interface VisibleRows {
-  /** By series id. Series with equal spans share one array. A series that is missing had no rows. */
+  /** The spans by series id. Series with equal spans share one array. A series without an entry had no rows. */
   readonly bySeries: ReadonlyMap<number, readonly Span[]>;
-  /** By device path: rows that entered the log while the leader was reading. They count for all series of the device. */
+  /** By device path, the span of rows that entered the log during the leader's read. It applies to all its series. */
   readonly byDevice: ReadonlyMap<string, Span>;
 }
 
-/** Encoded sizes, for the leader that has to stay within the size of an entry. `device` comes on top of the path. */
+/** Encoded sizes, which the leader uses to stay within the entry size limit. `device` excludes the path. */
 export const VISIBLE_ROWS_BYTES = { head: 8, series: 8, spanList: 8, span: 16, device: 20 } as const;
 
 export function writeVisibleRows(writer: ByteWriter, { bySeries, byDevice }: VisibleRows): void {

@@ -27,14 +27,14 @@ import type { CachePart, IndexCache } from "./index-cache.ts";
 const SUMMARY_COLUMN_BYTES = 400;
 
 /**
- * The summaries of a device's blocks in one file. The key is the list in the index cache, so both leave memory
+ * Caches the summaries of a device's blocks in one file. The key is the index cache's list, so both are evicted
  * together.
  */
 const SUMMARIES = new WeakMap<readonly Source[], readonly Source[]>();
 
 /**
- * Joins the blocks of a device in one file to one source per era. It only has statistics, and its rows cannot be
- * loaded. So an aggregate over all time takes a step for each file instead of each block.
+ * Combines a device's blocks in one file into one source per era. Such a summary has only statistics and cannot load
+ * rows. It lets an aggregate over all time cost one step per file instead of one per block.
  */
 export function summariesOf(blocks: readonly Source[]): readonly Source[] {
   const known = SUMMARIES.get(blocks);
@@ -44,12 +44,12 @@ export function summariesOf(blocks: readonly Source[]): readonly Source[] {
   return summaries;
 }
 
-/** The memory that the summaries of these blocks may take. */
+/** Estimates the memory of these blocks' summaries. */
 function summaryBytes(blocks: readonly Source[]): number {
   return blocks.length < 2 ? 0 : seriesOf(blocks).length * SUMMARY_COLUMN_BYTES;
 }
 
-/** The series of all blocks. Mostly all blocks have the same. */
+/** Returns the series of all blocks. Usually all blocks have the same series. */
 function seriesOf(blocks: readonly Source[]): number[] {
   const ids = new Set<number>();
   let before: readonly number[] = [];
@@ -82,7 +82,7 @@ function summaryOf(blocks: readonly Source[]): Source {
   };
 }
 
-/** Joins the statistics of one series. Undefined when a block has none, or when blocks are not in order of time. */
+/** Combines the statistics of one series. Undefined if a block has none or the blocks are not in time order. */
 function join(blocks: readonly Source[], seriesId: number, guess: number): ColumnStatistics | undefined {
   let joined: ColumnStatistics | undefined;
   for (const block of blocks) {
@@ -114,15 +114,15 @@ const COLUMN_BYTES = 50;
 
 interface FileSource extends Source {
   readonly ref: BlockRef;
-  /** Identifies the block in the cache. Undefined when its columns are not to be kept. */
+  /** The block's cache key. Undefined when its columns should not be cached. */
   readonly name: string | undefined;
 }
 
-/** Approximate memory of a cached column beside its encoded and its decoded bytes. */
+/** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
 
 /**
- * A data file of the manifest. If a read meets damage, that read fails. Other ranges can still be read, because each
+ * Reads one data file of the manifest. A read that hits corruption fails, but other parts stay readable because each
  * has its own checksum. If the whole file is known to differ from the manifest, every read that may need it fails.
  */
 export class DataFile implements SourcePlace {
@@ -132,9 +132,9 @@ export class DataFile implements SourcePlace {
   readonly #place: FilePlace;
   /** Undefined when the file could not be opened or is closed. */
   #reader: FileReader | undefined;
-  /** A new part for each opened file: the copy that it replaces had another one. */
+  /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
   readonly #cache: CachePart<readonly Source[]>;
-  /** Batches of one column each. What a read has decoded of them stays decoded. */
+  /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
   #isDamaged = false;
   /** Set when nothing of the file may be read. The error says why. */
@@ -154,8 +154,8 @@ export class DataFile implements SourcePlace {
   }
 
   /**
-   * Opens a file. DISK_CORRUPT when it is missing, differs from the manifest, or has a damaged header, directory or
-   * trailer.
+   * Opens a file. Throws DISK_CORRUPT if it is missing, differs from the manifest, or has a damaged header, directory
+   * or trailer.
    */
   static async open(place: FilePlace, record: FileRecord): Promise<DataFile> {
     const { disk, directory, group } = place;
@@ -167,7 +167,7 @@ export class DataFile implements SourcePlace {
       await reader.close();
       throw new RingtideError(
         "DISK_CORRUPT",
-        `${path} is not the file of the manifest: ${sizeBytes} bytes of group ${meta.group}, index ${meta.index}, where ${record.sizeBytes} bytes of group ${maker}, index ${record.index} should be`,
+        `${path} does not match the manifest: found ${sizeBytes} bytes of group ${meta.group}, index ${meta.index}; expected ${record.sizeBytes} bytes of group ${maker}, index ${record.index}`,
       );
     }
     return new DataFile(place, record, reader);
@@ -194,7 +194,7 @@ export class DataFile implements SourcePlace {
     return this.#isDamaged;
   }
 
-  /** Marks the file as damaged and refuses all further reads, because it is not the file of the manifest. */
+  /** Marks the file as damaged and rejects all further reads. For a file that does not match the manifest. */
   refuse(reason: RingtideError): void {
     this.#refusal ??= this.#damaged(reason);
   }
@@ -212,7 +212,7 @@ export class DataFile implements SourcePlace {
     return error;
   }
 
-  /** The blocks of a device. Blocks that share a series are in order of time. */
+  /** Returns the blocks of a device. Blocks that share a series are in time order. */
   async sources(deviceId: number): Promise<readonly Source[]> {
     if (!this.#readable.has(deviceId)) return NO_SOURCES;
     return this.#cache.get(deviceId) ?? this.#readSources(deviceId);
@@ -229,13 +229,13 @@ export class DataFile implements SourcePlace {
     return sources;
   }
 
-  /** Like `sources`, for callers that go through the devices in the order of the file. Does not use the cache. */
+  /** Like `sources`, for callers that iterate over the devices in file order. Bypasses the cache. */
   sourcesInOrder(): (deviceId: number) => Promise<readonly Source[]> {
     const read = this.#readable.blocksInOrder();
     return async (deviceId) => (await this.#use(() => read(deviceId))).map((ref) => this.#source(ref));
   }
 
-  /** False only when the file certainly has no data of the device. True for a file whose directory cannot be read. */
+  /** False only if the file certainly has no data for the device. True if the file's directory cannot be read. */
   mayHave(deviceId: number): boolean {
     return this.#refusal !== undefined || this.#readable.has(deviceId);
   }
@@ -245,7 +245,7 @@ export class DataFile implements SourcePlace {
     return this.#readable.devices();
   }
 
-  /** Marks the file for repair. Its good parts can still be read. */
+  /** Marks the file for repair. Its intact parts stay readable. */
   reportDamage(reason: RingtideError): void {
     this.#damaged(reason);
   }
@@ -265,7 +265,7 @@ export class DataFile implements SourcePlace {
     return source;
   }
 
-  /** Single columns are kept in the cache: functions over the latest time read the same blocks again and again. */
+  /** Caches single-column reads, because queries over recent data read the same blocks repeatedly. */
   async loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]> {
     const names = requests.map(({ source, columns }) => {
       const { name } = source as FileSource;
@@ -283,7 +283,7 @@ export class DataFile implements SourcePlace {
       const take = batch === undefined ? taken[next++] : undefined;
       if (batch !== undefined) results.push(() => batch);
       else if (take !== undefined) results.push(() => this.#batchOf(take, names[i]));
-      else break; // it could not be read ahead
+      else break; // the read-ahead failed
     }
     return results;
   }
@@ -301,7 +301,7 @@ export class DataFile implements SourcePlace {
     }
   }
 
-  /** Malformed bytes count as damage, also when their checksum is right. */
+  /** Malformed bytes count as damage even if their checksum is correct. */
   #failureOf(error: unknown): RingtideError {
     const known = asRingtideError(error);
     return known !== this.#refusal && hasCode(known, "DISK_CORRUPT", "BLOCK_MALFORMED") ? this.#damaged(known) : known;
@@ -324,15 +324,15 @@ export class DataFile implements SourcePlace {
       try {
         return await reader.readMany(requests);
       } catch (error) {
-        // The damage may be in what was read ahead, and only a read that needs it should fail. So try the first request
-        // alone.
+        // The damage may be in a block that was only read ahead, which must not fail this read. Retry with the first
+        // request alone.
         if (requests.length > 1) return await reader.readMany(requests.slice(0, 1));
         throw error;
       }
     });
   }
 
-  /** One read of the file. `close` waits for it. */
+  /** Runs one read of the file. `close` waits for it. */
   async #use<T>(read: (reader: FileReader) => Promise<T>): Promise<T> {
     const reader = this.#readable;
     this.#reads++;
@@ -346,7 +346,7 @@ export class DataFile implements SourcePlace {
     }
   }
 
-  /** Closes the file. Waits for the reads that are under way, and refuses later ones. */
+  /** Closes the file after the reads in progress, and rejects later ones. */
   async close(): Promise<void> {
     assert(!this.#isClosing, "a file is closed once");
     this.#isClosing = true;
@@ -355,14 +355,14 @@ export class DataFile implements SourcePlace {
         this.#whenIdle = resolve;
       });
     await this.#reader?.close();
-    // The cache may keep this object for a while. It should not keep the file's directory, too.
+    // The cache may keep this object alive for a while. Release the file's in-memory directory now.
     this.#reader = undefined;
   }
 
-  /** Closes the file because another copy has replaced it. Reads that still use it fail, and may be repeated. */
+  /** Closes the file after another copy has replaced it. Reads that still use it fail and can be retried. */
   async retire(): Promise<void> {
     this.#isDamaged = true;
-    this.#refusal ??= new RingtideError("DISK_CORRUPT", `${this.path} was replaced during the read: read again`, {
+    this.#refusal ??= new RingtideError("DISK_CORRUPT", `${this.path} was replaced during the read; retry the read`, {
       details: { file: this.name, path: this.path },
     });
     await this.close();

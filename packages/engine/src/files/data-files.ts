@@ -6,7 +6,7 @@ import { DataFile, type FilePlace } from "./data-file.ts";
 import { linkIncoming, takeIncoming } from "./directory.ts";
 import type { IndexCache } from "./index-cache.ts";
 
-/** Keeps track of the reads that still use the files of their time. */
+/** Tracks the reads that need the files of their start time to stay open. */
 class Holds {
   readonly #open = new Set<PromiseWithResolvers<void>>();
 
@@ -31,9 +31,7 @@ class Holds {
   }
 }
 
-/**
- * Pause between two files whose disk space is freed. A file system that frees much at once delays the syncs of the log.
- */
+/** The pause between freeing two deleted files. Freeing a lot of space at once delays the log's fsyncs. */
 const GIVE_BACK_PAUSE_MS = 50;
 
 export interface DataFilesOptions {
@@ -45,7 +43,7 @@ export interface DataFilesOptions {
   readonly indexCache: IndexCache;
 }
 
-/** The open data files of a replica, including damaged ones. */
+/** Manages the open data files of a replica, including damaged ones. */
 export class DataFiles {
   readonly #options: DataFilesOptions;
   readonly #place: FilePlace;
@@ -76,7 +74,7 @@ export class DataFiles {
     return files;
   }
 
-  /** Oldest first. The list is replaced, never changed, so a read keeps the list of its call. */
+  /** The files, oldest first. The list is replaced, never mutated, so a read keeps the list that it started with. */
   get list(): readonly DataFile[] {
     return this.#list;
   }
@@ -119,13 +117,13 @@ export class DataFiles {
     return this.#holds.ended();
   }
 
-  /** Puts a compacted file into the list, in place of the files that it was made of. */
+  /** Replaces the inputs of a compaction with its output in the list. */
   swap(gone: readonly DataFile[], made: DataFile | undefined): void {
     const list = this.#list.filter((file) => !gone.includes(file));
     this.#list = (made === undefined ? list : [...list, made]).sort((a, b) => a.record.order - b.record.order);
   }
 
-  /** Puts files into the list in place of damaged ones. Those that are missing here are to be repaired. */
+  /** Replaces damaged files with salvaged ones. Reports those missing on this node, so that they are repaired. */
   exchange(gone: readonly DataFile[], made: readonly DataFile[]): void {
     const list = this.#list.filter((file) => !gone.includes(file));
     this.#list = [...list, ...made].sort((a, b) => a.record.order - b.record.order);
@@ -145,13 +143,13 @@ export class DataFiles {
     }
   }
 
-  /** Closes deleted files one after the other. Closing them frees their disk space. */
+  /** Closes deleted files one at a time, which frees their disk space. */
   async #giveBack(gone: readonly DataFile[]): Promise<void> {
     const { clock, logger } = this.#options;
     for (const [i, file] of gone.entries()) {
       if (i > 0) await sleep(clock, GIVE_BACK_PAUSE_MS);
       await file.close().catch((error: unknown) => {
-        logger.warn("could not close a file that is gone", { file: file.name, reason: String(error) });
+        logger.warn("failed to close a deleted data file", { file: file.name, reason: String(error) });
       });
     }
   }
@@ -169,7 +167,7 @@ export class DataFiles {
     return found;
   }
 
-  /** Replaces a file by the copy at `path`. The copy must have been checked. */
+  /** Replaces a file with the copy at `path`, which must already be verified. */
   async replace(name: string, path: string): Promise<void> {
     const { disk, directory, logger } = this.#options;
     const { identity, record } = this.find(name);
@@ -179,7 +177,7 @@ export class DataFiles {
     const opened = await DataFile.open(this.#place, record);
     const before = this.find(name);
     this.#list = this.#list.map((file) => (file === before ? opened : file));
-    logger.info("put a good copy of a data file in place", { file: name });
+    logger.info("data file replaced with an intact copy", { file: name });
     await before.retire();
   }
 
@@ -194,18 +192,15 @@ async function closeAll(files: readonly DataFile[]): Promise<void> {
   await Promise.all(files.map((file) => file.close()));
 }
 
-/** Gives the digest of the file at this path. */
+/** Computes the digest of the file at a path. */
 type FileDigester = (path: string) => Promise<string>;
 
-/** Digests files between other work. `pause` is called after each slice. */
+/** Returns a digester that calls `pause` after each chunk, so that other work can run. */
 export function pacedDigester(disk: Disk, pause: (bytes: number) => Promise<void>): FileDigester {
   return async (path) => (await digestFile(disk, path, pause)).digest;
 }
 
-/**
- * Compares the file at `path` with `file`. Returns an error that says what is wrong; undefined when it is a perfect
- * copy.
- */
+/** Compares the file at `path` with `file`. Returns an error that describes the difference, or undefined. */
 export async function findFault(
   disk: Disk,
   path: string,
@@ -213,7 +208,7 @@ export async function findFault(
   digester: FileDigester,
 ): Promise<RingtideError | undefined> {
   const fault = (problem: string, cause?: RingtideError) =>
-    new RingtideError("DISK_CORRUPT", `${path} is not ${file.name} of the manifest: ${problem}`, {
+    new RingtideError("DISK_CORRUPT", `${path} does not match ${file.name} in the manifest: ${problem}`, {
       details: { path, file: file.name },
       ...(cause === undefined ? {} : { cause }),
     });

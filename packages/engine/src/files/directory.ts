@@ -3,23 +3,22 @@ import type { FileIdentity } from "../api.ts";
 import type { FileRecord } from "../store/records.ts";
 
 /*
- * The directory of a group's data files. A file from another replica is first linked under an incoming name, which
- * contains its digest. It is renamed once the manifest names the file. So after a crash, the digest tells which
- * incoming files belong to the manifest, and which belong to one that was never written.
+ * Names and maintains the files in a group's directory. A file from another replica is first hard-linked under an
+ * incoming name that contains its digest, and renamed once the manifest lists it. After a crash, the digest shows which
+ * incoming files belong to the manifest and which to one that was never written.
  */
 
-/** Ending of the names of data files. */
 const FILE_SUFFIX = ".tsfile";
 const INCOMING_SUFFIX = ".incoming";
 const LEFTOVERS = [`${FILE_SUFFIX}.tmp`, INCOMING_SUFFIX];
 const SALVAGED_SUFFIX = ".spare";
-/** Group and index of the entry that made it. Then perhaps those of the entry that put it in the place of a damaged one. */
+/** Group and index of the entry that created the file; for a salvaged file, also of the entry that installed it. */
 const NAME = /^\d{1,10}-(\d{16})(?:-\d{1,10}-(\d{16}))?\.tsfile$/;
 const SALVAGED_NAME = /^([-\d]+\.tsfile)\.[0-9a-f]{16}\.spare$/;
 
 /**
- * The name of the data file that a FLUSH or COMPACT at `index` of a group's log makes. It is the same on every
- * replica. Names sort by index.
+ * Returns the name of the data file that a FLUSH or COMPACT at `index` creates. It is the same on every replica. Names
+ * sort by index.
  */
 export function fileName(group: number, index: number): string {
   return `${placeText(group, index)}${FILE_SUFFIX}`;
@@ -29,7 +28,7 @@ function placeText(group: number, index: number): string {
   return `${group}-${String(index).padStart(16, "0")}`;
 }
 
-/** The name of a file of the manifest of `group`. */
+/** Returns the file name for a record in the manifest of `group`. */
 export function nameOf(
   group: number,
   { maker = group, index, replaced }: Pick<FileRecord, "maker" | "index" | "replaced">,
@@ -53,12 +52,12 @@ export function positionOf(name: string): number {
   return made === undefined ? Number.POSITIVE_INFINITY : Number(replaced ?? made);
 }
 
-/** The name of a file that waits to take the place of the damaged file `name`. */
+/** Returns the name under which a salvaged file waits to replace the damaged file `name`. */
 export function salvagedName(name: string, digest: string): string {
   return `${name}.${digest}${SALVAGED_SUFFIX}`;
 }
 
-/** The damaged file for which a file with this name waits. Undefined for any other name. */
+/** Returns the damaged file that the salvaged file `name` is to replace. Undefined for any other name. */
 export function replacedBySalvaged(name: string): string | undefined {
   return SALVAGED_NAME.exec(name)?.[1];
 }
@@ -68,8 +67,8 @@ function incomingName({ name, digest }: FileIdentity): string {
 }
 
 /**
- * Links a file under its incoming name. Its bytes must have been compared with `file`. They are durable afterwards, the
- * new name is not.
+ * Hard-links a file under its incoming name. It must already be verified against `file`. Afterward its content is
+ * durable, but the new name is not.
  */
 export async function linkIncoming(disk: Disk, directory: string, from: string, file: FileIdentity): Promise<void> {
   const source = await disk.open(from, "readWrite");
@@ -83,20 +82,17 @@ export async function linkIncoming(disk: Disk, directory: string, from: string, 
   await disk.link(from, incoming);
 }
 
-/**
- * Gives an incoming file its final name, and replaces the file that has this name. Durable once the directory is
- * synced.
- */
+/** Renames an incoming file to its final name, replacing any existing file. Durable once the directory is synced. */
 export async function takeIncoming(disk: Disk, directory: string, file: FileIdentity): Promise<void> {
   const incoming = `${directory}/${incomingName(file)}`;
   await disk.rename(incoming, `${directory}/${file.name}`);
-  // If both names already belonged to the same file, the rename did nothing.
+  // If both names were hard links to the same file, the rename did nothing.
   await disk.unlink(incoming);
 }
 
 /**
- * Makes the directory match the manifest. Takes in the incoming files that belong to it, and removes what a crash or an
- * older state left behind.
+ * Makes the directory match the manifest: renames the incoming files that belong to it, and removes leftovers of a
+ * crash or an older state.
  */
 export async function tidyDirectory(
   disk: Disk,
@@ -107,7 +103,7 @@ export async function tidyDirectory(
   const names = new Set(await disk.list(directory));
   const incoming = manifest.filter((file) => names.has(incomingName(file)));
   for (const file of incoming) {
-    logger.debug("a received file gets its name", { name: file.name });
+    logger.debug("renaming a received data file", { name: file.name });
     await takeIncoming(disk, directory, file);
     names.delete(incomingName(file));
   }

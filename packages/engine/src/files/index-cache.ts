@@ -1,18 +1,17 @@
 import { RecentlyUsed } from "@ringtide/common";
 
-/** The part of the cache for one data file or one replica. Keys of an index are devices. */
+/** The cache partition of one data file or one replica. Indexes are keyed by device id. */
 export interface CachePart<T> {
   get(key: number | string): T | undefined;
   put(key: number | string, value: T, sizeBytes: number): void;
 }
 
-/** Columns may take one part in so many of the cache. */
+/** Columns may use at most a quarter of the cache. */
 const COLUMN_PART = 4;
 
 /**
- * Caches what the indexes of data files say about the devices that were read last, for all groups of a node. Without
- * it, a read would first have to ask the disk where to look. Room that indexes do not need has columns that were read
- * last.
+ * An LRU cache of the devices' data file indexes, shared by all groups of a node. It saves a read the disk access that
+ * locates its blocks. Space that the indexes do not need caches recently read columns.
  */
 export class IndexCache {
   readonly #maxBytes: number;
@@ -24,15 +23,12 @@ export class IndexCache {
     this.#maxBytes = maxBytes;
   }
 
-  /**
-   * Makes a part for an open file or replica. Entries of a closed one are not removed: unused entries make room by
-   * themselves.
-   */
+  /** Creates a partition for an open file or replica. Its entries are not removed on close; they age out. */
   part<T>(): CachePart<T> {
     return this.#part(this.#indexes);
   }
 
-  /** The same for columns. They never take room from indexes. */
+  /** Like `part`, for columns. Columns never evict indexes. */
   columnPart<T>(): CachePart<T> {
     return this.#part(this.#columns);
   }

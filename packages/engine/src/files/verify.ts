@@ -5,10 +5,10 @@ export interface VerifyRequest {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly files: DataFiles;
-  /** Undefined: all files. */
+  /** The file to verify. Default: all files. */
   readonly name?: string;
   readonly signal: AbortSignal;
-  /** Undefined means as fast as the disk and other work allow. */
+  /** The read rate limit. Default: none. */
   readonly bytesPerSecond?: number;
 }
 
@@ -25,7 +25,7 @@ export async function verifyFiles(request: VerifyRequest): Promise<void> {
   signal.throwIfAborted();
   for (const file of files.list.filter((one) => name === undefined || one.name === name)) {
     const fault = await findFault(disk, file.path, file.identity, pacedDigester(disk, pause));
-    // Another file may have replaced this one.
+    // The file may have been replaced meanwhile.
     if (fault !== undefined && files.list.includes(file)) file.refuse(fault);
   }
 }

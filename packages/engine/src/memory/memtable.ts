@@ -31,17 +31,17 @@ export interface Row {
 interface Run {
   readonly firstRow: number;
   readonly series: readonly Wanted[];
-  /** The position of each series in `series`, by id. Made only when a read asks for the series in another order. */
+  /** The position of each series in `series`, by id. Built only when a read requests a different series order. */
   columns?: ReadonlyMap<number, number>;
-  /** The values, row after row. An array for each row would take more memory than its values. */
+  /** The values in row-major order. An array per row would use more memory than its values. */
   readonly values: Value[];
 }
 
 const MAX_ROWS = 1024;
 const MAX_BYTES = 2 * 1024 * 1024;
-/** The most cells, with or without a value, of the block that the rows become. */
+/** The maximum number of cells, including empty ones, in the block that is encoded from the rows. */
 const MAX_CELLS = MAX_INSERT_DECODED_BYTES / 8;
-/** Approximate memory of a row, a run and a value. The characters of texts come on top. */
+/** Approximate memory of a row, a run and a value, excluding text characters. */
 const ROW_BYTES = 32;
 const RUN_BYTES = 128;
 const VALUE_BYTES = 16;
@@ -55,7 +55,7 @@ class RowBuffer {
   #offsets: number[] = [];
   #first = Number.POSITIVE_INFINITY;
   #last = Number.NEGATIVE_INFINITY;
-  /** The row with the time `#last` that came last. */
+  /** The most recently added row whose time is `#last`. */
   #latestRow = 0;
   #runs: Run[] = [];
   /** All series by id, in order of first use. Undefined while the first run has all of them. */
@@ -83,8 +83,8 @@ class RowBuffer {
   }
 
   /**
-   * False when the row needs a new buffer: it is in another era, has too many bytes, or would add too many columns for
-   * a block, even if most cells are empty.
+   * False when the row needs a new buffer: it is in another era, is too large, or would add too many columns or cells
+   * (even empty ones) for a block.
    */
   accepts(row: Row): boolean {
     if (row.time < this.#base || row.time >= this.#end || this.#sizeBytes + rowBytes(row) > MAX_BYTES) return false;
@@ -108,8 +108,7 @@ class RowBuffer {
     this.#sizeBytes += rowBytes(row);
     const run = this.#runs.at(-1);
     if (run === undefined) {
-      // An array that is created with one element has no spare room. That saves memory, because many devices have a
-      // single row.
+      // An array literal has no unused capacity. That saves memory, because many devices have a single row.
       this.#offsets = [offset];
       this.#runs = [{ firstRow: 0, series, values: values.slice() }];
       return;
@@ -119,7 +118,7 @@ class RowBuffer {
     else this.#begin({ firstRow, series, values: values.slice() });
   }
 
-  /** Begins a run, for rows with other series than before. */
+  /** Starts a new run, for rows whose series differ from the previous row's. */
   #begin(run: Run): void {
     this.#series ??= new Map(this.series.map((each) => [each.id, each]));
     for (const each of run.series) if (!this.#series.has(each.id)) this.#series.set(each.id, each);
@@ -155,7 +154,7 @@ class RowBuffer {
     };
   }
 
-  /** The value as a column gives it back. Undefined when the row has none. */
+  /** Returns the value as an encoded column would return it, or undefined if the row has none. */
   #valueIn(row: number, { id, type }: Wanted, guess: number): Value | undefined {
     const run = this.#runs.findLast(({ firstRow }) => firstRow <= row) as Run;
     const column = columnIn(run, id, guess);
@@ -220,7 +219,7 @@ function rowBytes({ values }: Row): number {
   return bytes;
 }
 
-/** The data of one device in a memtable: encoded blocks, oldest first, and rows that are newer than all of them. */
+/** Holds one device's data in a memtable: encoded blocks, oldest first, and buffered rows newer than all of them. */
 class DeviceData {
   readonly id: number;
   readonly slot: number;
@@ -243,12 +242,12 @@ export interface SealedDevice {
   readonly blocks: readonly BlockSource[];
 }
 
-/** Approximate memory of a block beside its bytes: header view, source and list entry. */
+/** Approximate memory of a block on top of its bytes: header view, source and list entry. */
 const BLOCK_OVERHEAD_BYTES = 1536;
 
 /**
- * The writes since the last FLUSH, by device. The next FLUSH freezes the memtable, which is then read until
- * its file is durable.
+ * Holds the writes since the last FLUSH, by device. The next FLUSH freezes the memtable, which keeps serving reads
+ * until its file is durable.
  */
 export class Memtable {
   readonly #devices = new Map<number, DeviceData>();
@@ -267,7 +266,7 @@ export class Memtable {
     return this.#blockBytes + this.#rowBytes;
   }
 
-  /** The time of the oldest point. Undefined: there is none. */
+  /** The time of the oldest point, or undefined if the memtable is empty. */
   get minTime(): bigint | undefined {
     return this.#minTime;
   }
@@ -292,18 +291,15 @@ export class Memtable {
     if (data.rows.isFull) this.#sealRows(data);
   }
 
-  /**
-   * Encodes the device's rows as a block of their own. A deletion follows them in the log and must not affect later
-   * rows.
-   */
+  /** Encodes the device's buffered rows as a block, so that a deletion can apply to them but not to later rows. */
   sealRowsOf(deviceId: number): void {
     const data = this.#devices.get(deviceId);
     if (data !== undefined) this.#sealRows(data);
   }
 
   /**
-   * All devices, by slot and id. The memtable must be frozen. The open rows of each device are encoded when its turn
-   * comes, which avoids one long stop.
+   * Yields all devices by slot and id. The memtable must be frozen. Each device's buffered rows are encoded only when
+   * it is reached, which avoids one long pause.
    */
   *sealedDevices(): Generator<SealedDevice> {
     const devices = Array.from(this.#devices.values());

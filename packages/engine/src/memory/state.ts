@@ -13,15 +13,15 @@ import type { StoredState } from "../store/store.ts";
 import { Memtable } from "./memtable.ts";
 
 export interface RequestTableLimits {
-  /** The most sessions to remember. Above it, the least recently used session expires. */
+  /** The maximum number of sessions. Beyond it, the least recently used session expires. */
   readonly maxSessions: number;
-  /** The most outcomes to remember for a session. Above it, the oldest one is dropped. */
+  /** The maximum number of outcomes per session. Beyond it, the oldest one is dropped. */
   readonly maxOutcomes: number;
-  /** The most outcomes to remember for all sessions. Above it, the least recently used session expires. */
+  /** The maximum number of outcomes in total. Beyond it, the least recently used session expires. */
   readonly maxOutcomesInAll: number;
 }
 
-/** The most outcomes that a group remembers of a session. */
+/** The maximum number of outcomes that a group remembers per session. */
 export const MAX_OUTCOMES = 1024;
 
 const REQUEST_TABLE_LIMITS: RequestTableLimits = {
@@ -31,7 +31,7 @@ const REQUEST_TABLE_LIMITS: RequestTableLimits = {
 };
 
 interface SessionRecord {
-  /** No sequence up to this one is new: the client has acknowledged its answer, or its outcome was dropped. */
+  /** Sequences up to this one are duplicates: the client acknowledged the response, or the outcome was dropped. */
   floor: number;
   /** A retry with a sequence below this one may have been applied before the session expired here. */
   doubtBelow: number;
@@ -41,15 +41,15 @@ interface SessionRecord {
 
 const TABLE_VERSION = 1;
 
-/** A request table as bytes, and where in them the texts of refusals are. */
+/** An encoded request table, with the byte ranges of its error messages, which digests must skip. */
 export interface EncodedRequests {
   readonly bytes: Uint8Array;
   readonly texts: readonly { readonly from: number; readonly to: number }[];
 }
 
 /**
- * Makes repeated requests take effect only once. The table is part of a replicated state: only log entries change it,
- * in their order, so it is the same on every replica. Sessions are in the order of their last use in the log.
+ * Deduplicates retried writes, so that each request takes effect only once. Only log entries change the table, in log
+ * order, so it is the same on every replica. Sessions are ordered by their last use in the log.
  */
 export class RequestTable {
   readonly #limits: RequestTableLimits;
@@ -66,9 +66,8 @@ export class RequestTable {
   }
 
   /**
-   * Returns the outcome of `request`. A new request calls `perform` once, and the outcome is remembered. A repeat gets
-   * the remembered outcome, or OUTCOME_UNKNOWN when that is no longer known. Call it once for each log entry, in log
-   * order.
+   * Returns the outcome of `request`. For a new request, calls `perform` and remembers the outcome. A duplicate gets
+   * the remembered outcome, or OUTCOME_UNKNOWN if that was dropped. Call it once per log entry, in log order.
    */
   once(request: RequestId | undefined, perform: () => ApplyOutcome): ApplyOutcome {
     if (request === undefined) return perform();
@@ -86,7 +85,7 @@ export class RequestTable {
     return outcome;
   }
 
-  /** True when `once` would call `perform`. False for a repeat. */
+  /** True when `once` would call `perform`. False for a duplicate. */
   isNew({ session: id, sequence, acknowledged, retry }: RequestId): boolean {
     const session = this.#sessions.get(id);
     if (session === undefined) return !(this.#hasExpired && retry);
@@ -94,9 +93,7 @@ export class RequestTable {
     return !(retry && sequence < session.doubtBelow);
   }
 
-  /**
-   * The session's record, which becomes the last used one. Undefined for a retry of a session that may have expired.
-   */
+  /** Returns the session's record and marks it as used. Undefined for a retry whose session may have expired. */
   #use(request: RequestId): SessionRecord | undefined {
     const known = this.#sessions.get(request.session);
     if (known !== undefined) {
@@ -164,7 +161,7 @@ export class RequestTable {
     return { bytes: writer.finish(), texts };
   }
 
-  /** Decodes what `encode` wrote. FRAME_MALFORMED for anything else. */
+  /** Decodes the output of `encode`. Throws FRAME_MALFORMED for anything else. */
   static decode(bytes: Uint8Array, limits: RequestTableLimits = REQUEST_TABLE_LIMITS): RequestTable {
     const reader = new ByteReader(bytes, "request table");
     if (reader.u8() !== TABLE_VERSION) reader.fail("unknown version");
@@ -195,16 +192,16 @@ function unknown(request: RequestId): ApplyOutcome {
   return {
     ok: false,
     code: "OUTCOME_UNKNOWN",
-    message: `request ${request.sequence} of session ${request.session} came too late: its outcome is no longer remembered`,
+    message: `request ${request.sequence} of session ${request.session} arrived too late: its outcome is no longer remembered`,
   };
 }
 
-/** A damaged file whose place another one takes with the next checkpoint. */
+/** A damaged file that the next checkpoint replaces. */
 export interface FileReplacement extends Pick<ReplaceFileCommand, "file" | "by"> {
   readonly index: number;
 }
 
-/** What a FLUSH takes over: all changes since the previous one, as they were at that moment. */
+/** The changes since the previous FLUSH, frozen at the moment when a FLUSH is applied. */
 export interface Captured {
   readonly memtable: Memtable;
   /** The encoder version for this file's new blocks, and for later ones. */
@@ -220,7 +217,7 @@ export interface Captured {
   readonly origins: readonly ChangedOrigin[];
 }
 
-/** The part of a group's state that is in memory. Only the applying of entries changes it. */
+/** Holds the in-memory part of a replica's state. It changes only when entries are applied. */
 export class ReplicaState {
   readonly schema: Schema;
   readonly requests: RequestTable;
@@ -250,7 +247,7 @@ export class ReplicaState {
     return this.#memtable;
   }
 
-  /** Applies what the FLUSH at `index` says of feeds, here and in the clusters that send their rows. */
+  /** Applies the feed update of the FLUSH at `index`, both to this group's feeds and to its import origins. */
   flushFeeds(index: number, update: FeedUpdate): void {
     this.feeds.flush(index, update, this.schema.nextIds.series);
     for (const feed of update.gone) this.origins.forget(feed);
@@ -266,7 +263,7 @@ export class ReplicaState {
     return created.length;
   }
 
-  /** Gives a series of the device these properties, and no others. `isTracked`: sync needs to know the earlier ones. */
+  /** Replaces all properties of a series. With `isTracked`, the previous ones are recorded for sync. */
   changeSeries(device: Device, series: Series, properties: SeriesProperties, isTracked = false): void {
     this.schema.change(device, series, properties);
     this.#noteAltered(device, isTracked ? series : undefined);
@@ -278,10 +275,10 @@ export class ReplicaState {
     this.#noteAltered(device);
   }
 
-  /** `before`: the series as it was, if the change is tracked. */
+  /** `before` is the series before the change, if the change is tracked. */
   #noteAltered(device: Device, before?: Series): void {
     this.#changedDevices.set(device.id, device.path);
-    // A copy that has nothing yet gets all series anyway.
+    // A consumer that has received nothing yet will get all series anyway.
     if (!this.feeds.keepsDeletions) return;
     const history = device.history ?? { untrackedAt: device.alteredAt, bySeries: new Map() };
     const at = this.schema.noteAltered(device);
@@ -308,9 +305,9 @@ export class ReplicaState {
     return this.#compactions;
   }
 
-  /** Notes files that are to become one once the next checkpoint is durable. */
+  /** Schedules a compaction, which runs once the next checkpoint is durable. */
   compact({ border = 0, ...compaction }: Compaction): void {
-    // Its proposer may not have known the newest border. Files on both sides of a border are never merged.
+    // The proposer may not have known the newest feed position, and files must never be compacted across one.
     if (compaction.inputs.length > 1 && border !== this.feeds.newestBorder) return;
     this.#compactions.push(compaction);
   }
@@ -324,7 +321,7 @@ export class ReplicaState {
     this.#replacements.push(replacement);
   }
 
-  /** Hands over all changes and begins a new memtable. */
+  /** Returns all changes since the last call and starts a new memtable. */
   capture(encoderVersion: EncoderVersion): Captured {
     const captured: Captured = {
       memtable: this.#memtable,

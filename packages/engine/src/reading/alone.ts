@@ -6,8 +6,8 @@ import { columnOfSeries, type Source, type Wanted } from "../sources/source.ts";
 import type { EraSources, ReadLimits } from "./eras.ts";
 
 /**
- * The points of one series in blocks that need no merge: none overlaps another, and no deletion affects them. For each
- * block, a merge costs more than a function over its points. The blocks have to be in order of time.
+ * Reads one series from blocks that need no merge: they are in time order, do not overlap, and have no deletions. This
+ * fast path exists because merging a block costs more than evaluating a function over its points.
  */
 export async function* pointsOfAlone(
   blocks: readonly { readonly source: Source }[],

@@ -3,10 +3,10 @@ import type { BlockCounts, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
-/** What a read of one device sees: the state at the moment of its call, whatever is written later. */
+/** The state of one device at the start of a read. Later writes do not change it. */
 export interface DeviceSnapshot {
   readonly deviceId: number;
-  /** They have older versions than `inMemory`. Oldest first. */
+  /** The data files, oldest first. All their versions are older than those of `inMemory`. */
   readonly files: readonly DataFile[];
   readonly inMemory: readonly Source[];
   readonly deletions: readonly Deletion[];
@@ -76,16 +76,16 @@ export function countInRange(
   }
 }
 
-/** The time as an offset in the era, or the nearest number outside if it is in another one. */
+/** Returns the time as an offset in the era, clamped to just outside the era if it is in another one. */
 function offsetIn(base: bigint, time: bigint): number {
   if (time < base) return -1;
   return time < base + ERA_SPAN ? Number(time - base) : Number(ERA_SPAN);
 }
 
-/** Sizes of what a read handles at a time. */
+/** The batch sizes of a read. */
 export interface ReadLimits {
-  /** The most rows of a result batch. */
+  /** The maximum number of rows in a result batch. */
   readonly maxBatchRows: number;
-  /** Rows that a merge gathers from small sources. */
+  /** The number of rows that a merge accumulates from small sources. */
   readonly targetRows: number;
 }

@@ -13,11 +13,11 @@ import { type DeviceSnapshot, fileSourcesOf, sourcesOf } from "./eras.ts";
 
 type Known = ReturnType<typeof lastKnown>;
 
-/** The last points of a device by its files and deletions. */
+/** A cache entry: the last points of a device for the given files and deletions. */
 interface Kept {
   readonly files: readonly DataFile[];
   readonly deletions: readonly Deletion[];
-  /** By series id. Undefined where the points have to be read. */
+  /** The last points by series id. Undefined where statistics are not enough and the points must be read. */
   readonly series: ReadonlyMap<number, Known>;
 }
 
@@ -28,9 +28,9 @@ const DEVICE_BYTES = 350;
 const POINT_BYTES = 150;
 
 /**
- * Finds the last points of devices, and caches what the data files say about them. A cached entry holds while the
- * device has the same lists of files and deletions: these lists are replaced, never changed, so comparing references is
- * enough. Rows in memory are looked at each time, so late rows count, too.
+ * Finds the last points of devices, and caches the result for the data files. An entry is valid while the device has
+ * the same lists of files and deletions; these are replaced, never mutated, so comparing references is enough. Rows in
+ * memory are checked on every call, so late rows count too.
  */
 export class LastValues {
   readonly #cache: CachePart<Kept>;
@@ -103,7 +103,7 @@ interface Candidate {
   readonly bound: bigint;
 }
 
-/** Finds the last point of a series by reading sources, in its newest version. `sources` are in order of version. */
+/** Finds the newest version of a series' last point by reading `sources`, which are in version order. */
 async function lastRead(
   sources: readonly Source[],
   series: Wanted,
@@ -150,13 +150,13 @@ function lastKnown(
 
 type Ending = Pick<ColumnStatistics, "count" | "lastTime" | "last">;
 
-/** Single rows have no statistics. Mostly the latest one has all series. */
+/** Buffered rows have no statistics, but the latest row usually has a value for every series. */
 function endingOf(source: Source, column: number): Ending | undefined {
   const last = source.valueAtLast?.(column);
   return last === undefined ? undefined : { count: 1, lastTime: source.last, last };
 }
 
-/** The source with the latest bound comes first. */
+/** Returns the candidates in descending order of `bound`. */
 function candidatesOf(sources: readonly Source[], series: Wanted): Candidate[] {
   const candidates: Candidate[] = [];
   sources.forEach((source, version) => {

@@ -17,7 +17,7 @@ interface Span {
   readonly statistics: ColumnStatistics | undefined;
 }
 
-/** The points of one series in order of time. Statistics replace the points of a block where they say the same. */
+/** Yields the points of one series in time order. Statistics replace a block's points where they are equivalent. */
 export async function* seriesPieces(
   snapshot: DeviceSnapshot,
   series: Wanted,
@@ -42,7 +42,7 @@ export async function* seriesPieces(
       for (const span of cluster) read.push(span);
       needsMerge ||= cluster.length > 1 || deletionsOf((cluster[0] as Span).source, snapshot.deletions).length > 0;
     }
-    // One merge for all points of the era, so that blocks far from each other are read together.
+    // Use one merge for the whole era, so that distant blocks are read together too.
     const points = needsMerge
       ? pointsOf(read, snapshot, series, era, limits, pacer, blocks)
       : pointsOfAlone(read, series, era, limits, pacer, blocks);
@@ -63,7 +63,7 @@ function spansOf({ sources, from, to }: EraSources, series: Wanted): Span[] {
   return spans;
 }
 
-/** The statistics that may replace the points of the cluster. Undefined when the points are needed. */
+/** Returns the statistics that can replace a cluster of overlapping spans, or undefined if its points are needed. */
 function answerOf(
   cluster: readonly Span[],
   { deletions }: DeviceSnapshot,
@@ -107,7 +107,7 @@ function pointsOf(
   });
 }
 
-/** Puts the statistics between the points: before the first point that comes after them. */
+/** Interleaves the statistics with the points in time order. */
 async function* inOrder(
   batches: AsyncIterable<ColumnBatch>,
   statistics: readonly ColumnStatistics[],

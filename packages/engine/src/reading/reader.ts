@@ -29,8 +29,8 @@ interface Scan {
 }
 
 /**
- * The rows of the range in which a wanted series has a value, in bounded batches. Throws the signal's reason when the
- * signal aborts.
+ * Yields the rows in the range in which a wanted series has a value, in bounded batches. Throws the signal's reason
+ * when it is aborted.
  */
 async function* scanDevice(
   snapshot: DeviceSnapshot,
@@ -55,10 +55,7 @@ async function* scanDevice(
   }
 }
 
-/**
- * Leaves out the sources that are not needed. Of sources that overlap, all are needed: each may hide values of the
- * others.
- */
+/** Filters out the sources that are not needed. Overlapping sources are all kept: each may hide values of another. */
 function neededOf(
   sources: readonly Source[],
   wanted: readonly Wanted[],
@@ -81,8 +78,8 @@ function* cut(batch: ColumnBatch, maxRows: number): Generator<ColumnBatch> {
 type AskedColumns = Pick<StatisticsRequest, "range" | "useStatistics" | "blocks">;
 
 /**
- * For each series, the statistics of its blocks in the range, or of whole files, in order of time. They replace the
- * points only if none overlaps another, an edge of the range or a deletion. Undefined where the points have to be read.
+ * For each series, returns the statistics of its blocks (or whole files) in the range, in time order. Returns undefined
+ * if any of them overlaps another, a range boundary or a deletion: the points must then be read.
  */
 async function statisticsOf(
   snapshot: DeviceSnapshot,
@@ -142,14 +139,14 @@ function addEra(
 export interface ReaderOptions {
   readonly state: ReplicaState;
   readonly files: () => readonly DataFile[];
-  /** The memtables that are being closed, oldest first. The open memtable is not among them. */
+  /** The memtables being flushed, oldest first, without the active memtable. */
   readonly flushing: () => readonly Memtable[];
   readonly lastValues: LastValues;
   readonly limits: ReadLimits;
   readonly clock: Clock;
 }
 
-/** The reads of a replica. `EngineReader` says what they promise. */
+/** Serves the reads of a replica. `EngineReader` documents each call. */
 export class Reader {
   readonly #options: ReaderOptions;
 
@@ -189,11 +186,12 @@ export class Reader {
 
   #device(path: string): Device {
     const device = this.#options.state.schema.device(path);
-    if (device === undefined) throw new RingtideError("PATH_NOT_FOUND", `no device ${path}`, { details: { path } });
+    if (device === undefined)
+      throw new RingtideError("PATH_NOT_FOUND", `device ${path} does not exist`, { details: { path } });
     return device;
   }
 
-  /** The state that a read of the device sees from now on. Memory has the newest versions, files have older ones. */
+  /** Captures the state that a read of the device sees. Memory has the newest versions, files have older ones. */
   #snapshot({ id }: Device): DeviceSnapshot {
     const { state, files, flushing } = this.#options;
     return {
@@ -209,5 +207,5 @@ function seriesOf(device: Device, measurement: string) {
   const series = device.byName.get(measurement);
   if (series !== undefined) return series;
   const path = `${device.path}.${measurement}`;
-  throw new RingtideError("PATH_NOT_FOUND", `no series ${path}`, { details: { path } });
+  throw new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist`, { details: { path } });
 }

@@ -3,13 +3,7 @@ import { DataType } from "@ringtide/tsfile";
 import type { Series, SeriesDefinition } from "../api.ts";
 import type { NewSeries, Schema } from "./schema.ts";
 
-// The IoTDB port, also that of released nodes, matches some error messages of this file.
-// Do not reword those listed in iotdb/src/apply-errors.ts.
-
-/**
- * What SHOW TIMESERIES reports for a series that was created without an encoding. Blocks choose their encodings
- * themselves.
- */
+/** The encodings that SHOW TIMESERIES reports for a series created without one. Blocks choose their own encodings. */
 const DEFAULT_ENCODINGS: Record<DataType, string> = {
   [DataType.BOOLEAN]: "RLE",
   [DataType.INT32]: "RLE",
@@ -25,7 +19,7 @@ const NONE: readonly Series[] = [];
 /** An empty or missing encoding or compression means the default. */
 type Wanted = Pick<SeriesDefinition, "type"> & Partial<Omit<SeriesDefinition, "path">>;
 
-/** Encoding and compression of a series, with the defaults where it names none. */
+/** Returns the encoding and compression of a series, with defaults filled in. */
 export function shownFormat(series: {
   readonly type: DataType;
   readonly encoding?: string | undefined;
@@ -38,7 +32,7 @@ export function shownFormat(series: {
 export interface NamingRules {
   /** Whether a series may have others below it; see DecodedCommand. */
   readonly pathsNest: boolean;
-  /** True for what a copy takes: a new series gets its name also when another one has it as alias, and loses that. */
+  /** Set for imports: a new series may take a name that another series uses as its alias, which is then removed. */
   readonly takesAliases?: boolean;
 }
 
@@ -49,12 +43,12 @@ export interface NamingRules {
 export class Creations {
   readonly #schema: Schema;
   readonly #rules: NamingRules;
-  /** By path. */
+  /** The planned series, by path. */
   readonly #planned = new Map<string, NewSeries & Wanted>();
   readonly #devices = new Set<string>();
-  /** The measurements that get an alias, by the path that the alias makes. */
+  /** The measurements that get an alias, by the alias's full path. */
   #aliases: Map<string, string> | undefined;
-  /** By device. */
+  /** The planned templates, by device. */
   #templates: Map<string, string> | undefined;
 
   constructor(schema: Schema, rules: NamingRules) {
@@ -69,12 +63,17 @@ export class Creations {
     return this.#planned.size === 0 ? undefined : this.#planned.get(`${device}.${measurement}`)?.type;
   }
 
-  /** The template that a device has, or gets. */
+  /** Returns the existing or planned template of a device. */
   templateOf(device: string): string | undefined {
     return this.#schema.device(device)?.template ?? this.#templates?.get(device);
   }
 
-  /** Plans a new series. SERIES_EXISTS when its path is taken, ALIAS_EXISTS when its alias is. */
+  /**
+   * Plans a new series. Throws SERIES_EXISTS if its path is taken, and ALIAS_EXISTS if its alias is.
+   *
+   * Do not reword the errors "P exists", "P exists as an alias" and that of `aliasExists`: the IoTDB port of other
+   * nodes, including older releases, matches them (iotdb/src/status.ts, series-sentences.ts).
+   */
   plan(device: string, measurement: string, wanted: Wanted): void {
     const path = `${device}.${measurement}`;
     const { alias, template } = wanted;
@@ -105,7 +104,7 @@ export class Creations {
     this.#templates = (this.#templates ?? new Map<string, string>()).set(device, template);
   }
 
-  /** SERIES_EXISTS when a device has the path of the new series, or a series has the path of its device. */
+  /** Throws SERIES_EXISTS if the new series' path is a device, or its device's path is a series. */
   #refuseNesting(device: string, path: string): void {
     if (this.#devices.has(path) || this.#schema.device(path) !== undefined) throw seriesExists(path, path);
     if (this.#devices.has(device)) return;
@@ -127,11 +126,14 @@ export class Creations {
   }
 }
 
+/** Do not reword "P exists"; see `Creations.plan`. */
 function seriesExists(taken: string, wanted: string): RingtideError {
-  const message = taken === wanted ? `${taken} exists` : `${taken} is a series, so ${wanted} cannot be one below it`;
+  const message =
+    taken === wanted ? `${taken} exists` : `${taken} is a series, so ${wanted} cannot be created below it`;
   return new RingtideError("SERIES_EXISTS", message, { details: { path: taken } });
 }
 
+/** Do not reword the message; see `Creations.plan`. */
 export function aliasExists(path: string, alias: string): RingtideError {
   return new RingtideError("ALIAS_EXISTS", `${path} cannot have the alias ${alias}: its device has that name already`, {
     details: { path, alias },

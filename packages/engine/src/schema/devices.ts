@@ -1,7 +1,7 @@
 import type { DeviceFacts, Series } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 
-/** A device of the group. Neither its id nor the ids of its series are ever used again in the group. */
+/** A device of the group. The group never reuses its id or the ids of its series. */
 export interface Device extends DeviceFacts {
   readonly id: number;
   readonly path: string;
@@ -16,9 +16,9 @@ export interface Device extends DeviceFacts {
   /** See StoredDevice. */
   history: PropertyHistory | undefined;
   template: string | undefined;
-  /** How many of its series came from the template. */
+  /** The number of its series that came from the template. */
   templateSeries: number;
-  /** The ids of all its series. Made when first needed after a change. Deletions of the whole device share this set. */
+  /** The ids of all its series, rebuilt lazily after a change. Deletions of the whole device share this set. */
   seriesIds: ReadonlySet<number> | undefined;
   /** True once its last series was removed. */
   isGone: boolean;
@@ -35,8 +35,8 @@ function isBefore(a: string, b: string): boolean {
 }
 
 /**
- * The devices in the order of the series below them. The first reader after a change makes a new list, so an iteration
- * that is under way keeps its own.
+ * Keeps the devices sorted in the order of their series' paths. The first reader after a change builds a new list, so
+ * an iteration in progress keeps the old one.
  */
 export class DeviceOrder {
   #sorted: readonly Device[] = [];
@@ -85,7 +85,7 @@ function merge(a: readonly Device[], b: readonly Device[]): readonly Device[] {
   return merged;
 }
 
-/** Position of the first device whose path, with a dot behind it, is not before `key`. */
+/** Returns the position of the first device whose path, with a dot appended, is not less than `key`. */
 function firstFrom(list: readonly Device[], key: string): number {
   let low = 0;
   let high = list.length;
@@ -105,8 +105,8 @@ interface OpenDevice {
 }
 
 /**
- * Lists the series of sorted devices in the order of their full paths, some at a time. The series of one device follow
- * each other, unless another device lies below it: then the series of that device come in between.
+ * Yields the series of sorted devices in full path order, in batches. A device's series are consecutive unless another
+ * device is nested below it: that device's series then come in between.
  */
 export function* inPathOrder(devices: readonly Device[]): Generator<readonly Series[]> {
   const open: OpenDevice[] = [];
@@ -125,10 +125,7 @@ export function* inPathOrder(devices: readonly Device[]): Generator<readonly Ser
   for (const one of open.reverse()) yield seriesBefore(one, undefined);
 }
 
-/**
- * The next series of a device, up to the first name that is not before `end`. Leaves out series that were removed
- * meanwhile.
- */
+/** Returns a device's next series whose names sort before `end`. Skips series that were removed meanwhile. */
 function seriesBefore(open: OpenDevice, end: string | undefined): Series[] {
   const found: Series[] = [];
   for (; open.at < open.names.length; open.at++) {

@@ -1,6 +1,6 @@
 import type { Pairs } from "../api.ts";
 
-/** The same text for equal pairs, if they are sorted. */
+/** Returns a key that is the same for equal sorted pairs. */
 export function keyOf(pairs: Pairs): string {
   return JSON.stringify(Array.from(pairs).flat());
 }
@@ -16,11 +16,11 @@ export function sorted(pairs: Pairs | undefined): Pairs | undefined {
   return pairs;
 }
 
-/** The pool is emptied at this size, because pairs that do not repeat would fill it. */
+/** The pool is cleared at this size, because unique pairs would make it grow without bound. */
 const MAX_SHARED = 16_384;
 const MAX_KEY_LENGTH = 1024;
 
-/** Stores pairs that repeat once. */
+/** Interns key-value maps, so that equal ones are stored once. */
 export class SharedPairs {
   readonly #pairs = new Map<string, Pairs>();
 

@@ -2,19 +2,19 @@ import { type RowLayout, seriesTypeOf } from "@ringtide/tsfile";
 import type { Series } from "../api.ts";
 import type { Device } from "./devices.ts";
 
-/** Where the values of a plain row go. */
+/** The device and series that a row layout resolves to. */
 export interface RowTarget {
   readonly layout: RowLayout;
   readonly device: Device;
   readonly series: readonly Series[];
 }
 
-/** All are forgotten at this many series. Looking a device up again is cheap. */
+/** The cache is cleared at this many series. Resolving a device again is cheap. */
 const MAX_SERIES = 500_000;
-/** An entry takes about as much memory as so many of its series. */
+/** The memory overhead of an entry, expressed as a number of series. */
 const ENTRY_SERIES = 20;
 
-/** The series of each device's last plain row. The next row mostly has the same, and then needs one lookup. */
+/** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
 export class RowTargets {
   readonly #devices: ReadonlyMap<string, Device>;
   readonly #kept = new Map<string, RowTarget>();
@@ -24,7 +24,7 @@ export class RowTargets {
     this.#devices = devices;
   }
 
-  /** Undefined unless all series of the layout exist, and have its types. */
+  /** Returns undefined unless all series of the layout exist with matching types. */
   find(path: string, layout: RowLayout): RowTarget | undefined {
     const known = this.#kept.get(path);
     if (known?.layout === layout) return known;

@@ -11,15 +11,13 @@ export type { Device };
 /** A series before it has an id. */
 export type NewSeries = Omit<Series, "id">;
 
-/** When more series have a tag, they are picked from the list of all, which streams: sorting them would hold up the node. */
+/** If more series have a tag, a streaming scan filters them instead: sorting them would block the event loop. */
 const MAX_SORTED = 50_000;
 
-/**
- * The pool is emptied at this size, because names that do not repeat would fill it. Some texts are then stored twice.
- */
+/** The pool is cleared at this size, as unique names would make it grow forever. Some strings are then stored twice. */
 const MAX_TEXTS = 4096;
 
-/** Stores each repeated text once. Devices of one kind have the same measurements. */
+/** Interns strings, because devices of the same model have the same measurement names. */
 class SharedTexts {
   readonly #texts = new Map<string, string>();
 
@@ -32,7 +30,7 @@ class SharedTexts {
   }
 }
 
-/** The devices and series of one replica in memory, and the ids that the next ones get. */
+/** Holds the devices and series of one replica in memory, and assigns their ids. */
 export class Schema implements OwnSchema {
   readonly #strategy: SlotStrategy;
   readonly #devices = new Map<string, Device>();
@@ -45,7 +43,7 @@ export class Schema implements OwnSchema {
   #nextDeviceId = 1;
   #nextSeriesId = 1;
   #seriesCount = 0;
-  /** Made when somebody asks for it. */
+  /** Created lazily, and reset by every change. */
   #version: symbol | undefined;
 
   constructor(strategy: SlotStrategy) {
@@ -102,7 +100,7 @@ export class Schema implements OwnSchema {
     return this.find(above.device, above.measurement) !== undefined;
   }
 
-  /** Adds a new series, and its device if that is new, too. Only then `isAligned` counts. */
+  /** Adds a new series, and its device if needed. `isAligned` applies only to a new device. */
   add(series: NewSeries, isAligned = false): Series {
     const path = series.device;
     const device = this.#devices.get(path) ?? this.#newDevice(this.#nextDeviceId++, path, isAligned);
@@ -124,16 +122,16 @@ export class Schema implements OwnSchema {
     for (const one of series) this.#link(device, one.id, one);
   }
 
-  /** Gives a series of the device these properties, and no others. */
+  /** Replaces all properties of a series. */
   change(device: Device, old: Series, { alias, tags, attributes, settings }: SeriesProperties): void {
-    // It keeps its place in the order of creation, and the index sees that the old object no longer counts.
+    // Overwriting preserves the creation order, and lets the tag index see that the old object is stale.
     const series = { ...old, alias, tags, attributes, settings };
     device.byName.set(old.measurement, series);
     this.#unlink(device, old);
     this.#link(device, old.id, series);
   }
 
-  /** Spends the id of a series. So ranges know of the change as they know of new series. */
+  /** Consumes a series id to mark the alteration, so that change ranges detect it the way they detect new series. */
   noteAltered(device: Device): number {
     device.alteredAt = this.#nextSeriesId++;
     return device.alteredAt;
@@ -181,7 +179,7 @@ export class Schema implements OwnSchema {
     return series;
   }
 
-  /** Each field takes memory, also while it is undefined. So the usual kinds of series have only those that they need. */
+  /** Each field uses memory even when undefined, so the common kinds of series get only the fields that they need. */
   #compact(id: number, device: string, given: NewSeries, tags: Pairs | undefined): Series {
     const texts = this.#texts;
     const { type, meaning } = given;
@@ -223,8 +221,7 @@ export class Schema implements OwnSchema {
   }
 
   /**
-   * Removes a series, and its device together with the last series. Returns the device; undefined if the series is not
-   * there.
+   * Removes a series, and its device if it was the last one. Returns the device, or undefined for an unknown series.
    */
   remove(series: Series): Device | undefined {
     const device = this.#devices.get(series.device);

@@ -5,9 +5,9 @@ import { keyOf, sorted } from "./pairs.ts";
 /** Tags, and the series that have exactly these. */
 interface TagSet {
   readonly tags: Pairs;
-  /** Also has series that are gone or changed, up to half of it. A Set would take three times the memory. */
+  /** Up to half of the entries may be stale (removed or changed series). A Set would use 3x the memory. */
   series: Series[];
-  /** Of those that still count. */
+  /** The number of entries in `series` that are not stale. */
   count: number;
 }
 
@@ -17,19 +17,19 @@ export class TagIndex {
   readonly #sets = new Map<string, TagSet>();
   readonly #byKey = new Map<string, Map<string, Set<TagSet>>>();
 
-  /** `isCurrent`: true while the schema has this very object. */
+  /** `isCurrent` returns true while the schema holds that exact object. */
   constructor(isCurrent: (series: Series) => boolean) {
     this.#isCurrent = isCurrent;
   }
 
-  /** Adds the series that `make` returns, which gets the tags as they are shared. */
+  /** Adds the series that `make` builds from the interned tags. */
   add(given: Pairs | undefined, make: (tags: Pairs | undefined) => Series): Series {
     const tags = sorted(given);
     if (tags === undefined) return make(undefined);
     const key = keyOf(tags);
     const set = this.#sets.get(key) ?? this.#newSet(key, tags);
     const series = make(set.tags);
-    // The first push would make room for 17.
+    // A first push would allocate capacity for 17 elements.
     if (set.count++ === 0) set.series = [series];
     else set.series.push(series);
     return series;
@@ -65,7 +65,7 @@ export class TagIndex {
     }
   }
 
-  /** The series with the tag, in no order. Undefined when they are more than `limit`. */
+  /** Returns the series with the tag, unordered, or undefined if there are more than `limit`. */
   find({ key, value, isPart }: TagFilter, limit: number): Series[] | undefined {
     const values = this.#byKey.get(key);
     if (values === undefined) return [];

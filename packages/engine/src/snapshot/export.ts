@@ -31,9 +31,7 @@ export interface ExportSource {
   };
 }
 
-/**
- * The parts of a snapshot that must belong to the same checkpoint. They are collected while no checkpoint is written.
- */
+/** The parts of a snapshot that must belong to the same checkpoint. They are collected under the checkpoint lock. */
 interface LinkedCheckpoint {
   readonly index: number;
   readonly groupState: string;
@@ -53,8 +51,8 @@ type Select = (files: readonly DataFile[]) => Selection;
 const everything: Select = (files) => ({ files, takesEntry: () => true });
 
 /**
- * Writes a snapshot of the last checkpoint to `directory`: links of the data files, and a state file. Closes wait only
- * while the links are made. A failed export removes what it made.
+ * Writes a snapshot of the last checkpoint to `directory`: hard links to the data files, and a state file. Flushes are
+ * blocked only while the hard links are created. A failed export removes its files.
  */
 export async function exportSnapshot(
   source: ExportSource,
@@ -98,7 +96,7 @@ async function linkCheckpoint(
   signal.throwIfAborted();
   const { index, groupState, files: all } = checkpoint();
   if (index === 0)
-    throw new RingtideError("NO_CHECKPOINT", `group ${group} has closed no file yet, so it has no snapshot`);
+    throw new RingtideError("NO_CHECKPOINT", `group ${group} has no checkpoint yet; a snapshot requires a flush first`);
   const { files, takesEntry } = select(all);
   for (const file of files) {
     if (file.isDamaged)

@@ -12,30 +12,31 @@ export type InstallOptions = Pick<
   EngineOptions,
   "group" | "directory" | "kv" | "kvPrefix" | "disk" | "clock" | "logger"
 > & {
-  /** Data files of a snapshot that are lost. The replica goes on as if it had never had them. */
+  /** Data files of the snapshot that are lost. The replica continues as if they had never existed. */
   readonly without?: ReadonlySet<string>;
 };
 
 /** Options for reading whole files, which may be many and large. */
 export interface FileCheck {
-  /** Ends the check. Its reason is thrown. */
+  /** Aborts the check, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
   /** Called after each piece that was read. */
   readonly onRead?: () => void;
   /**
-   * Files of the replica that earlier checks found good. They are not read again. The caller must clear this set when a
-   * file changes or is damaged.
+   * The replica's files that earlier checks found intact. They are not read again. The caller must clear this set when
+   * a file changes or is damaged.
    */
   readonly known?: Set<string>;
-  /** The replica's own files do not count, not even if they are good. */
+  /** Ignores the replica's own files, even intact ones. */
   readonly takesAll?: boolean;
 }
 
 /**
- * Replaces the state of a replica by the snapshot in `directory`. The replica must not be open. `directory` is on
- * the same file system, and the caller removes it. It need not have the data files that the replica already has. Nothing changes before every file was read and found good, here or
- * by `checkSnapshot`, whose result is `checked`. DISK_CORRUPT names a bad file. From then on, a crash or an error
- * leaves the old state or the new one.
+ * Replaces the state of a closed replica with the snapshot in `directory`. The directory must be on the same file
+ * system, and the caller removes it. It may omit data files that the replica already has.
+ *
+ * Nothing changes until every file has been verified, here or by `checkSnapshot` (pass its result as `checked`);
+ * DISK_CORRUPT names a bad file. After that, a crash or an error leaves either the old state or the new one.
  */
 export async function installSnapshot(
   options: InstallOptions,
@@ -56,12 +57,12 @@ export async function installSnapshot(
   await disk.syncDir(options.directory);
   await requirePresent(options, dataFiles, needed);
   await new Store(options.kv, options.kvPrefix, clock).replaceAll(entries);
-  // The new state holds from here on. If a crash prevents the next step, opening the replica does it.
+  // The new state is committed. If a crash prevents the next step, opening the replica performs it.
   await tidyDirectory(disk, options.directory, dataFiles, logger);
   logger.info("installed a snapshot", { index: manifest.index, files: dataFiles.length, taken: needed.length - 1 });
 }
 
-/** DISK_NOT_FOUND when a file that the replica had is gone: a compaction may have removed it after the check. */
+/** Throws DISK_NOT_FOUND if a file that the replica had is gone: a compaction may have removed it after the check. */
 async function requirePresent(
   { disk, directory }: InstallOptions,
   dataFiles: readonly FileIdentity[],
@@ -70,14 +71,14 @@ async function requirePresent(
   const names = new Set(taken.map(({ name }) => name));
   for (const { name, sizeBytes } of dataFiles)
     if (!names.has(name) && (await disk.stat(`${directory}/${name}`))?.sizeBytes !== sizeBytes)
-      throw new RingtideError("DISK_NOT_FOUND", `${name} was there when the snapshot was checked, and is gone`, {
+      throw new RingtideError("DISK_NOT_FOUND", `${name} was removed after the snapshot was checked`, {
         details: { file: name },
       });
 }
 
 /**
- * Checks the files that an installation takes from `directory`, and returns them. These are the files that the replica
- * does not have yet. DISK_CORRUPT names a bad file. The replica may be open.
+ * Verifies and returns the files that an installation needs from `directory`: those that the replica does not have yet.
+ * Throws DISK_CORRUPT, naming a bad file. The replica may be open.
  */
 export async function checkSnapshot(
   options: InstallOptions,
@@ -96,7 +97,7 @@ export async function checkSnapshot(
   return needed;
 }
 
-/** The data files of a manifest that the replica already has. Each is read and compared. */
+/** Returns the manifest's data files that the replica already has. Each is read and verified. */
 export async function presentFiles(
   options: InstallOptions,
   unchecked: SnapshotManifest,
@@ -136,11 +137,13 @@ async function readEntries(
 ): Promise<readonly StoreEntry[]> {
   const { entries, ...origin } = await readState(disk, path, pause);
   const differs = (problem: string) =>
-    new RingtideError("DISK_CORRUPT", `${path} does not fit its manifest: ${problem}`, {
+    new RingtideError("DISK_CORRUPT", `${path} does not match its manifest: ${problem}`, {
       details: { path, file: STATE_FILE },
     });
   if (origin.group !== group || origin.index !== manifest.index)
-    throw differs(`it is of group ${origin.group} at ${origin.index}, not of ${group} at ${manifest.index}`);
+    throw differs(
+      `found group ${origin.group} at index ${origin.index}, expected group ${group} at index ${manifest.index}`,
+    );
   const keys = new Keys(new Uint8Array(0));
   const files: FileIdentity[] = [];
   let index = 0;
@@ -150,10 +153,11 @@ async function readEntries(
     if (tag === KeyTag.checkpoint) index = decodeCheckpoint(value).index;
     else if (tag === KeyTag.groupState) groupState = decodeGroupState(value).slice();
     else if (tag === KeyTag.file) files.push(identityOf(group, decodeFile(keys.number(key, 0), value)));
-    else if (!isKnown(tag)) throw new RingtideError("FORMAT_UNKNOWN", `${path}: a record of kind ${String(tag)}`);
+    else if (!isKnown(tag)) throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown record type ${String(tag)}`);
   }
-  if (index !== manifest.index || !equalBytes(groupState, groupStateOf(manifest))) throw differs("another checkpoint");
-  if (!areSame(files, dataFilesOf(manifest))) throw differs("other data files");
+  if (index !== manifest.index || !equalBytes(groupState, groupStateOf(manifest)))
+    throw differs("the checkpoint differs");
+  if (!areSame(files, dataFilesOf(manifest))) throw differs("the data files differ");
   const isLost = ([key, value]: StoreEntry) =>
     key[0] === KeyTag.file && without?.has(nameOf(group, decodeFile(keys.number(key, 0), value))) === true;
   return entries.filter((entry) => !isLost(entry));

@@ -24,18 +24,18 @@ const DIGEST = /^[0-9a-f]{16}$/;
 const HEX = /^(?:[0-9a-f]{2})*$/;
 
 /**
- * Checks a manifest that came over the network. FRAME_MALFORMED when it does not describe a snapshot of `group`. The
- * names in a checked manifest are safe file names.
+ * Validates a manifest received over the network. Throws FRAME_MALFORMED if it does not describe a snapshot of `group`.
+ * The names in a validated manifest are safe to use as file names.
  */
 export function checkManifest(value: unknown, group: GroupNumber): SnapshotManifest {
-  const manifest = fieldsOf(value, "it is no object");
+  const manifest = fieldsOf(value, "not an object");
   if (manifest["format"] !== MANIFEST_FORMAT)
-    throw new RingtideError("FORMAT_UNKNOWN", `manifest of a snapshot: format ${String(manifest["format"])}`);
-  if (manifest["group"] !== group) fail(`it is of group ${String(manifest["group"])} where ${group} is asked for`);
+    throw new RingtideError("FORMAT_UNKNOWN", `snapshot manifest: unknown format ${String(manifest["format"])}`);
+  if (manifest["group"] !== group) fail(`found group ${String(manifest["group"])}, expected group ${group}`);
   const index = wholeNumber(manifest["index"], "index");
   const groupState = manifest["groupState"];
   if (typeof groupState !== "string" || !HEX.test(groupState) || groupState.length > 2 * MAX_GROUP_STATE_BYTES)
-    fail("its group state is no hexadecimal text");
+    fail("the group state is not a hexadecimal string");
   if (!Array.isArray(manifest["files"])) fail("it has no list of files");
   const files = manifest["files"].map((file) => checkFile(file, index));
   if (new Set(files.map(({ name }) => name)).size !== files.length) fail("it names a file twice");
@@ -44,14 +44,15 @@ export function checkManifest(value: unknown, group: GroupNumber): SnapshotManif
 }
 
 function checkFile(value: unknown, index: number): FileIdentity {
-  const file = fieldsOf(value, "a file is no object");
+  const file = fieldsOf(value, "a file entry is not an object");
   const { name, digest } = file;
-  if (typeof name !== "string" || !isFileName(name, index)) fail(`'${String(name)}' is no file of it`);
+  if (typeof name !== "string" || !isFileName(name, index))
+    fail(`'${String(name)}' is not a valid file name for this snapshot`);
   if (typeof digest !== "string" || !DIGEST.test(digest)) fail(`${name} has no digest`);
   return { name, sizeBytes: wholeNumber(file["sizeBytes"], `size of ${name}`), digest };
 }
 
-/** A group may have files that another one made, before it split off from that. */
+/** The group in a file name is not checked: a group inherits files from the group that it split from. */
 function isFileName(name: string, index: number): boolean {
   return name === STATE_FILE || (isDataFileName(name) && positionOf(name) <= index);
 }
@@ -62,12 +63,13 @@ function fieldsOf(value: unknown, problem: string): Readonly<Record<string, unkn
 }
 
 function wholeNumber(value: unknown, what: string): number {
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) fail(`${what} is no whole number`);
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
+    fail(`${what} is not a non-negative integer`);
   return value;
 }
 
 function fail(problem: string): never {
-  throw new RingtideError("FRAME_MALFORMED", `manifest of a snapshot: ${problem}`);
+  throw new RingtideError("FRAME_MALFORMED", `snapshot manifest: ${problem}`);
 }
 
 /** The data files of a manifest. */
@@ -94,13 +96,11 @@ const MAGIC = 0x53535452; // "RTSS"
 const VERSION = 1;
 const HEADER_BYTES = 24;
 const PART_HEADER_BYTES = 12;
-/**
- * A part ends with the entry that reaches this size. An entry has a key and a value of the store, so a part is bounded.
- */
+/** A part ends with the entry that reaches this size. The store limits keys and values, so a part is bounded. */
 const PART_BYTES = 256 * 1024;
 const MAX_PART_BYTES = 4 * 1024 * 1024;
 
-/** Called between two steps. It may let other work run, or end this work by throwing. */
+/** Called between two steps. It may yield to other work, or throw to abort. */
 type Pause = () => Promise<void>;
 
 /** The group and the checkpoint that a state file belongs to. */
@@ -131,8 +131,8 @@ export class StateWriter {
   }
 
   /**
-   * Writes all entries, a part at a time, and ends the file. It begins to read the entries before its first write, so
-   * that a failed write ends their iterator.
+   * Writes all entries, one part at a time, and finishes the file. It starts iterating before the first write, so that
+   * a failed write also closes the iterator.
    */
   async write(
     { group, index }: StateOrigin,
@@ -167,7 +167,7 @@ export class StateWriter {
     for (const piece of pieces) this.#sizeBytes += piece.length;
   }
 
-  /** Removes the file, as far as the disk allows it. */
+  /** Removes the file, ignoring disk errors. */
   async abort(): Promise<void> {
     await Promise.allSettled([this.#close(), this.#disk.unlink(this.#path)]);
   }
@@ -179,7 +179,7 @@ export class StateWriter {
   }
 }
 
-/** The part with its header. The checksum covers both. */
+/** Returns the part with its header. The checksum covers both. */
 function sealed(part: ByteWriter, count: number): Uint8Array {
   assert(part.length <= MAX_PART_BYTES, "a part of a state file is bounded");
   const body = part.view();
@@ -190,7 +190,7 @@ function sealed(part: ByteWriter, count: number): Uint8Array {
     .finish();
 }
 
-/** Reads what StateWriter wrote. DISK_CORRUPT with file and offset for anything else. */
+/** Reads a file written by `StateWriter`. Throws DISK_CORRUPT, with file and offset, for anything else. */
 export async function readState(
   disk: Disk,
   path: string,
@@ -208,7 +208,7 @@ export async function readState(
   }
 }
 
-/** Some entries of a state file. */
+/** One checksummed part of a state file. */
 export interface StatePart {
   /** Position in the file. */
   readonly at: number;
@@ -218,7 +218,7 @@ export interface StatePart {
   readonly entries: readonly StoreEntry[];
 }
 
-/** The parts of a state file, from one of them to the end. DISK_CORRUPT when the file has anything else. */
+/** Yields the parts of a state file from offset `from` to the end. Throws DISK_CORRUPT if the file is malformed. */
 export async function* partsOf(file: DiskFile, path: string, pause: Pause, from?: number): AsyncGenerator<StatePart> {
   if (from === undefined) readHeader(await readAt(file, path, 0, HEADER_BYTES), path);
   let at = from ?? HEADER_BYTES;
@@ -230,16 +230,16 @@ export async function* partsOf(file: DiskFile, path: string, pause: Pause, from?
     if (count === 0) break;
     await pause();
   }
-  if (at !== (await file.sizeBytes())) throw corrupt(path, at, "bytes after its end");
+  if (at !== (await file.sizeBytes())) throw corrupt(path, at, "unexpected bytes after the end");
 }
 
 function readHeader(bytes: Uint8Array, path: string): StateOrigin {
   const body = bytes.subarray(0, HEADER_BYTES - 4);
   const crc = new ByteReader(bytes.subarray(body.length), path).u32();
   const reader = new ByteReader(body, path);
-  if (crc32c(body) !== crc || reader.u32() !== MAGIC) throw corrupt(path, 0, "no header of a state file");
+  if (crc32c(body) !== crc || reader.u32() !== MAGIC) throw corrupt(path, 0, "invalid state file header");
   const version = reader.u16();
-  if (version !== VERSION) throw new RingtideError("FORMAT_UNKNOWN", `${path}: state file of version ${version}`);
+  if (version !== VERSION) throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown state file version ${version}`);
   reader.u16();
   return { group: reader.u32(), index: reader.u53() };
 }
@@ -249,10 +249,10 @@ async function readPart(file: DiskFile, path: string, at: number): Promise<{ cou
   const reader = new ByteReader(header, path);
   const length = reader.u32();
   const count = reader.u32();
-  if (length > MAX_PART_BYTES) throw corrupt(path, at, `a part of ${length} bytes`);
+  if (length > MAX_PART_BYTES) throw corrupt(path, at, `invalid part length of ${length} bytes`);
   const body = await readAt(file, path, at + PART_HEADER_BYTES, length);
   if (crc32c(body, crc32c(header.subarray(0, 8))) !== reader.u32())
-    throw corrupt(path, at, "the checksum of a part fails");
+    throw corrupt(path, at, "checksum mismatch in a part");
   return { count, body };
 }
 

@@ -40,36 +40,36 @@ export interface RangeOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
-  /** What `exportRange` has written. */
+  /** The directory that `exportRange` wrote. */
   readonly directory: string;
   readonly slotStrategy: SlotStrategy;
-  /** Holds for blocks that are merged. Others are copied unchanged. */
+  /** The encoder for merged blocks. Other blocks are copied unchanged. */
   readonly encoderVersion: number;
   /** Rows of a merged block. */
   readonly blockRows?: number;
-  /** Other data files need not be there, and their rows are left out. Default: all. */
+  /** Selects the data files to read (default: all). The others may be absent, and their rows are skipped. */
   readonly takesFile?: (name: string) => boolean;
 }
 
-/** Asks for a part of the items. */
+/** Selects a subset of the items. */
 export interface ItemsRequest extends Partial<Filter> {
   /**
-   * Begins behind this place, and reads little of what lies before. If the place was noted with another `cut`, its device
-   * has to begin anew: with 0 as `minor`.
+   * Starts after this position, reading little of what precedes it. If the position was recorded with a different
+   * `cut`, pass 0 as `minor` to restart its device.
    */
   readonly after?: RangePlace | undefined;
 }
 
 interface Filter {
-  /** Other devices are left out, and their rows not read. The places of the rest do not change. */
+  /** Selects the devices. The rows of the others are not read, and the positions of the items do not change. */
   readonly takes: (device: string) => boolean;
-  /** What a device has up to this log index is left out, as far as it is in files of its own. Series are not. */
+  /** Skips a device's deletions, and its rows in files that end at or before this log index. Series are not skipped. */
   readonly sentUpTo: (device: string) => number;
 }
 
 /**
- * Everything that happened to a device lies between these times. A deletion counts from the beginning of time. A new series
- * has an empty span: `from` is the last time, and `to` the first.
+ * The time span that contains all changes to a device. A deletion's span starts at the minimum time. A new series has
+ * an empty span: `from` is the maximum time and `to` the minimum.
  */
 export interface Extent {
   readonly device: string;
@@ -78,23 +78,23 @@ export interface Extent {
 }
 
 /**
- * `major` of the places. Deletions have the first, then each device with new series has one, by id, then each with rows, by
- * slot and id.
+ * The `major` of item positions. Deletions share the first. Then each device with new series gets one, in order of id,
+ * and then each device with rows, in order of slot and id.
  */
 const DELETIONS = 0;
 /** Added to the `minor` of guarded deletions, so that they follow all others. */
 const GUARDED = 2 ** 52;
 const ROWS = 2 ** 33;
 
-/** What the rows of the next devices may take, decoded. */
+/** The limit for the decoded size of the rows that are read ahead. */
 const READ_AHEAD_BYTES = 4 * 1024 * 1024;
 
 const NOWHERE: RangePlace = { major: -1, minor: 0 };
 
 /**
- * Reads what `exportRange` has written, as the items that a copy has to take: what users have deleted, then the new and altered
- * series, then the rows. Rows that a deletion of the range has removed are left out already. Its memory hardly depends on what the
- * range has: some 75 bytes for each device.
+ * Reads the output of `exportRange` as the items that a sync target or export applies: first the users' deletions, then
+ * new and altered series, then rows. Rows that a deletion in the range removed are omitted. Memory use is about 75
+ * bytes per device, and otherwise nearly independent of the range's size.
  */
 export class RangeReader {
   /** Size of the data files. */
@@ -103,13 +103,13 @@ export class RangeReader {
   readonly #records: StateRecords;
   /** Oldest first. */
   readonly #files: readonly FileRecord[];
-  /** By index of the file. */
+  /** Each file's `order`, by file index. */
   readonly #orders: ReadonlyMap<number, number>;
   /** The slots of the group. Undefined while it has never split. */
   readonly #slots: readonly SlotRun[] | undefined;
-  /** The log index of the last split that the files know of. 0: none. */
+  /** The log index of the last split before the export, or 0. */
   readonly epoch: number;
-  /** Devices are read ahead, so each counts for itself. This is the count of the one whose items are being given. */
+  /** The progress counter of the device being yielded. Devices are read ahead, so each has its own counter. */
   #passed = { bytes: 0 };
 
   private constructor(
@@ -127,7 +127,7 @@ export class RangeReader {
     this.totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0);
   }
 
-  /** DISK_CORRUPT when the directory does not have what `exportRange` wrote. */
+  /** Throws DISK_CORRUPT if the directory does not contain the output of `exportRange`. */
   static async open(options: RangeOptions): Promise<RangeReader> {
     const { disk, clock, directory, group, takesFile = () => true } = options;
     const records = await StateRecords.open({ disk, clock, path: `${directory}/${STATE_FILE}` });
@@ -143,19 +143,19 @@ export class RangeReader {
     );
   }
 
-  /** Places within a device can be compared only between readers with the same number. */
+  /** Fingerprints the division into blocks. Positions within a device are comparable only if it is equal. */
   get cut(): number {
     return this.#records.digest;
   }
 
-  /** How much of `totalBytes` the items have passed that were asked for last. */
+  /** How much of `totalBytes` the most recent iteration has passed. */
   get doneBytes(): number {
     return Math.min(this.#passed.bytes, this.totalBytes);
   }
 
   /**
-   * The items in order of their places. Any replica gives the same devices in the same order, whatever files it has merged.
-   * Only the blocks of a device may be divided otherwise.
+   * Yields the items in order of position. Every replica yields the same devices in the same order, whichever files it
+   * has compacted. Only the division of a device's rows into blocks may differ.
    */
   async *items({
     after = NOWHERE,
@@ -178,7 +178,7 @@ export class RangeReader {
     return this.#rows({ major: ROWS + orderOf({ slot, id: 0 }), minor: 0 }, { takes, sentUpTo: () => 0 });
   }
 
-  /** Says what the range changes, without reading rows. It may name more than that. */
+  /** Yields the devices and time spans that the range changes, without reading rows. It may report too much. */
   async *extents(takes: (device: string) => boolean): AsyncGenerator<Extent> {
     for await (const { device, to } of this.deletions()) if (takes(device)) yield { device, from: MIN_TIME, to };
     for await (const { device } of this.newSeries()) if (takes(device)) yield { device, from: MAX_TIME, to: MIN_TIME };
@@ -195,14 +195,14 @@ export class RangeReader {
     }
   }
 
-  /** The deletions as they were ordered. */
+  /** Yields the deletions as they were issued. */
   async *deletions(): AsyncGenerator<DeletionItem> {
     for await (const [role, item] of this.#keptDeletions(() => 0)) if (role !== "visible") yield item;
   }
 
   /**
-   * The deletions for a sync target: first the rows that were visible here, then the deletions as they were ordered, guarded.
-   * The order among them does not matter, because all rows of the range come later.
+   * Yields the deletions for a sync target: first the spans of rows that were visible here, then the deletions as
+   * issued, guarded. Their order among themselves does not matter, because all rows of the range come later.
    */
   async *#limitedDeletions(sentUpTo: Filter["sentUpTo"]): AsyncGenerator<DeletionItem> {
     let hasLimited = false;
@@ -217,8 +217,8 @@ export class RangeReader {
   }
 
   /**
-   * All parts of a split inherit kept deletions. Each gives only those of its own devices: a slow part would otherwise
-   * delete what another one has sent since.
+   * All parts of a split inherit the retained deletions, but each yields only those of its own devices. Otherwise a
+   * slow part would delete rows that another part has sent since.
    */
   async *#keptDeletions(sentUpTo: Filter["sentUpTo"]): AsyncGenerator<readonly [KeptDeletion["role"], DeletionItem]> {
     const { slotStrategy } = this.#options;
@@ -234,12 +234,12 @@ export class RangeReader {
         }
   }
 
-  /** The series of all devices that the state has. Of a whole snapshot, those are all of the group. */
+  /** Yields the series of every device in the state file. For a full snapshot, these are all series of the group. */
   async *series(): AsyncGenerator<Pick<StoredDevice, "series" | "isAligned">> {
     for await (const [deviceId, value] of this.#records.all(KeyTag.device)) yield decodeDevice(deviceId, value);
   }
 
-  /** The series that were created in the range and are still there, and all of each device of which one was altered. */
+  /** Yields the surviving series created in the range, and all series of each device that had one altered. */
   newSeries(): AsyncGenerator<SeriesItem> {
     return this.#seriesItems(currentSeries);
   }
@@ -288,7 +288,7 @@ export class RangeReader {
     return { files, state };
   }
 
-  /** Undefined when all its series are deleted. */
+  /** Returns undefined if all the device's series were deleted. */
   async #deviceOf(state: DiskFile, id: number) {
     const records = await this.#records.ofDevice(state, KeyTag.device, id);
     return records.length === 0 ? undefined : decodeDevice(id, concatBytes(records.map(([, value]) => value)));
@@ -315,7 +315,7 @@ export class RangeReader {
     }
   }
 
-  /** The blocks of a device behind a place. One of which only a part lies before it is given whole. */
+  /** Yields the blocks of a device after a position. A block that straddles the position is yielded in full. */
   async *#rowsOf(
     { id, blocks }: FileDevice,
     state: DiskFile,
@@ -350,7 +350,7 @@ export class RangeReader {
   }
 }
 
-/** Gives each block of a device its `minor`. The last one is known when no other follows. */
+/** Assigns each block of a device its `minor`. It looks one block ahead to recognize the last. */
 async function* withPlaces<Block>(
   groups: AsyncIterable<readonly Block[]>,
 ): AsyncGenerator<readonly [minor: number, block: Block]> {

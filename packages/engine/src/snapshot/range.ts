@@ -7,8 +7,8 @@ import { type ExportSource, exportSnapshot } from "./export.ts";
 import { STATE_KEYS } from "./state-records.ts";
 
 /*
- * The range of a feed: what happened between two borders of a group's log. Files are never merged across a border, so
- * the files between two of them have exactly the rows of that time.
+ * Exports a change range: the changes between two feed positions in a group's log. Files are never compacted across a
+ * feed position, so the files between two positions contain exactly the rows written between them.
  */
 
 /** Writes the range of a feed to `directory`; see `ReplicaStorage.exportRange`. */
@@ -19,24 +19,24 @@ export async function exportRange(
   directory: string,
 ): Promise<void> {
   const { group, checkpoint } = source;
-  // Called while no checkpoint is written. Once the feed has moved on, deletions of the range may be gone.
+  // The callback runs under the checkpoint lock. Once the feed has advanced, the range's deletions may be gone.
   await exportSnapshot(source, directory, (files) => {
     const feed = feedNow();
     if (feed?.end === undefined || !isSameBorder(feed.end, end))
       throw new RingtideError(
         "BORDER_UNKNOWN",
-        `group ${group}: the feed has no range that ends at entry ${end.index}`,
+        `group ${group}: the feed has no change range that ends at entry ${end.index}`,
       );
     if (checkpoint().index < end.index)
       throw new RingtideError(
         "NO_CHECKPOINT",
-        `group ${group}: this replica has no files up to entry ${end.index} yet`,
+        `group ${group}: this replica has not flushed up to entry ${end.index} yet`,
       );
     return selectRange(files, feed, end.index);
   });
 }
 
-/** Chooses the files of a range, what is needed to read them, new and altered series, and deletions. */
+/** Selects a range's files, the records needed to read them, its new and altered series, and its deletions. */
 function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: number) {
   const first = done?.index ?? 0;
   const isWithin = (index: number) => index > first && index <= last;

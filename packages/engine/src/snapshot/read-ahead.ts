@@ -1,7 +1,7 @@
 /** A sequence whose first value is wanted soon. */
 export interface Upcoming<T> {
   readonly values: AsyncGenerator<T>;
-  /** What reading ahead may cost. */
+  /** The memory that reading ahead may use. */
   readonly bytes: number;
   /** Called when the caller gets to this sequence. */
   readonly onTurn: () => void;
@@ -14,8 +14,8 @@ interface Begun<T> extends Upcoming<T> {
 const MAX_BEGUN = 32;
 
 /**
- * Joins sequences. The next ones begin while the caller works on the first, as long as they take no more than `maxBytes`
- * together. So many short ones do not wait for the disk one after the other.
+ * Concatenates sequences. The next ones start while the caller consumes the first, up to `maxBytes` in total, so that
+ * many short sequences wait for the disk concurrently.
  */
 export async function* readAhead<T>(sequences: AsyncIterable<Upcoming<T>>, maxBytes: number): AsyncGenerator<T> {
   const begun: Begun<T>[] = [];
@@ -23,7 +23,7 @@ export async function* readAhead<T>(sequences: AsyncIterable<Upcoming<T>>, maxBy
   try {
     for await (const one of sequences) {
       const first = one.values.next();
-      // Its error is thrown when its turn comes.
+      // The error is thrown when the caller reaches this sequence.
       first.catch(() => undefined);
       begun.push({ ...one, first });
       bytes += one.bytes;

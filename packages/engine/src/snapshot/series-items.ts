@@ -2,7 +2,7 @@ import type { PropertyChange, Series, SeriesItem, SeriesProperties } from "../ap
 import { earlierAt } from "../property-history.ts";
 import type { StoredDevice } from "../store/records.ts";
 
-/** `major` of the places of a device's series, before its id is added. */
+/** The `major` position of a device's series is this plus the device id. */
 const SERIES = 1;
 
 /** The `nextSeriesId` at both ends of a range. */
@@ -11,7 +11,7 @@ export interface SeriesRange {
   readonly end: number;
 }
 
-/** The series that are new since the range began, or all if one was altered, with the properties that they have now. */
+/** Returns the series created since the range began, or all if one was altered, with their current properties. */
 export function currentSeries(device: StoredDevice, { first }: SeriesRange): readonly SeriesItem[] {
   const { alteredAt = -1 } = device;
   return byId(device)
@@ -46,7 +46,7 @@ function byId({ series }: StoredDevice): readonly Series[] {
   return series.toSorted((a, b) => a.id - b.id);
 }
 
-/** A copy has ordinary series, also where a template made them. */
+/** Omits the template: the consumer gets ordinary series. */
 function itemOf({ id: deviceId, isAligned }: StoredDevice, series: Series): SeriesItem {
   const { id, device, measurement, template: _, ...rest } = series;
   return {

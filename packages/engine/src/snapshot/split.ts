@@ -12,9 +12,9 @@ export interface SplitPart {
 }
 
 export interface SplitOptions {
-  /** The replica that splits. It must be at the checkpoint of the split, without compactions to do, and not open. */
+  /** The replica that splits. It must be closed, at the split's checkpoint, and have no pending compactions. */
   readonly parent: InstallOptions;
-  /** The places of the parts, the parent's among them. */
+  /** Returns the storage location of a part. The parent is one of the parts. */
   readonly placeOf: (group: number) => InstallOptions;
   readonly parts: readonly SplitPart[];
   /** The log index of the split. */
@@ -25,9 +25,9 @@ export interface SplitOptions {
 const ENTRIES_A_TURN = 4096;
 
 /**
- * Divides a replica into its parts. Each part gets the devices of its slots with the same ids, all requests, and links to
- * all data files, from which it reads only its own devices. A part that the node has already is left alone. One synced
- * write makes all parts valid: a crash leaves the whole group or its parts.
+ * Splits a replica into its parts. Each part gets the devices of its slots with the same ids, the whole request table,
+ * and hard links to all data files, from which it reads only its own devices. A part that already exists on the node is
+ * left alone. One synced batch commits all parts: a crash leaves either the whole group or its parts.
  */
 export async function splitReplica(options: SplitOptions): Promise<void> {
   const { parent, placeOf, index, slotStrategy } = options;
@@ -41,14 +41,14 @@ export async function splitReplica(options: SplitOptions): Promise<void> {
   for (const { group, slots } of options.parts) {
     const place = placeOf(group);
     const isParent = group === parent.group;
-    // A group may repeat its last split, and has nothing of the other parts then. This node gets them from their replicas.
+    // A group that replays its last split has no data of the other parts. This node gets them from their replicas.
     const owned = stored.ownership?.slots;
     if (owned !== undefined && !slots.every(([from]) => ownsSlot(owned, from))) continue;
     if (!isParent && (await new Store(kv, place.kvPrefix, clock).checkpointIndex()) > 0) continue;
     if (!isParent) places.push(place);
     parts.push({ slots, isParent, keys: new Keys(place.kvPrefix) });
   }
-  // All at once: writes wait, and a busy disk takes long for each sync.
+  // Link concurrently: writes are waiting, and each sync is slow on a busy disk.
   await allEnded(places.map((place) => linkFiles(parent, place, stored)));
   const batch: KvChange[] = [];
   const slotOfDevice = new Map(stored.devices.map(({ id, path }) => [id, slotOf(path, slotStrategy)]));
@@ -81,8 +81,8 @@ function deviceOf([key]: StoreEntry): number | undefined {
 }
 
 /**
- * Adds what becomes of a record in one part. `slot` is that of its device. Undefined: every part has the record. That
- * includes deletions for devices that are gone, which do no harm.
+ * Adds one part's change for a record to the batch. `slot` is the slot of the record's device. If it is undefined,
+ * every part gets the record; that includes deletions for removed devices, which are harmless.
  */
 function divide(
   batch: KvChange[],
@@ -105,8 +105,8 @@ function forPart([key, value]: StoreEntry, parent: number): Uint8Array {
 }
 
 /**
- * Links the parent's data files into the directory of a part, durably. A file that is missing is left out: the part
- * then finds it damaged, as its parent did, and gets it from another replica.
+ * Durably hard-links the parent's data files into a part's directory. A missing file is skipped: the part then marks it
+ * as damaged, as its parent did, and fetches it from another replica.
  */
 async function linkFiles(parent: InstallOptions, place: InstallOptions, { files }: StoredState): Promise<void> {
   const { disk } = parent;
@@ -117,6 +117,6 @@ async function linkFiles(parent: InstallOptions, place: InstallOptions, { files 
     if ((await disk.stat(`${parent.directory}/${name}`)) === undefined) continue;
     await disk.link(`${parent.directory}/${name}`, `${place.directory}/${name}`);
   }
-  // The names of the files, and that of the directory.
+  // Make both the file names and the directory's own name durable.
   await allEnded([disk.syncDir(place.directory), makeDirectory(disk, place.directory)]);
 }

@@ -4,7 +4,7 @@ import { decodeFile, encodeFile } from "../store/records.ts";
 import { Keys, KeyTag, type StoreEntry } from "../store/store.ts";
 import { partsOf, type StatePart } from "./manifest.ts";
 
-/** For the keys of a state file, which have no prefix. */
+/** Parses the keys of a state file, which have no prefix. */
 export const STATE_KEYS = new Keys(new Uint8Array(0));
 
 /** Finds records by device. It keeps only their positions in the file, because there may be millions. */
@@ -13,7 +13,7 @@ class DeviceIndex {
   readonly #offsets: number[] = [];
   readonly #lengths: number[] = [];
   readonly #crcs: number[] = [];
-  /** Places in the arrays, by device. Undefined while the file has that order. */
+  /** The array positions, sorted by device. Undefined if the file is already in that order. */
   #sorted: Uint32Array | undefined;
 
   add(id: number, offset: number, bytes: Uint8Array): void {
@@ -48,29 +48,29 @@ class DeviceIndex {
   async #readAt(file: DiskFile, path: string, place: number): Promise<StoreEntry> {
     const offset = this.#offsets[place] as number;
     const bytes = await readAt(file, path, offset, this.#lengths[place] as number);
-    if (crc32c(bytes) !== this.#crcs[place]) throw corrupt(path, offset, "the checksum of a record fails");
+    if (crc32c(bytes) !== this.#crcs[place]) throw corrupt(path, offset, "checksum mismatch in a record");
     const reader = new ByteReader(bytes, path);
     return [reader.bytes(), reader.bytes()];
   }
 }
 
-/** Which number of a key is that of a device. */
+/** The position of the device id in a key, by tag. */
 const DEVICE_NUMBER = new Map<number | undefined, number>([
   [KeyTag.device, 0],
   [KeyTag.deletion, 1],
 ]);
 /**
- * What decides, beside the encoder, how the rows of a device are divided into blocks, and how kept deletions are counted: a
- * group may forget some of them while a copy gets the range.
+ * The records that determine, along with the encoder, how a device's rows are divided into blocks and how retained
+ * deletions are numbered. A group may drop some of those deletions while a range is in transfer.
  */
 const DIVIDING: ReadonlySet<number | undefined> = new Set([KeyTag.file, KeyTag.deletion, KeyTag.keptDeletion]);
-/** After a split, only the records of the new parts name the group that has made a file. */
+/** Omits `maker`, because after a split only the new parts' records name the group that created a file. */
 function withoutMaker([key, value]: StoreEntry): Uint8Array {
   const { maker: _, ...record } = decodeFile(STATE_KEYS.number(key, 0), value);
   return concatBytes([key, encodeFile(record)]);
 }
 
-/** Hexadecimal digits of a digest that fit into a number. */
+/** The number of a digest's hexadecimal digits that fit in a JavaScript number. */
 const DIGITS = 13;
 
 interface StateFile {
@@ -79,12 +79,12 @@ interface StateFile {
   readonly path: string;
 }
 
-/** The records of a state file. They stay on the disk, and are read when they are needed. */
+/** Reads the records of a state file from disk on demand. */
 export class StateRecords {
-  /** Two state files with the same number lead to the same blocks of rows, and to the same kept deletions. */
+  /** State files with the same digest produce the same blocks of rows and the same retained deletions. */
   readonly digest: number;
   readonly #state: StateFile;
-  /** The part of the file where the records of each kind begin. */
+  /** The offset of the part in which the records of each tag begin. */
   readonly #starts: ReadonlyMap<number | undefined, number>;
   readonly #byDevice: ReadonlyMap<number | undefined, DeviceIndex>;
 
@@ -100,7 +100,7 @@ export class StateRecords {
     this.#byDevice = byDevice;
   }
 
-  /** DISK_CORRUPT when it is no state file. */
+  /** Throws DISK_CORRUPT if the file is not a valid state file. */
   static async open(state: StateFile): Promise<StateRecords> {
     const digest = await createDigest();
     const starts = new Map<number | undefined, number>();
@@ -121,7 +121,7 @@ export class StateRecords {
     return new StateRecords(state, Number.parseInt(digest.hex().slice(0, DIGITS), 16), starts, byDevice);
   }
 
-  /** All records of one kind, with the first number of their keys. What the store keeps in parts is joined. */
+  /** Yields all records with a tag, each with the first number of its key. Multi-part values are reassembled. */
   async *all(tag: KeyTag): AsyncGenerator<readonly [number: number, value: Uint8Array]> {
     const from = this.#starts.get(tag);
     if (from === undefined) return;

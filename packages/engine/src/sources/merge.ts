@@ -43,15 +43,13 @@ export function clustersOf<T extends Spanning>(items: readonly T[]): T[][] {
   return clusters;
 }
 
-/** The most values to read ahead. */
+/** The maximum number of values to read ahead. */
 const MAX_VALUES = 262_144;
-/**
- * The number of blocks in the first read. Each later read takes more, because a read that went far will probably go on.
- */
+/** The number of blocks in the first read. Later reads grow, because a long scan is likely to continue. */
 const FIRST_BLOCKS = 2;
 const GROWTH = 4;
 
-/** Loads sources one after the other. Reads the next ones of the same file together with the current one. */
+/** Loads sources in order, and prefetches the next ones from the same file in the same read. */
 export class ReadAhead {
   readonly #wanted: readonly Wanted[];
   readonly #counts: MergeRequest["blocks"];
@@ -112,9 +110,9 @@ interface LoadedRows {
 }
 
 /**
- * The number of parts that each source must be cut into, so that one part of each overlapping source fits in memory.
- * Mostly 1. But a device may have been written over thousands of times, and a block of a few hundred bytes may take
- * megabytes when decoded.
+ * Returns the number of parts that each source must be split into so that one part of every overlapping source fits in
+ * memory. Usually 1, but a device may have been overwritten thousands of times, and a block of a few hundred bytes may
+ * decode to megabytes.
  */
 export function partsNeeded(sources: readonly Source[], wanted: readonly Wanted[]): number {
   const spans = sources.map((source) => ({
@@ -146,17 +144,14 @@ function decodedBytesOf(source: Source, wanted: readonly Wanted[]): number {
   );
 }
 
-/**
- * Cuts the loaded rows of a source into `parts` or more sources of similar size. They are encoded again, because that
- * takes far less memory.
- */
+/** Splits the loaded rows of a source into at least `parts` sources of similar size, re-encoded to save memory. */
 async function cutUp(
   { source, batch, from, to }: LoadedRows,
   wanted: readonly Wanted[],
   parts: number,
   pacer: Pacer,
 ): Promise<Source[]> {
-  // Series that the source lacks are left out: a block has a limited number of columns.
+  // Omit the series that the source does not have, because a block has a limited number of columns.
   const own = wanted.flatMap(({ id }, i) => (columnOfSeries(source, id, i) < 0 ? [] : [i]));
   const seriesIds = own.map((i) => (wanted[i] as Wanted).id);
   const columns = own.map((i) => columnAt(batch, i));
@@ -186,35 +181,35 @@ export interface MergeRequest {
   readonly from: number;
   readonly to: number;
   readonly descending: boolean;
-  /** Small sources are gathered until a batch has this many rows. */
+  /** Small sources are accumulated until a batch has this many rows. */
   readonly targetRows: number;
   readonly pacer: Pacer;
-  /** True when all rows are needed for sure. Then as much is read ahead as may be, from the beginning on. */
+  /** True when all rows will certainly be read. Read-ahead then starts at its maximum. */
   readonly readsAll?: boolean;
   /** Counts the blocks of files that are decoded. */
   readonly blocks?: { decoded: number } | undefined;
 }
 
-/** Wide batches have fewer rows, so that no step with them blocks the main loop for long. */
+/** Wide batches have fewer rows, so that no step blocks the event loop for long. */
 const MAX_BATCH_VALUES = 131_072;
 const MIN_BATCH_ROWS = 128;
-/** Texts may be long. A batch of about this size is passed on, however few rows it has. */
+/** Text values may be long, so a batch of about this size is emitted however few rows it has. */
 const TARGET_BYTES = 4 * 1024 * 1024;
 
-/** The most rows to merge at once, as a multiple of `targetRows`. This keeps the main loop's turns short. */
+/** The maximum rows to merge in one step, as a multiple of `targetRows`. This keeps event loop turns short. */
 export const MAX_TARGETS = 2;
-/** A source that overlaps no other is passed on alone if it has at least 1/8 of `targetRows`. */
+/** A source that overlaps no other is emitted on its own if it has at least 1/8 of `targetRows`. */
 const ALONE_SHARE = 8;
 
 /** A source that is not loaded yet. Newer sources have a greater `version`. */
 interface Queued {
   readonly version: number;
   readonly source: Source;
-  /** True for a part that was cut out of a larger source. */
+  /** True for a part of a larger source that was split. */
   readonly isPart?: boolean;
 }
 
-/** The rows of a loaded source that were not passed on yet. */
+/** The rows of a loaded source that were not emitted yet. */
 interface Active extends LoadedRows {
   readonly version: number;
   /** Average memory of a row. */
@@ -232,9 +227,9 @@ export function rowsOfWidth(rows: number, columns: number): number {
 
 /**
  * Merges the rows of all sources into batches. The batches come in the requested direction; within a batch, times
- * always ascend. A source is loaded when the merge reaches its time range. So memory has only the sources that overlap
- * each other, and about `targetRows` rows of others. Where too many overlap, each is first cut into parts, which stay
- * encoded until the merge reaches them.
+ * always ascend. A source is loaded when the merge reaches its time range, so memory holds only the overlapping sources
+ * and about `targetRows` other rows. If too many overlap, each is first split into parts, which stay encoded until the
+ * merge reaches them.
  */
 export async function* mergeSources(request: MergeRequest): AsyncGenerator<ColumnBatch> {
   const { descending, from, to, wanted, pacer } = request;
@@ -293,7 +288,7 @@ function offsetsOf({ times }: ColumnBatch): Float64Array {
   return offsets;
 }
 
-/** The number of loaded rows before an offset. Times are decoded only where the offset lies among them. */
+/** Counts the loaded rows before an offset. Decodes the times only if the offset falls within the source. */
 function rowsBefore({ source, batch }: Pick<LoadedRows, "source" | "batch">, offset: number): number {
   if (offset <= source.first) return 0;
   return offset > source.last ? batch.rows : lowerBound(offsetsOf(batch), offset);
@@ -321,12 +316,12 @@ function countBefore(active: Active, horizon: number, descending: boolean): numb
 }
 
 /**
- * The offset before which the next batch ends. That is `horizon` (undefined: no limit), or nearer when too many rows
- * come before it.
+ * Returns the offset before which the next batch ends: `horizon` (undefined: no limit), or a nearer one if too many
+ * rows come before it.
  *
- * How many rows a merge makes is not known in advance: few if the sources have different series at the same times, many
- * if their times differ. So `pace` remembers how many rows of each source went well last time, and the next batch
- * begins its search with twice as many.
+ * The size of a merge's output is not known in advance: it is small if the sources have different series at the same
+ * times, and large if their times differ. `pace` therefore remembers how many rows per source fit last time, and the
+ * next search starts with twice as many.
  */
 function limitCut(
   { descending, targetRows }: MergeRequest,
@@ -347,8 +342,8 @@ function limitCut(
 }
 
 /**
- * Moves the cut so that no source gives more than `share` rows. The source that sets the cut gives exactly that many,
- * so each batch makes progress.
+ * Moves the batch boundary so that no source contributes more than `share` rows. The source that determines it
+ * contributes exactly that many, so each batch makes progress.
  */
 function cutOfShare(active: readonly Active[], share: number, end: number, descending: boolean): number {
   let cut = end;
@@ -362,7 +357,7 @@ function cutOfShare(active: readonly Active[], share: number, end: number, desce
   return cut;
 }
 
-/** The number of rows that a merge of the rows before `cut` makes. */
+/** Counts the rows that result from merging everything before `cut`. */
 function countTimes(active: readonly Active[], cut: number, descending: boolean): number {
   const lists = active.map((one) => {
     const count = countBefore(one, cut, descending);
@@ -373,8 +368,8 @@ function countTimes(active: readonly Active[], cut: number, descending: boolean)
 }
 
 /**
- * Removes the rows before `cut` from the active sources. Returns them, oldest version first. This may decode columns,
- * so it gives up the turn between sources.
+ * Removes the rows before `cut` from the active sources and returns them, oldest version first. This may decode
+ * columns, so it yields to the event loop between sources.
  */
 async function takeUpTo(
   active: readonly Active[],

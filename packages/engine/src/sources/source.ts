@@ -21,11 +21,11 @@ import {
   type Value,
 } from "@ringtide/tsfile";
 
-/** Deletes points of one device: those of `seriesIds` in [from, to] that were written before log position `index`. */
+/** A deletion record (tombstone): hides the points of `seriesIds` in [from, to] written before log position `index`. */
 export interface Deletion {
   readonly index: number;
   readonly deviceId: number;
-  /** How many deletions of this device the same log entry made before this one. Left out if there is none. */
+  /** The number of earlier deletions for this device in the same log entry. Omitted if 0. */
   readonly nth?: number;
   readonly seriesIds: ReadonlySet<number>;
   readonly from: bigint;
@@ -35,15 +35,15 @@ export interface Deletion {
 const NONE: readonly Deletion[] = [];
 
 /**
- * Lists up to this length are copied for each new deletion, so that they have no spare room. That saves memory, because
- * every device may have a deletion.
+ * Lists up to this length are copied for each new deletion, so that they have no unused capacity. That saves memory,
+ * because every device may have a deletion.
  */
 const SHORT = 16;
 
-/** The deletions that still affect data of one replica, by device, oldest first. */
+/** Holds the deletions that still affect a replica's data, by device, oldest first. */
 export class Deletions {
   readonly #byDevice = new Map<number, Deletion[]>();
-  /** Devices whose list a caller may still have. The next deletion copies such a list instead of changing it. */
+  /** Devices whose list a caller may still hold. The next deletion copies such a list instead of mutating it. */
   readonly #lent = new Set<number>();
 
   /** The deletions of a device, oldest first. The returned list never changes. */
@@ -54,7 +54,7 @@ export class Deletions {
     return list;
   }
 
-  /** How many deletions of a device the entry at `index` has made. No later entry may have been applied. */
+  /** Counts the deletions for a device from the entry at `index`, which must be the last one applied. */
   countOf(index: number, deviceId: number): number {
     const last = this.#byDevice.get(deviceId)?.at(-1);
     return last?.index === index ? (last.nth ?? 0) + 1 : 0;
@@ -113,7 +113,7 @@ interface RowRange {
   readonly to: number;
 }
 
-/** The rows that deletions remove from a source. They are looked up once for all columns. */
+/** Finds the rows that deletions remove from a source. They are looked up once for all columns. */
 class DeletedRows {
   /** Sorted by first row. */
   readonly #taken: readonly (RowRange & { readonly seriesIds: ReadonlySet<number> })[];
@@ -158,10 +158,7 @@ export function withoutEmptyRows(batch: ColumnBatch): ColumnBatch {
   return filterRows(batch, used);
 }
 
-/**
- * The column without the values in these ranges of rows. The ranges must ascend and not overlap. The given column does
- * not change.
- */
+/** Returns a copy of the column without the values in these row ranges, which must ascend and not overlap. */
 function withoutValues(column: Column, rows: number, ranges: readonly RowRange[]): Column {
   if (ranges.length === 0) return column;
   const present = new Uint8Array((rows + 7) >> 3);
@@ -178,7 +175,7 @@ function withoutValues(column: Column, rows: number, ranges: readonly RowRange[]
   return { ...zeroed(column, ranges), present };
 }
 
-/** Clears the slots of removed values: a slot without a value holds 0 or the empty text. */
+/** Clears the removed cells: a cell without a value must hold 0 or the empty string. */
 function zeroed(column: ColumnValues, ranges: readonly RowRange[]): ColumnValues {
   switch (column.type) {
     case DataType.BOOLEAN:
@@ -234,9 +231,9 @@ export interface Wanted {
 }
 
 /**
- * Rows of one device within one era, in ascending order of time: a block of a file or of memory. The sources of a
- * device are versions of each other. Where several have a value for the same series and time, the last one in the list
- * wins.
+ * The rows of one device within one era (an aligned span of 2^52 ticks), in ascending time order: a block in a file or
+ * in memory. A device's sources are ordered by version: if several have a value for the same series and time, the last
+ * one wins.
  */
 export interface Source {
   /** Log position of the source. Later deletions affect it. */
@@ -288,7 +285,7 @@ export function coveringDeletions(source: Source, deletions: readonly Deletion[]
   return deletionsOf(source, deletions).filter(({ from, to }) => from <= first && to >= last);
 }
 
-/** True when a deletion may remove points of this series. Then the source's statistics no longer hold. */
+/** True when a deletion may remove points of this series, which invalidates the source's statistics. */
 export function isDeletedFrom(source: Source, seriesId: number, deletions: readonly Deletion[]): boolean {
   return deletionsOf(source, deletions).some(({ seriesIds }) => seriesIds.has(seriesId));
 }
@@ -311,7 +308,7 @@ export async function loadWanted(
   assert(batch.times !== undefined, "a source has times");
   const deleted = new DeletedRows(batch.times, touching);
   let next = 0;
-  // The missing series of one type share an empty column: a source may lack thousands of them.
+  // Missing series of the same type share one empty column, because thousands may be missing.
   const empty = new Map<DataType, Column>();
   const columns = wanted.map(({ id, type }, i) => {
     if ((columnsOfWanted[i] as number) < 0) {
@@ -339,8 +336,8 @@ export function areSameSeries(a: readonly number[], b: readonly number[]): boole
 }
 
 /**
- * The column of a series; −1 when there is none. Series and columns are mostly in the same order, so position `guess`
- * is tried first.
+ * Returns the column of a series, or -1. Series and columns are usually in the same order, so position `guess` is tried
+ * first.
  */
 export function columnOfSeries(source: Source, seriesId: number, guess: number): number {
   return source.seriesIds[guess] === seriesId ? guess : source.seriesIds.indexOf(seriesId);

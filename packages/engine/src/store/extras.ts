@@ -3,12 +3,12 @@ import type { Meaning } from "@ringtide/tsfile";
 import type { Pairs, SeriesExtras } from "../api.ts";
 
 /*
- * The extras of a series, in records and in the log: a u8 with a bit for each that is there, then these in the order of
- * their bits. Pairs are a u32 count, then key and value of each as texts.
+ * Encodes the optional fields of a series, for records and the log: a u8 with a bit for each field present, then those
+ * fields in bit order. Pairs are a u32 count, then each key and value as text.
  */
 const BITS = { alias: 1, tags: 2, attributes: 4, settings: 8, meaning: 16, template: 32 } as const;
 const ALL_BITS = 63;
-/** The position is the code. */
+/** A logical type's position in this list is its stored code. */
 const MEANINGS: readonly Meaning[] = ["STRING", "DATE", "TIMESTAMP"];
 
 function bitsOf({ alias, tags, attributes, settings, meaning, template }: SeriesExtras): number {
@@ -35,16 +35,16 @@ export function writeExtras(writer: ByteWriter, extras: SeriesExtras): void {
   if (template !== undefined) writer.text(template);
 }
 
-/** Has only the fields that are there. */
+/** The result has only the fields that are present. */
 export function readExtras(reader: ByteReader): SeriesExtras {
   const bits = reader.u8();
-  if (bits > ALL_BITS) reader.fail(`unknown properties ${bits} of a series`);
+  if (bits > ALL_BITS) reader.fail(`unknown series property flags ${bits}`);
   const extras: { -readonly [K in keyof SeriesExtras]: SeriesExtras[K] } = {};
   if (bits & BITS.alias) extras.alias = reader.text();
   if (bits & BITS.tags) extras.tags = readPairs(reader);
   if (bits & BITS.attributes) extras.attributes = readPairs(reader);
   if (bits & BITS.settings) extras.settings = readPairs(reader);
-  if (bits & BITS.meaning) extras.meaning = MEANINGS[reader.u8()] ?? reader.fail("an unknown meaning of a series");
+  if (bits & BITS.meaning) extras.meaning = MEANINGS[reader.u8()] ?? reader.fail("unknown logical type of a series");
   if (bits & BITS.template) extras.template = reader.text();
   return extras;
 }

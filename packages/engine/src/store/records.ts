@@ -12,9 +12,9 @@ import { hasExtras, readExtras, writeExtras } from "./extras.ts";
 const VERSION = 1;
 /** Version of the records of data files. Version 1 had no `order`. */
 const FILE_VERSION = 2;
-/** Version of the records of data files that another group has made. */
+/** The record version for data files that another group created. */
 const FOREIGN_FILE_VERSION = 3;
-/** Version of the records of data files that have taken the place of a damaged one. */
+/** The record version for salvaged files that replaced a damaged one. */
 const REPLACED_FILE_VERSION = 4;
 
 function open(bytes: Uint8Array, what: string): ByteReader {
@@ -25,8 +25,8 @@ function open(bytes: Uint8Array, what: string): ByteReader {
 }
 
 /**
- * Version of records that end with an encoder version. Encoder version 1 is left out: nodes that know no other encoder
- * can then read the record, too.
+ * The version of records that end with an encoder version. Encoder version 1 is omitted, so that nodes that know only
+ * that encoder can still read the record.
  */
 const ENCODER_RECORD_VERSION = 2;
 
@@ -44,13 +44,13 @@ export interface StoredDevice {
   readonly path: string;
   readonly series: readonly Series[];
   readonly isAligned: boolean;
-  /** The next id of a series when properties last changed that a copy outside may have had. Undefined: never. */
+  /** The next series id at the last property change that a feed needs to know about. Undefined if there was none. */
   readonly alteredAt?: number | undefined;
-  /** Undefined: the last change was made without a record. Only from cluster version 4 on. */
+  /** Undefined if the last change was not recorded. Changes are recorded from cluster version 4 on. */
   readonly history?: PropertyHistory | undefined;
 }
 
-/** Version of the records of devices that are aligned or altered, or of which a series has extras. */
+/** The record version for devices that are aligned or altered, or have a series with extras. */
 const EXTRAS_DEVICE_VERSION = 2;
 const IS_ALIGNED = 1;
 const IS_ALTERED = 2;
@@ -76,7 +76,7 @@ export function encodeDevice({ path, series, isAligned, alteredAt, history }: St
   return writer.finish();
 }
 
-/** Ids of series begin at 1, so 0 stands for no untracked change. */
+/** Series ids start at 1, so 0 means that there is no untracked change. */
 function writeHistory(writer: ByteWriter, { untrackedAt = 0, bySeries }: PropertyHistory): void {
   writer.u53(untrackedAt).u32(bySeries.size);
   for (const [id, earlier] of bySeries) {
@@ -125,7 +125,7 @@ export interface Checkpoint {
   readonly encoderVersion: EncoderVersion;
   readonly nextDeviceId: number;
   readonly nextSeriesId: number;
-  /** See `nextStateDigest`. Undefined when the FLUSH did not ask for it. */
+  /** See `nextStateDigest`. Undefined when the FLUSH did not request a digest. */
   readonly stateDigest: string | undefined;
 }
 
@@ -151,7 +151,7 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
   return { index, nextDeviceId, nextSeriesId, encoderVersion, stateDigest };
 }
 
-/** Limit for what the host stores with a checkpoint, because it is one value of the store. */
+/** Limits the host's state in a checkpoint, which must fit in one value of the store. */
 export const MAX_GROUP_STATE_BYTES = 64 * 1024;
 
 export function encodeGroupState(bytes: Uint8Array): Uint8Array {
@@ -165,11 +165,11 @@ export function decodeGroupState(value: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** A data file of the manifest. Its name follows from the group that made it and `index`. */
+/** A data file in the manifest. Its name derives from `index` and the group that created it. */
 export interface FileRecord {
-  /** The group that made the file, before this one split off. Undefined: this group. */
+  /** The group that created the file before this one split off. Undefined if this group created it. */
   readonly maker?: number;
-  /** Log index of the entry that made the file. Deletions before it have been carried out in the file. */
+  /** The log index of the entry that created the file. Earlier deletions are already applied to the file. */
   readonly index: number;
   /**
    * Orders the files by version: the values of a later file win. A compacted file takes the order of its newest input.
@@ -179,7 +179,7 @@ export interface FileRecord {
   readonly sizeBytes: number;
   readonly digest: string;
   readonly points: number;
-  /** The entry that put this file in the place of a damaged one. It gives the file another name. */
+  /** The entry that replaced a damaged file with this one. It becomes part of the file name. */
   readonly replaced?: { readonly group: number; readonly index: number };
 }
 
@@ -212,7 +212,7 @@ export function ownsSlot(runs: readonly SlotRun[], slot: number): boolean {
   return runs.some(([from, to]) => slot >= from && slot < to);
 }
 
-/** Which slots the group has since its last split. */
+/** The slots that the group owns since its last split. */
 export interface Ownership {
   /** The log index of the split. */
   readonly epoch: number;
@@ -233,16 +233,16 @@ export function decodeOwnership(bytes: Uint8Array): Ownership {
   return { epoch, slots };
 }
 
-/** A COMPACT of the log that is still to be carried out: the files with the indexes `inputs` become one. */
+/** A pending COMPACT entry: the files with the indexes `inputs` are compacted into one. */
 export interface Compaction {
   readonly index: number;
   readonly inputs: readonly number[];
   readonly encoderVersion: EncoderVersion;
-  /** The newest border that its proposer knew; 0: none. Left out once the entry is applied. */
+  /** The log index of the newest feed position that the proposer knew, or 0. Omitted once the entry is applied. */
   readonly border?: number;
 }
 
-/** Version of compactions that name a border. */
+/** The record version for compactions that include a feed position. */
 const BORDER_RECORD_VERSION = 3;
 
 export function encodeCompaction({ inputs, encoderVersion, border = 0 }: Omit<Compaction, "index">): Uint8Array {

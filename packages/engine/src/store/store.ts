@@ -52,7 +52,7 @@ export type KeyTag = (typeof KeyTag)[keyof typeof KeyTag];
 
 type DeletionKey = Pick<Deletion, "index" | "deviceId" | "nth">;
 
-/** The keys of one group: prefix, tag, then numbers. The numbers are big-endian, so that keys sort by number. */
+/** Builds and parses a group's keys: prefix, tag, then numbers. The numbers are big-endian, so that they sort. */
 export class Keys {
   readonly #prefix: Uint8Array;
 
@@ -65,7 +65,7 @@ export class Keys {
     const key = new Uint8Array(at + 1 + numbers.length * 8);
     key.set(this.#prefix);
     key[at++] = tag;
-    // Byte by byte, because a DataView would cost more than all the rest, and a checkpoint may have very many keys.
+    // Write byte by byte: a DataView would cost more than all the rest, and a checkpoint may have very many keys.
     for (const number of numbers) {
       at = putU32(key, at, Math.floor(number / 4294967296));
       at = putU32(key, at, number);
@@ -73,12 +73,12 @@ export class Keys {
     return key;
   }
 
-  /** Most entries make one deletion for each device. Only the others have a third number. */
+  /** Most entries create one deletion per device. Only further ones need a third number in the key. */
   ofDeletion({ index, deviceId, nth = 0 }: DeletionKey): Uint8Array {
     return nth === 0 ? this.key(KeyTag.deletion, index, deviceId) : this.key(KeyTag.deletion, index, deviceId, nth);
   }
 
-  /** What `ofDeletion` put into a key. */
+  /** Parses a key from `ofDeletion`. */
   deletion(key: Uint8Array): DeletionKey {
     const [index, deviceId] = [this.number(key, 0), this.number(key, 1)];
     const hasNth = key.length > this.#prefix.length + 1 + 2 * 8;
@@ -88,7 +88,7 @@ export class Keys {
   /** The range of all keys of the group. */
   all(): KvRange {
     const last = this.#prefix.findLastIndex((byte) => byte < 255);
-    assert(last >= 0, "a prefix that another key can follow");
+    assert(last >= 0, "the key prefix has a successor");
     const to = this.#prefix.slice(0, last + 1);
     to[last] = (to[last] as number) + 1;
     return { from: this.#prefix, to };
@@ -127,7 +127,7 @@ function putU32(into: Uint8Array, at: number, number: number): number {
   return at + 4;
 }
 
-/** What the key-value store has of a group: the state at its checkpoint. */
+/** A group's state at its checkpoint, as loaded from the key-value store. */
 export interface StoredState {
   readonly checkpoint: Checkpoint;
   /** What the host passed to `flushMemtable` for the checkpoint. Empty when an early version wrote the checkpoint. */
@@ -135,7 +135,7 @@ export interface StoredState {
   readonly devices: readonly StoredDevice[];
   /** Oldest first. */
   readonly files: readonly FileRecord[];
-  /** The compactions that are still to be carried out, by ascending index. */
+  /** The pending compactions, by ascending index. */
   readonly compactions: readonly Compaction[];
   /** By ascending index. */
   readonly deletions: readonly Deletion[];
@@ -162,7 +162,7 @@ export interface CheckpointChanges {
   readonly addedDeletions: readonly Deletion[];
   readonly removedDeletions: readonly Deletion[];
   readonly compactions: readonly Compaction[];
-  /** Files that have taken the place of damaged ones, by index. Undefined: nothing is left of the damaged one. */
+  /** The salvaged files that replace damaged ones, by index. The value is undefined if nothing could be salvaged. */
   readonly replacedFiles?: ReadonlyMap<number, FileRecord | undefined>;
   readonly requests: Uint8Array;
   readonly feeds: FeedChanges;
@@ -179,12 +179,12 @@ export interface CompactionChanges {
   readonly removedDeletions: readonly Deletion[];
 }
 
-/** The store takes values of at most 1 MiB. Longer ones are stored in parts of this size under consecutive keys. */
+/** The store accepts values of at most 1 MiB. Longer ones are stored in parts of this size under consecutive keys. */
 const PART_BYTES = 512 * 1024;
 const DEVICES_A_TURN = 256;
 const ENTRIES_A_TURN = 4096;
 
-/** The group's part of the key-value store. */
+/** Reads and writes a group's records in the key-value store. */
 export class Store {
   readonly #kv: Kv;
   readonly #keys: Keys;
@@ -199,7 +199,7 @@ export class Store {
     this.#clock = clock;
   }
 
-  /** Loads everything. DISK_CORRUPT when a record is malformed. */
+  /** Loads the whole state. Throws DISK_CORRUPT if a record is malformed. */
   async load(): Promise<StoredState> {
     try {
       return {
@@ -319,8 +319,7 @@ export class Store {
     }
     await this.#addFeeds(batch, changes.feeds);
     await this.#kv.write(batch, { sync: true });
-    // Updated only after the write. A failed write is repeated, and must then replace the parts that were there before
-    // it.
+    // Update only after the write: a failed write is retried, and must then replace the parts that existed before.
     this.#requestParts = requestParts;
     for (const [id, parts] of deviceParts) {
       if (parts > 1) this.#deviceParts.set(id, parts);
@@ -328,7 +327,7 @@ export class Store {
     }
   }
 
-  /** Hundreds of thousands of deletions may be forgotten at once. */
+  /** Yields periodically, because hundreds of thousands of retained deletions may be dropped at once. */
   async #addFeeds(batch: KvChange[], { feeds, kept, forgotten }: FeedChanges): Promise<void> {
     for (const [id, feed] of feeds) {
       const key = this.#keys.key(KeyTag.feed, id);
@@ -354,7 +353,7 @@ export class Store {
     await this.#kv.write(batch, { sync: true });
   }
 
-  /** One command may make a deletion for each of hundreds of thousands of devices. */
+  /** Yields periodically, because one command may create deletions for hundreds of thousands of devices. */
   async #addDeletions(batch: KvChange[], deletions: readonly Deletion[]): Promise<void> {
     for (const [i, one] of deletions.entries()) {
       batch.push({ op: "put", key: this.#keys.ofDeletion(one), value: encodeDeletion(one) });

@@ -1,6 +1,6 @@
 import { asRingtideError, type Logger, RingtideError } from "@ringtide/common";
 
-/** Long work beside applying and reading. `stop` aborts it and waits until it has ended. */
+/** Tracks long-running background operations. `stop` aborts them and waits until they have ended. */
 export class Activities {
   readonly #stop = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
@@ -29,20 +29,17 @@ export class Activities {
 
 export interface BacklogOptions<T> {
   readonly logger: Logger;
-  /** For messages: "closing a file". */
+  /** The operation's name in messages, such as "flush". */
   readonly what: string;
   /**
-   * Processes the first item. Calls `done` at the moment when the item counts as finished. Throws the signal's reason
-   * if `stop` ends the work.
+   * Processes the first item, and calls `done` at the moment when it counts as finished. Throws the signal's reason if
+   * `stop` aborts the work.
    */
   readonly work: (item: T, signal: AbortSignal) => Promise<void>;
   readonly onFailure: (error: RingtideError) => void;
 }
 
-/**
- * Processes items in the background, one after the other, in the order of arrival. After a failure it does nothing
- * more.
- */
+/** Processes items in the background, one at a time, in order of arrival. It stops for good after a failure. */
 export class Backlog<T> {
   readonly #options: BacklogOptions<T>;
   readonly #stop = new AbortController();
@@ -62,7 +59,7 @@ export class Backlog<T> {
     return this.#items;
   }
 
-  /** True while a caller waits for all items. Work that is slow on purpose should then hurry. */
+  /** True while a caller waits for all items. Throttled work should then speed up. */
   get isAwaited(): boolean {
     return this.#waiting > 0;
   }
@@ -89,9 +86,11 @@ export class Backlog<T> {
     if (this.#items.length > 0) this.#stop.signal.throwIfAborted();
   }
 
-  /** Begins no more items. Resolves when the current one has ended. */
+  /** Starts no more items. Resolves when the current one has ended. */
   async stop(): Promise<void> {
-    this.#stop.abort(new RingtideError("SHUTTING_DOWN", `the storage was closed before ${this.#options.what}`));
+    this.#stop.abort(
+      new RingtideError("SHUTTING_DOWN", `the storage was closed before the ${this.#options.what} finished`),
+    );
     await this.#running;
   }
 

@@ -34,21 +34,16 @@ interface FileEntry {
 interface MadeBlock {
   readonly seriesIds: readonly number[];
   readonly types: readonly DataType[];
-  /** For progress only. 0: unknown. */
+  /** The size for progress reports only, or 0 if unknown. */
   readonly sizeBytes: number;
-  /** A block that is copied unchanged is read only now. */
+  /** A block that is copied unchanged is not read until this is called. */
   readonly read: () => Uint8Array | Promise<Uint8Array>;
 }
 
-/**
- * Encoded blocks are written to the file whenever they reach this size. A device may have more data than fits in
- * memory.
- */
+/** Encoded blocks are written out whenever they reach this size, because a device's data may not fit in memory. */
 const LARGE_BYTES = 8 * 1024 * 1024;
 
-/**
- * The rows as one block. Rows that take too much memory for one block are halved, and a single row is halved by columns.
- */
+/** Encodes the rows as one block if they fit. Otherwise halves them recursively, and a single row by columns. */
 function blocksOfRows(
   seriesIds: readonly number[],
   batch: ColumnBatch,
@@ -81,16 +76,16 @@ export interface FileInput {
   readonly deletions: readonly Deletion[];
   /** Rows of a merged block. */
   readonly blockRows: number;
-  /** Holds for blocks that are merged here. Other blocks are copied unchanged. */
+  /** The encoder for merged blocks. Other blocks are copied unchanged. */
   readonly encoderVersion: EncoderVersion;
 }
 
 /**
  * A block that overlaps no other is copied unchanged if it has at least 1/8 of the rows or of the memory of a merged
- * block. Smaller blocks are joined with their neighbours.
+ * block. Smaller blocks are joined with their neighbors.
  */
 const SMALL_SHARE = 8;
-/** Columns of each block if a device has more series than a block may have columns. */
+/** The columns per block for a device that has more series than fit in one block. */
 const SPLIT_COLUMNS = 1024;
 
 /** The blocks of a file for one device, as entries of its index: see `mergedBlocks`. */
@@ -116,9 +111,9 @@ export async function* blocksForFile(input: FileInput, pacer: Pacer): AsyncGener
 }
 
 /**
- * Makes the blocks of one device, a few at a time. Overlapping versions are merged, deleted points are removed, and
- * small neighbours are joined. All other blocks are copied unchanged. The result depends on the input alone, so it is the
- * same on every replica. Blocks of the same series are in order of time.
+ * Produces the blocks of one device, a few at a time. Overlapping versions are merged, deleted points are removed, and
+ * small adjacent blocks are joined. All other blocks are copied unchanged. The result depends only on the input, so it
+ * is the same on every replica. Blocks of the same series are in time order.
  */
 export async function* mergedBlocks(input: FileInput, pacer: Pacer): AsyncGenerator<readonly MadeBlock[]> {
   for (const blocks of componentsOf(withoutDeletedColumns(input))) {
@@ -129,10 +124,7 @@ export async function* mergedBlocks(input: FileInput, pacer: Pacer): AsyncGenera
   }
 }
 
-/**
- * Drops columns that a deletion covers from end to end, without reading their values. Deleting a series has this
- * effect.
- */
+/** Drops the columns that a deletion covers entirely, such as those of a dropped series, without reading them. */
 function withoutDeletedColumns({ blocks, deletions }: FileInput): StoredBlock[] {
   if (deletions.length === 0) return blocks.slice();
   return blocks.flatMap((block) => {
@@ -159,7 +151,7 @@ function componentsOf(blocks: readonly StoredBlock[]): Iterable<StoredBlock[]> {
   const blockWith = new Map<number, number>();
   blocks.forEach(({ seriesIds }, i) => {
     const before = blocks[i - 1];
-    // Nearly all blocks take this short way.
+    // Nearly all blocks take this fast path.
     if (before !== undefined && areSameSeries(seriesIds, before.seriesIds)) {
       parents[i] = rootOf(i - 1);
       return;
@@ -174,7 +166,7 @@ function componentsOf(blocks: readonly StoredBlock[]): Iterable<StoredBlock[]> {
   return Map.groupBy(blocks, () => rootOf(at++)).values();
 }
 
-/** The series of all blocks, in order of first appearance. Mostly all blocks have the same. */
+/** Returns the series of all blocks, in order of first appearance. Usually all blocks have the same series. */
 function seriesOf(blocks: readonly StoredBlock[]): Wanted[] {
   const types = new Map<number, Wanted>();
   let before: readonly number[] = [];
@@ -216,7 +208,7 @@ async function* blocksOfComponent(
   }
 }
 
-/** What the block takes when all its columns are decoded. */
+/** Returns the memory that the block uses when all its columns are decoded. */
 export function memoryOf(block: StoredBlock): number {
   return block.seriesIds.reduce((bytes, _, column) => bytes + block.decodedBytes(column), 0);
 }
@@ -264,8 +256,8 @@ function erasOf(blocks: readonly StoredBlock[]): StoredBlock[][] {
 }
 
 /**
- * Makes batches of `targetRows` rows. A batch has fewer rows if they take much memory, and at the end. Rows without a
- * value are left out.
+ * Regroups the rows into batches of `targetRows`. The last batch, and one that uses a lot of memory, may be smaller.
+ * Rows without a value are dropped.
  */
 async function* rechunked(batches: AsyncIterable<ColumnBatch>, targetRows: number): AsyncGenerator<ColumnBatch> {
   let pending: ColumnBatch[] = [];

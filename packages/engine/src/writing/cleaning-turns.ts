@@ -1,24 +1,24 @@
-/** A part of a group that has split. It has to rewrite some files without the data of the other parts. */
+/** A part of a split group. It must clean its inherited files: rewrite them without the other parts' data. */
 export interface CleaningPart {
-  /** The names of these files, oldest first. */
+  /** The names of the files still to be cleaned, oldest first. */
   readonly unclean: () => readonly string[];
-  /** About what the part keeps of one of them. */
+  /** Estimates the size of the part's own data in one of these files. */
   readonly ownBytes: (name: string) => number;
 }
 
-/** A file whose cleaning makes no progress for this long gives up its place: a part of it may have no leader. */
+/** A file whose cleaning stalls for this long loses its turn: one of the parts may have no leader. */
 const LONGEST_WAIT_MS = 60_000;
 
 /**
- * Has all parts on a node clean one file before the next, while the disk is short of room. A file takes its place until
- * the last part has rewritten it. If each part went its own way, new files could fill the disk before an old one is gone.
+ * Makes all parts on a node clean one file before the next while disk space is low. A shared file occupies space until
+ * the last part has rewritten it, so uncoordinated parts could fill the disk before any old file is freed.
  */
 export class CleaningTurns {
   readonly #parts = new Set<CleaningPart>();
   #current: string | undefined;
-  /** When a part last took the current file. */
+  /** The last time that a part was allowed to rewrite the current file. */
   #sinceMs = 0;
-  /** Files that gave up their place. */
+  /** The files that lost their turn. */
   readonly #passedOver = new Set<string>();
 
   add(part: CleaningPart): void {
@@ -29,7 +29,7 @@ export class CleaningTurns {
     this.#parts.delete(part);
   }
 
-  /** True when the part may rewrite the file at this moment, with that much room on the disk. */
+  /** True when the part may rewrite the file now, given `roomBytes` of available disk space. */
   take(part: CleaningPart, name: string, roomBytes: number, nowMs: number): boolean {
     if (this.#current !== undefined && nowMs - this.#sinceMs >= LONGEST_WAIT_MS) {
       this.#passedOver.add(this.#current);
@@ -41,9 +41,9 @@ export class CleaningTurns {
     const current = isUnderWay ? this.#current : undefined;
     if (current !== undefined && current !== name) return false;
     const having = unclean.filter(({ files }) => files.includes(name));
-    // An older file comes first, because the part that still has it can free its place.
+    // An older file comes first, because the part that still has it can free its space.
     if (current === undefined && having.some(({ files: [oldest] }) => oldest !== name)) return false;
-    // The first needs room for all that follow. After a restart, some parts may have rewritten the file already.
+    // The first part needs space for all that follow. After a restart, some may have rewritten the file already.
     const writing = current === undefined ? having.map(({ one }) => one) : [part];
     if (roomBytes < writing.reduce((bytes, one) => bytes + one.ownBytes(name), 0)) return false;
     this.#current = name;

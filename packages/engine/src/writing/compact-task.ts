@@ -17,18 +17,18 @@ import { writeFile } from "./write-file.ts";
 export interface CompactionInput {
   readonly group: number;
   readonly directory: string;
-  /** Log position of the COMPACT. It names the new file, and deletions before it are carried out. */
+  /** The log position of the COMPACT. It names the new file, and earlier deletions are applied to it. */
   readonly index: number;
   /** The files by index, oldest first. */
   readonly inputs: readonly { readonly index: number; readonly name: string }[];
-  /** Devices in other slots are left out. Undefined: there are none. */
+  /** Devices in other slots are dropped. Undefined keeps all devices. */
   readonly slots: readonly SlotRun[] | undefined;
   /** The deletions before `index` that still affect the files. */
   readonly deletions: readonly Deletion[];
   readonly blockRows: number;
   readonly encoderVersion: EncoderVersion;
   readonly bytesPerSecond: number;
-  /** One number that is shared with the caller. Setting it to 1 ends the work with SHUTTING_DOWN. */
+  /** A flag shared with the caller. Setting it to 1 aborts the work with SHUTTING_DOWN. */
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
 
@@ -38,8 +38,8 @@ export const COMPACT_FILES: ComputeTask<CompactionInput, FinishedFile | undefine
 };
 
 /**
- * Makes one data file of several, in a worker thread. Undefined when no data is left. DISK_CORRUPT (details: path)
- * names a damaged file.
+ * Compacts several data files into one, in a worker thread. Returns undefined if no data is left. Throws DISK_CORRUPT
+ * (details: path) for a damaged input.
  */
 export async function compactFiles(input: CompactionInput, ports: TaskPorts): Promise<FinishedFile | undefined> {
   const files = new StoredFiles(readInSteps(ports.disk));
@@ -60,5 +60,5 @@ export async function compactFiles(input: CompactionInput, ports: TaskPorts): Pr
 
 function giveUpWhenStopped(stop: Int32Array): void {
   if (Atomics.load(stop, 0) !== 0)
-    throw new RingtideError("SHUTTING_DOWN", "the storage was closed before its files were merged");
+    throw new RingtideError("SHUTTING_DOWN", "the storage was closed before the compaction finished");
 }

@@ -26,9 +26,9 @@ export interface CompactorOptions extends WritingOptions {
   readonly files: DataFiles;
   /** Limit for the write rate. */
   readonly bytesPerSecond: number;
-  /** How many replicas carry out a compaction before this one. */
+  /** The number of replicas that run a compaction before this one does. */
   readonly turn: number;
-  /** Disk space that must stay free beside the new file. */
+  /** The disk space that must stay free after the new file is written. */
   readonly keepFreeBytes: number;
   readonly checkpointIndex: () => number;
   /** The slots of the group. Undefined while it has never split. */
@@ -43,7 +43,7 @@ export interface SettledFiles {
   readonly release: () => void;
 }
 
-/** Waits until a compaction has finished. */
+/** A caller that waits for the compaction `last` to finish. */
 interface Waiting extends Deferred<SettledFiles> {
   readonly last: Compaction;
 }
@@ -53,8 +53,8 @@ const RETRY_MS = 2000;
 const TURN_STEP_MS = 100;
 
 /**
- * Carries out the compactions that a checkpoint has made durable, one after the other, in a worker thread. The new file
- * depends on the log alone. Each replica chooses its own time for it. A crash leaves the old files or the new one.
+ * Runs the compactions that a checkpoint has made durable, one at a time, in a worker thread. The new file depends only
+ * on the log, but each replica chooses when to write it. A crash leaves either the old files or the new one.
  */
 export class Compactor {
   readonly #options: CompactorOptions;
@@ -77,13 +77,13 @@ export class Compactor {
     cleaningTurns.add(this.#cleaning);
     this.#backlog = new Backlog({
       logger: options.logger,
-      what: "merging files",
+      what: "compaction",
       work: (compaction, signal) => this.#carryOut(compaction, signal),
       onFailure: options.onFailure,
     });
     this.#seconds = options.metrics.histogram({
       name: "ringtide_engine_compaction_seconds",
-      help: "Time that merging data files into one took",
+      help: "Duration of a compaction of data files",
       buckets: [0.1, 0.3, 1, 3, 10, 30, 100, 300],
     });
   }
@@ -93,7 +93,7 @@ export class Compactor {
     return this.#backlog.items;
   }
 
-  /** Those of `pending` whose new file does not count yet. */
+  /** The pending compactions whose output is not committed yet. */
   get uncommitted(): readonly Compaction[] {
     return this.pending.filter((one) => one !== this.#committed);
   }
@@ -118,8 +118,8 @@ export class Compactor {
   }
 
   /**
-   * The files at the moment when all compactions that are pending now have finished, and before a later one begins. So they
-   * depend on the log alone. Unlike `settled`, this hurries nothing. Rejects when `stop` prevents it.
+   * Resolves with the files after the currently pending compactions and before any later one, so the result depends
+   * only on the log. Unlike `settled`, it does not speed anything up. Rejects if `stop` prevents it.
    */
   settledFiles(): Promise<SettledFiles> {
     const last = this.pending.at(-1);
@@ -134,10 +134,10 @@ export class Compactor {
     return { files: files.list, release: files.hold() };
   }
 
-  /** Gives up the compaction that is under way. It begins again after the next start. */
+  /** Aborts the running compaction. It restarts when the replica is next opened. */
   stop(): Promise<void> {
     for (const { reject } of this.#waiting)
-      reject(new RingtideError("SHUTTING_DOWN", "the storage was closed before its files were merged"));
+      reject(new RingtideError("SHUTTING_DOWN", "the storage was closed before the compaction finished"));
     this.#waiting = [];
     Atomics.store(this.#stopFlag, 0, 1);
     this.#options.cleaningTurns.remove(this.#cleaning);
@@ -153,9 +153,9 @@ export class Compactor {
   }
 
   /**
-   * Waits while other replicas compact. All replicas learn of a compaction at the same moment. Each leaves those before
-   * it the time that they need, so that writes find replicas that are not busy. Does not wait when a caller waits, when
-   * the next compaction is due, or when a single file is rewritten, which frees disk space.
+   * Staggers a compaction across the replicas, which all learn of it at the same moment. Each waits for the estimated
+   * duration on those before it, so that writes find replicas that are not busy. There is no wait if a caller is
+   * waiting, another compaction is queued, or a single file is rewritten, which frees disk space.
    */
   async #waitForTurn(compaction: Compaction, signal: AbortSignal): Promise<void> {
     const { clock, turn, bytesPerSecond } = this.#options;
@@ -166,15 +166,14 @@ export class Compactor {
       await sleep(clock, Math.min(others.leftMs, TURN_STEP_MS), signal);
   }
 
-  /** False when the compaction has to wait for the repair of a file, for room on the disk, or for a thread. */
+  /** Returns false if the compaction must wait for a file repair, disk space or a worker thread. */
   async #attempt(compaction: Compaction, signal: AbortSignal): Promise<boolean> {
     const { clock, logger } = this.#options;
     const inputs = this.#inputsOf(compaction);
     if (inputs.some((file) => file.isDamaged)) return false;
     const beganMs = clock.monotonicMs();
     try {
-      // A compaction that an earlier leader proposed may have replaced some of the files. Then this is so on every
-      // replica.
+      // A compaction proposed by an earlier leader may have replaced some inputs. That is the same on every replica.
       const isVoid = inputs.length < compaction.inputs.length;
       if (!isVoid && !(await this.#hasRoomFor(inputs))) return false;
       const finished = isVoid ? undefined : await this.#compact(compaction, inputs, signal);
@@ -183,14 +182,14 @@ export class Compactor {
       const tookMs = Math.round(clock.monotonicMs() - beganMs);
       this.#seconds.observe(tookMs / 1000);
       const { sizeBytes = 0, points = 0 } = finished ?? {};
-      logger.info("merged files", { index: compaction.index, files: inputs.length, points, sizeBytes, tookMs });
+      logger.info("compaction finished", { index: compaction.index, files: inputs.length, points, sizeBytes, tookMs });
       return true;
     } catch (error) {
       signal.throwIfAborted();
-      // A file that is damaged elsewhere was replaced while it was merged here.
+      // An input that is damaged on other replicas was replaced during this compaction.
       if (hasCode(error, "DISK_NOT_FOUND") && this.#inputsOf(compaction).length < inputs.length) return false;
       if (!hasCode(error, "DISK_CORRUPT", "DISK_FULL", "OVERLOADED")) throw error;
-      logger.warn("merging files has to wait", { code: error.code, reason: error.message });
+      logger.warn("compaction failed; retrying", { code: error.code, reason: error.message });
       if (hasCode(error, "DISK_CORRUPT"))
         inputs.find(({ path }) => path === error.details["path"])?.reportDamage(error);
       return false;
@@ -198,8 +197,8 @@ export class Compactor {
   }
 
   /**
-   * The files of the compaction that still exist. One that has replaced a damaged file since then is another one: a replica
-   * may have merged the former before it was damaged, and one name stands for one content.
+   * Returns the inputs that still exist. A salvaged file installed after the COMPACT does not count: a replica may have
+   * compacted the original before it was damaged, and a file name must identify one content.
    */
   #inputsOf({ index, inputs }: Compaction): readonly DataFile[] {
     return this.#options.files.list.filter(
@@ -208,9 +207,9 @@ export class Compactor {
   }
 
   /**
-   * Rewriting a file that is mostly deleted, or has data of other groups, frees disk space in the end. So it may use some
-   * of the space that is otherwise kept free. A group that splits may use half of it: then its replicas can move to other
-   * disks. Its new file is about as large as the old ones, which are removed only afterwards.
+   * Checks the disk space. The output is about as large as the inputs, which are removed only afterward. Rewriting a
+   * file that is mostly deleted or contains other groups' data frees space in the end, so it may use part of the
+   * reserve. A splitting group may use half of the reserve, because its replicas can then move to other disks.
    */
   async #hasRoomFor(inputs: readonly DataFile[]): Promise<boolean> {
     const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns } = this.#options;
@@ -271,16 +270,13 @@ export class Compactor {
     if (gone.length > 0) await files.remove(gone);
   }
 
-  /** A damaged file was replaced while it was merged: the compaction is void, as on the replicas that come to it later. */
+  /** Voids a compaction whose damaged input was replaced meanwhile, as replicas that reach it later will do. */
   async #giveUp(compaction: Compaction, opened: DataFile | undefined): Promise<readonly DataFile[]> {
     await this.#commit(compaction, true, undefined, undefined);
     return opened === undefined ? [] : [opened];
   }
 
-  /**
-   * Returns the files that are gone. They may differ from those that were read, because a file may have been repaired
-   * meanwhile.
-   */
+  /** Returns the replaced files. They may differ from those that were read, if one was repaired meanwhile. */
   async #commit(
     compaction: Compaction,
     isVoid: boolean,
@@ -292,7 +288,7 @@ export class Compactor {
     const left = files.list.filter((file) => !inputs.includes(file));
     // Later deletions may still affect data in memory.
     const index = checkpointIndex();
-    // While the new file was still to be written, it needed deletions that later ones cover.
+    // Covered deletions that only this compaction needed can be dropped now.
     const pending = this.uncommitted.flatMap((one) => (one === compaction ? [] : [one.index]));
     const around = deletions.devicesAround(compaction.index);
     const covered = await coveredDeletions(deletions, around, index, pending, new Pacer(clock));
@@ -307,12 +303,12 @@ export class Compactor {
   }
 }
 
-/** True when the file also has data of groups that have split off. `slots` are those of the group. */
+/** True when the file also contains data of groups that have split off. `slots` are this group's slots. */
 export function hasForeignData(file: DataFile, slots: readonly SlotRun[] | undefined): boolean {
   return slots !== undefined && (file.isDamaged || file.devices().some(({ slot }) => !ownsSlot(slots, slot)));
 }
 
-/** About what a group with these slots keeps of a file that also has data of others. */
+/** Estimates the bytes of a shared file that belong to these slots. */
 function ownBytes(file: DataFile, slots: readonly SlotRun[] = []): number {
   const { sizeBytes } = file.record;
   if (file.isDamaged) return sizeBytes;

@@ -20,15 +20,15 @@ interface ContentDigestsOptions {
   readonly logger: Logger;
 }
 
-/** Replicas that compare their content are seldom further apart. */
+/** The number of digests to keep. Replicas that compare their content are rarely further apart. */
 const KEPT = 4;
-/** Each one that is being made keeps the records of its checkpoint. */
+/** Each digest in progress pins the records of its checkpoint. */
 const MOST_AT_ONCE = 2;
 
-/** The work rests many times as long as it had the main loop: the records of a million devices may be digested. */
+/** The digest may cover a million devices, so after each time slice it sleeps for REST times as long. */
 const STRETCH_MS = 2;
 const REST = 15;
-/** What it had to wait for, such as a disk, is no work. */
+/** Caps the sleep, because a slice may include time spent waiting for the disk. */
 const LONGEST_REST_MS = 60;
 
 /** Records that depend on nothing but the log, as they are stored. */
@@ -41,14 +41,14 @@ const RECORDS: readonly number[] = [
 ];
 
 /**
- * Digests all that a replica has at a checkpoint, while it goes on. Replicas with the same checkpoint have the same
- * content, if these things are left out or made equal:
+ * Computes digests of a replica's entire content at a checkpoint, in the background. Replicas at the same checkpoint
+ * have the same content once these differences are removed:
  *
- * - Each replica merges its files at its own time. So the files are those after all merges that the checkpoint has made
- *   durable, and before later ones.
- * - When a replica forgets a deletion depends on when it merged, and on its release. So only those count that these files
- *   still need, and that no other one covers.
- * - Releases may word refusals differently.
+ * - Each replica compacts at its own time. The digest uses the files after all compactions that the checkpoint made
+ *   durable, and before any later one.
+ * - When a replica drops a deletion depends on its compactions and its release. The digest includes only deletions that
+ *   these files still need and that no other deletion covers.
+ * - Releases may word errors differently. The digest skips the messages in the request table.
  */
 export class ContentDigests {
   readonly #options: ContentDigestsOptions;
@@ -62,7 +62,7 @@ export class ContentDigests {
     return this.#list;
   }
 
-  /** Call it in the turn in which a checkpoint has become durable, and its compactions are known. */
+  /** Call it in the event loop turn in which a checkpoint became durable, after its compactions were queued. */
   begin(index: number, requests: EncodedRequests): void {
     const { store, deletions, compactor, activities, logger } = this.#options;
     if (activities.signal.aborted || this.#list.filter(({ content }) => content === undefined).length >= MOST_AT_ONCE)
@@ -80,7 +80,7 @@ export class ContentDigests {
           this.#list = this.#list.filter((one) => one.index !== index);
           if (activities.signal.aborted) return;
           const { code, message } = asRingtideError(error);
-          logger.warn("the content of a replica was not digested", { index, code, reason: message });
+          logger.warn("failed to compute the content digest of a replica", { index, code, reason: message });
         },
       );
   }
@@ -100,7 +100,7 @@ export class ContentDigests {
   }
 }
 
-/** What a replica has at a checkpoint. */
+/** The state of a replica at a checkpoint. */
 interface Moment {
   readonly index: number;
   readonly requests: EncodedRequests;
@@ -143,14 +143,14 @@ async function digestFiles(
     const ofDeletions = await digestDeletions(index, deletions, files, pacer);
     const damaged = files.find(({ isDamaged }) => isDamaged);
     if (damaged !== undefined)
-      throw new RingtideError("DISK_CORRUPT", `nobody knows which deletions ${damaged.path} needs: it is damaged`);
+      throw new RingtideError("DISK_CORRUPT", `${damaged.path} is damaged, so the deletions that it needs are unknown`);
     return { files: digest.hex(), deletions: ofDeletions };
   } finally {
     release();
   }
 }
 
-/** The deletions that the files need, and that no other one covers. */
+/** Digests the deletions that the files need and that no other deletion covers. */
 async function digestDeletions(
   index: number,
   deletions: readonly Deletion[],
@@ -167,7 +167,7 @@ async function digestDeletions(
     else known.push(one);
   }
   const parts = new DigestParts(digest, pacer);
-  // In memory they have another order after a restart.
+  // Sort, because the in-memory order changes after a restart.
   for (const id of Float64Array.from(byDevice.keys()).sort()) {
     const oldest = Math.min(...files.filter((file) => file.mayHave(id)).map(({ record }) => record.index));
     const needed = (byDevice.get(id) as Deletion[]).filter((one) => one.index > oldest);

@@ -2,7 +2,7 @@ import type { Pacer } from "@ringtide/common";
 import type { TimeRange } from "../api.ts";
 import type { Deletion, Deletions } from "../sources/source.ts";
 
-/** Time ranges of which none covers another. They are sorted by start, and therefore by end, too. */
+/** Holds time ranges of which none covers another. They are sorted by start, and therefore also by end. */
 class OuterRanges {
   readonly #ranges: TimeRange[] = [];
 
@@ -39,7 +39,7 @@ interface Cover {
   readonly ranges: OuterRanges;
 }
 
-/** What the later deletions of a device cover. */
+/** Tracks the series and time ranges that a device's later deletions cover. */
 class LaterDeletions {
   /** The deletions of a single series, by its id. */
   readonly #ofOne = new Map<number, OuterRanges>();
@@ -67,9 +67,9 @@ function firstOf(ids: ReadonlySet<number>): number | undefined {
 }
 
 /**
- * Finds deletions that a later one covers completely. `deletions` belong to one device, oldest first. `pending` has the
- * log positions of files that are still to be written. Such a file carries out only the deletions before its position.
- * So two deletions with a pending position between them are both needed.
+ * Finds the deletions that a later one covers completely. `deletions` belong to one device, oldest first. `pending`
+ * lists the log positions of files that are not written yet. Such a file applies only the deletions before its
+ * position, so two deletions with a pending position between them are both needed.
  */
 export async function coveredAmong(
   deletions: readonly Deletion[],
@@ -94,8 +94,8 @@ function isWithin(ids: ReadonlySet<number>, others: ReadonlySet<number>): boolea
 }
 
 /**
- * The deletions before log position `index` that a replica need not keep, because later ones before `index` cover them.
- * Looks only at these devices. `pending` as above.
+ * Returns the deletions of these devices before log position `index` that can be dropped, because later ones before
+ * `index` cover them. For `pending`, see `coveredAmong`.
  */
 export async function coveredDeletions(
   deletions: Deletions,

@@ -13,21 +13,21 @@ interface FileReplacerParts {
   readonly files: DataFiles;
 }
 
-/** What becomes of the manifest when damaged files are replaced. */
+/** The manifest changes that replace damaged files. */
 export interface ReplacedFiles {
-  /** New records of files, by index. Undefined: nothing of the file is left. */
+  /** The new file records, by index. The value is undefined if nothing could be salvaged. */
   readonly records: ReadonlyMap<number, FileRecord | undefined>;
   /** All files of the replica from then on. */
   readonly list: readonly DataFile[];
   readonly gone: readonly DataFile[];
   readonly made: readonly DataFile[];
-  /** True when this replica has no such file: it had a good copy, and merged it with others before it knew of the loss. */
+  /** True when this replica no longer has the file: it compacted its intact copy before it learned of the loss. */
   readonly lacksFile: boolean;
 }
 
 /**
- * Carries out the replacements of damaged files when a checkpoint covers them. The new file should be here as a spare.
- * Where it is missing, it counts as damaged, and is fetched from another replica.
+ * Replaces damaged files with salvaged ones as part of a checkpoint. A salvaged file that is missing on this node is
+ * marked as damaged and fetched from another replica.
  */
 export class FileReplacer {
   readonly #parts: FileReplacerParts;
@@ -36,7 +36,7 @@ export class FileReplacer {
     this.#parts = parts;
   }
 
-  /** Makes the new files ready. Nothing uses them until `finish`, and a crash before the checkpoint leaves the spares. */
+  /** Prepares the new files. They are unused until `finish`, and a crash before the checkpoint loses nothing. */
   async begin(replacements: readonly FileReplacement[]): Promise<ReplacedFiles> {
     const { group, files } = this.#parts;
     const records = new Map<number, FileRecord | undefined>();
@@ -72,25 +72,25 @@ export class FileReplacer {
     return files.openAnyway(record);
   }
 
-  /** The checkpoint is durable: from now on the new files count. The returned function removes the old ones. */
+  /** Switches to the new files once the checkpoint is durable. The returned function removes the old ones. */
   finish({ gone, made }: ReplacedFiles): () => Promise<void> {
     const { directory, disk, logger, files } = this.#parts;
     if (gone.length === 0) return async () => undefined;
     files.exchange(gone, made);
     for (const { name } of gone)
-      logger.warn("a damaged file was replaced by what is left of it, as ordered", { file: name });
+      logger.warn("damaged data file replaced with its salvaged file, as requested", { file: name });
     const salvagedNames = gone.flatMap(({ name }) => made.map(({ record }) => salvagedName(name, record.digest)));
     return async () => {
       try {
         await files.remove(gone);
         for (const name of salvagedNames) await disk.unlink(`${directory}/${name}`);
       } catch (error) {
-        logger.warn("replaced files stay until the next start", { reason: String(error) });
+        logger.warn("failed to remove replaced files; the next start removes them", { reason: String(error) });
       }
     };
   }
 
-  /** The checkpoint was not written. */
+  /** Closes the new files after the checkpoint failed. */
   async abort({ made }: ReplacedFiles): Promise<void> {
     await Promise.all(made.map((file) => file.close()));
   }

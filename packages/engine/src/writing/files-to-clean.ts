@@ -13,7 +13,7 @@ export class FilesToClean {
     this.#ownership = ownership;
   }
 
-  /** Their log indexes. Closed files cannot tell any more, and count unless they were clean before. */
+  /** Returns their log indexes. Closed files cannot be inspected, so they count unless already known to be clean. */
   among(files: readonly DataFile[], areFlushed: boolean): readonly number[] {
     const { epoch, slots } = this.#ownership ?? { epoch: 0, slots: undefined };
     return files

@@ -24,23 +24,23 @@ interface FlushPaceOptions {
 
 const BYTES_PER_SECOND = 8 * 1024 * 1024;
 /**
- * Newer memtables may grow to this share of what is written, and a little more. Above it the close hurries, because both
- * take memory.
+ * The flush is throttled only while newer memtables stay below this share of the bytes written, plus a small allowance.
+ * Beyond that it runs at full speed, because both occupy memory.
  */
 const NEWER_SHARE = 1 / 4;
 const NEWER_ROOM_BYTES = 256 * 1024;
 const STEP_MS = 20;
-/** Without new rows for this long, there is nobody to leave disk and main loop to. */
+/** Throttling stops when no rows have arrived for this long. */
 const QUIET_MS = 200;
-/** The close has the main loop for so long at once. New rows wait no longer than that. */
+/** The flush holds the event loop for this long at a time, which bounds the delay for new rows. */
 const STRETCH_MS = 1;
-/** Then it rests for so many times as long: while a caller waits for the file, and else. */
+/** It then sleeps for a multiple of that time: the short one while a caller waits for the file, else the long one. */
 const SHORT_REST = 1;
 const LONG_REST = 4;
 
 /**
- * Slows down the writing of a memtable while new rows come, and there is time. All replicas write it at the same moment,
- * and new rows need the same disks and main loops.
+ * Throttles a flush while new rows arrive and memory allows it. All replicas flush at the same moment, and new rows
+ * need the same disks and event loops.
  */
 class FlushPace {
   readonly #options: FlushPaceOptions;
@@ -56,7 +56,7 @@ class FlushPace {
     this.#newerBytes = options.newerBytes();
   }
 
-  /** For the work between two writes. */
+  /** Paces the CPU work between two writes. */
   get pacer(): Pacer {
     const { clock, isAwaited } = this.#options;
     return new Pacer(clock, STRETCH_MS, (workedMs) => {
@@ -98,30 +98,31 @@ export interface PendingFlush {
 
 export interface FlusherOptions extends WritingOptions {
   readonly files: DataFiles;
-  /** The compactions of earlier checkpoints whose new file does not count yet. */
+  /** The compactions of earlier checkpoints whose output is not committed yet. */
   readonly compactions: () => readonly Compaction[];
-  /** Memory of the open memtable. */
+  /** Memory used by the active memtable. */
   readonly openBytes: () => number;
   /**
-   * Called when a checkpoint is durable, in the same turn in which its memtable leaves the queue. So a read sees either
-   * the memtable or the file.
+   * Called when a checkpoint is durable, in the same event loop turn in which its memtable leaves the queue, so that a
+   * read sees either the memtable or the file.
    */
   readonly onDone: (flushing: PendingFlush, file: DataFile | undefined) => void;
-  /** The last checkpoint before the start. */
+  /** The checkpoint that the replica was opened with. */
   readonly stored: Checkpoint;
 }
 
-/** Replicas that compare their digests are seldom further apart. */
+/** The number of digests to keep. Replicas that compare them are rarely further apart. */
 const KEPT_DIGESTS = 8;
 
-/** While the disk is full, a close is retried after this time. Each wait is twice as long, up to the last value. */
+/** The number of attempts to write a file that turns out to be damaged when it is opened. */
 const WRITE_ATTEMPTS = 3;
+/** While the disk is full, a flush is retried after this pause, which doubles up to the longest one. */
 const FIRST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 5000;
 
 /**
- * Writes memtables to files, one after the other, and moves the checkpoint. While the disk is full, it waits for room.
- * After any other failure it does nothing more.
+ * Flushes memtables to files, one at a time, and advances the checkpoint. It waits while the disk is full, and stops
+ * for good after any other failure.
  */
 export class Flusher {
   readonly #options: FlusherOptions;
@@ -131,7 +132,7 @@ export class Flusher {
   readonly #replacer: FileReplacer;
   /** False until the first checkpoint after the start. */
   #hasFlushed = false;
-  /** Those of the last checkpoints. One that has none ends the chain, and is no part of the list. */
+  /** The digests of recent checkpoints. A checkpoint without a digest ends the chain and is not listed. */
   #stateDigests: readonly StateDigest[];
   #stateDigest: string | undefined;
 
@@ -142,7 +143,7 @@ export class Flusher {
     this.#stateDigests = stateDigest === undefined ? [] : [{ index, digest: stateDigest }];
     this.#backlog = new Backlog({
       logger: options.logger,
-      what: "closing a file",
+      what: "flush",
       work: (flushing, signal) => this.#flush(flushing, signal),
       onFailure: options.onFailure,
     });
@@ -152,16 +153,16 @@ export class Flusher {
       firstPauseMs: FIRST_PAUSE_MS,
       longestPauseMs: LONGEST_PAUSE_MS,
       onFull: ({ message }) =>
-        options.logger.error("no room to close a file: it is tried again until there is", { reason: message }),
+        options.logger.error("flush failed: the disk is full; retrying until space is available", { reason: message }),
     });
     this.#seconds = options.metrics.histogram({
       name: "ringtide_engine_close_seconds",
-      help: "Time from FLUSH to its durable checkpoint, waiting for earlier ones left out",
+      help: "Time from FLUSH to its durable checkpoint, excluding the wait for earlier flushes",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
     });
   }
 
-  /** The memtables that are being closed, oldest first. */
+  /** The memtables being flushed, oldest first. */
   get queue(): readonly PendingFlush[] {
     return this.#backlog.items;
   }
@@ -170,7 +171,7 @@ export class Flusher {
     return this.#stateDigests;
   }
 
-  /** True while a close waits for room on the disk. */
+  /** True while a flush waits for disk space. */
   get isDiskFull(): boolean {
     return this.#room.isFull;
   }
@@ -180,14 +181,14 @@ export class Flusher {
   }
 
   /**
-   * Resolves when the queue is empty. A waiting caller speeds up the close. Rejects when a close failed, or when `stop`
-   * prevents one.
+   * Resolves when the queue is empty. A waiting caller speeds up the flush. Rejects if a flush fails or `stop` prevents
+   * it.
    */
   settled(): Promise<void> {
     return this.#backlog.settled();
   }
 
-  /** Finishes the close that is under way, unless it waits for room. Begins no other. */
+  /** Completes the flush in progress, unless it is waiting for disk space, and starts no more. */
   stop(): Promise<void> {
     return this.#backlog.stop();
   }
@@ -204,8 +205,7 @@ export class Flusher {
         flushing.digestVersion === 0
           ? undefined
           : await nextStateDigest(this.#stateDigest ?? "", change, new Pacer(clock));
-      // The file stays if the checkpoint fails: after a crash the write may turn out to be durable, and it names the
-      // file.
+      // Keep the file if the checkpoint fails: after a crash, the checkpoint that references it may prove durable.
       removeOld = await this.#room.repeat(
         () => exclusive.run(() => this.#checkpoint(flushing, record, file, stateDigest)),
         signal,
@@ -218,10 +218,10 @@ export class Flusher {
     const tookMs = clock.monotonicMs() - startMs;
     this.#seconds.observe(tookMs / 1000);
     const { points, sizeBytes } = record ?? { points: 0, sizeBytes: 0 };
-    logger.debug("closed a file", { index, points, sizeBytes, tookMs: Math.round(tookMs) });
+    logger.debug("flush finished", { index, points, sizeBytes, tookMs: Math.round(tookMs) });
   }
 
-  /** Writes the file again if the disk damages it before it is opened: the memtable still has everything. */
+  /** Rewrites the file if it is damaged when first opened, since the memtable still has all the data. */
   async #makeFile(index: number, captured: Captured, signal: AbortSignal) {
     const { logger, files } = this.#options;
     for (let attempt = 1; ; attempt++) {
@@ -230,12 +230,12 @@ export class Flusher {
         return { record, file: record && (await files.openWritten(record)) };
       } catch (error) {
         if (!hasCode(error, "DISK_CORRUPT") || attempt === WRITE_ATTEMPTS) throw error;
-        logger.warn("a data file was damaged while it was written, and is written again", { reason: error.message });
+        logger.warn("a newly flushed data file is damaged; writing it again", { reason: error.message });
       }
     }
   }
 
-  /** Returns a function that removes the files that others have replaced. */
+  /** Writes the checkpoint. Returns a function that removes the replaced files. */
   async #checkpoint(
     flushing: PendingFlush,
     record: FileRecord | undefined,
@@ -303,7 +303,7 @@ export class Flusher {
       ...{ disk, directory, group, index, blockRows, encoderVersion },
       pause: (bytes: number) => pace.passed(bytes),
       onLeftover: (problem: unknown) =>
-        logger.warn("could not remove a file that was begun", { index, reason: String(problem) }),
+        logger.warn("failed to remove an incomplete data file", { index, reason: String(problem) }),
     };
     const finished = await writeFile(file, this.#devicesOf(memtable, index), pace.pacer);
     return finished === undefined ? undefined : recordOf(index, index, finished);

@@ -7,8 +7,8 @@ import type { Schema } from "../schema/schema.ts";
 import { type Deletion, type Deletions, deletionsOf, type Source } from "../sources/source.ts";
 
 /**
- * The deletions before log position `index` that no file needs any more. A file needs a deletion that was not carried
- * out in it, if it may have data of the device. Memtables carry out their deletions when they are closed.
+ * Returns the deletions before log position `index` that no file needs any more. A file needs a deletion that is newer
+ * than the file, if it may contain the device. A flush applies the deletions to its memtable.
  */
 export function needlessDeletions(
   deletions: Deletions,
@@ -20,7 +20,7 @@ export function needlessDeletions(
   return deletions.all().filter((one) => one.index < index && !isNeeded(one));
 }
 
-/** The time of the oldest point that was written after a log index. Undefined: there is none. */
+/** Returns a lower bound for the times of points written after a log index, or undefined if there are none. */
 export function oldestTimeAfter(
   index: number,
   files: readonly DataFile[],
@@ -31,7 +31,7 @@ export function oldestTimeAfter(
   return times.reduce((first, time) => (first === undefined || (time !== undefined && time < first) ? time : first));
 }
 
-/** Nobody knows what a damaged file has. */
+/** A damaged file may contain points of any time. */
 function minTimeOf(file: DataFile): bigint {
   try {
     return file.minTime;
@@ -94,8 +94,8 @@ function pointsOf(source: Source): number {
 }
 
 /**
- * The index of the oldest file of which half or more is deleted: rewriting it frees that much. Counts only the columns
- * of blocks that are deleted from end to end, which their statistics tell.
+ * Returns the index of the oldest file that is at least half deleted, so that rewriting it frees that much. Counts only
+ * entirely deleted columns of blocks, whose point counts are in the statistics.
  */
 export async function findGarbage(
   files: readonly DataFile[],

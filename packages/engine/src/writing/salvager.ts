@@ -16,11 +16,11 @@ interface SalvagerParts {
   readonly schema: Schema;
 }
 
-/** An answer lists so many losses, and about so many names of series. */
+/** A report lists at most this many losses, and roughly this many series names. */
 const MOST_LOSSES = 1000;
 const MOST_NAMES = 100_000;
 
-/** Saves what is whole of a damaged file, and says what is not. */
+/** Saves the intact parts of a damaged file and reports what is lost. */
 export class Salvager implements FileSalvage {
   readonly #parts: SalvagerParts;
 
@@ -80,7 +80,7 @@ export class Salvager implements FileSalvage {
     };
   }
 
-  /** What a reader misses. Empty when the series were deleted, or belong to a group that has split off. */
+  /** Describes a loss as queries would see it. Empty if the series were deleted or belong to a split-off group. */
   async #lossOf(
     file: DataFile,
     { deviceId, known }: LostRows,
@@ -114,7 +114,7 @@ export class Salvager implements FileSalvage {
         if (overlaps) return true;
       } catch (error) {
         if (!hasCode(error, "DISK_CORRUPT")) throw error;
-        return true; // nobody knows what a damaged file has
+        return true; // the content of a damaged file is unknown
       }
     }
     return false;
@@ -132,7 +132,7 @@ export class Salvager implements FileSalvage {
     );
     if (fault !== undefined) throw fault;
     const salvaged = salvagedName(name, identity.digest);
-    // Only one replacement is under way, so others were given up.
+    // Only one replacement runs at a time, so any other salvaged file for this name was abandoned.
     for (const other of await disk.list(directory))
       if (replacedBySalvaged(other) === name) await disk.unlink(`${directory}/${other}`);
     const file = await disk.open(path, "readWrite");

@@ -9,10 +9,10 @@ import { encodeCompaction, encodeDeletion, encodeDevice, encodeFile, type FileRe
 
 export const NEWEST_DIGEST_VERSION: DigestVersion = 1;
 
-/** FORMAT_UNKNOWN for a version that only newer programs know. */
+/** Throws FORMAT_UNKNOWN for a version that only newer releases support. */
 export function knownDigestVersion(version: number): DigestVersion {
   if (version === 0 || version === 1) return version;
-  throw new RingtideError("FORMAT_UNKNOWN", `state digests of version ${version}: update this node`);
+  throw new RingtideError("FORMAT_UNKNOWN", `unknown state digest version ${version}: update this node`);
 }
 
 /** What a FLUSH has changed, and the file that was written for it. */
@@ -27,18 +27,18 @@ const PART_BYTES = 64 * 1024;
 const GONE = new Uint8Array(0);
 
 /**
- * Continues the chain of state digests: a digest over everything that the log has changed since the last checkpoint, and
- * over the digest of that one. Replicas with the same checkpoint and another digest differ.
+ * Computes the next state digest in the chain: a digest of the previous one and of everything that the log has changed
+ * since the last checkpoint. Replicas with the same checkpoint but different digests have diverged.
  *
- * It may depend on nothing but the log. So deletions are digested as they were applied: when a replica forgets them
- * depends on when it merged its files. The files of merges are left out, because one name stands for one content.
+ * It must depend only on the log. Deletions are therefore digested as applied, because the time when a replica drops
+ * them depends on its compactions. Compaction outputs are omitted, because a file name identifies one content.
  */
 export async function nextStateDigest(previous: string, change: Change, pacer: Pacer): Promise<string> {
   const digest = await createDigest();
   const parts = new DigestParts(digest, pacer);
   const { index, groupState, captured, file } = change;
   const { nextIds, encoderVersion, devices, addedDeletions, compactions, feeds } = captured;
-  // In memory they have another order after a restart.
+  // Sort, because the in-memory order changes after a restart.
   const ownFeeds = Array.from(feeds.feeds).sort(([a], [b]) => a - b);
   const origins = captured.origins.toSorted((a, b) => a.feed - b.feed || a.group - b.group);
   parts.next.text(previous).u53(index).bytes(groupState);
@@ -83,14 +83,16 @@ export async function nextStateDigest(previous: string, change: Change, pacer: P
 }
 
 /**
- * The digest of a replica that had merged a file when its loss was accepted: it has rows that the others lack. If these are
- * the majority, it gets their state.
+ * Returns the digest of a replica that had already compacted a file when its loss was accepted, and so has rows that
+ * the others do not. If the others are the majority, it receives their state.
+ *
+ * Do not reword the string below: it is hashed, and all releases must compute the same digest.
  */
 export async function digestWithout(digest: string): Promise<string> {
   return (await digestOf(utf8Bytes(`${digest} without a replaced file`))).toString(16).padStart(16, "0");
 }
 
-/** Collects small records, because each call of the digest has a price. */
+/** Batches small records, because each digest update has a fixed cost. */
 export class DigestParts {
   readonly #digest: Digest;
   readonly #pacer: Pacer;
@@ -113,7 +115,7 @@ export class DigestParts {
   }
 }
 
-/** Leaves out the texts of refusals: releases may word them differently. */
+/** Digests the request table without its error messages, which releases may word differently. */
 export function digestRequests(digest: Digest, { bytes, texts }: EncodedRequests): void {
   let at = 0;
   for (const { from, to } of texts) {

@@ -9,31 +9,31 @@ interface StoredFile {
   readonly index: number;
   readonly reader: FileReader;
   readonly blocksOf: ReturnType<FileReader["blocksInOrder"]>;
-  /** How much of the file lies before the device that was asked for last. */
+  /** The file offset at which the last requested device starts. */
   position: number;
-  /** The same, including that device. */
+  /** The file offset at which it ends. */
   end: number;
 }
 
 const SLOT_STEP = 2 ** 32;
 
-/** A number for a device. Files have their devices in the order of these numbers: by slot, then by id. */
+/** Returns a device's sort key. Files store their devices in this order: by slot, then by id. */
 export function orderOf({ slot, id }: Pick<DevicePlace, "slot" | "id">): number {
   return slot * SLOT_STEP + id;
 }
 
 interface DevicesRequest {
-  /** Devices in other slots are left out. Undefined: there are none. */
+  /** Devices in other slots are skipped. Undefined keeps all devices. */
   readonly slots: readonly SlotRun[] | undefined;
   /** The deletions that still affect the files. */
   readonly deletions: readonly Deletion[];
-  /** Devices before this one are left out, by `orderOf`. */
+  /** Devices whose `orderOf` is below this are skipped. */
   readonly from?: number;
-  /** Called after each device. May throw to give up. */
+  /** Called after each device. May throw to abort. */
   readonly onDevice?: () => void;
 }
 
-/** Several data files, read together from the first device to the last. */
+/** Reads several data files together, device by device. */
 export class StoredFiles {
   readonly #disk: Disk;
   readonly #files: StoredFile[] = [];
@@ -42,7 +42,7 @@ export class StoredFiles {
     this.#disk = disk;
   }
 
-  /** Opens the next file: oldest first. DISK_CORRUPT when it is damaged. */
+  /** Opens the next file; call it for the oldest first. Throws DISK_CORRUPT if the file is damaged. */
   async open(index: number, path: string): Promise<void> {
     const reader = await FileReader.open(this.#disk, path);
     this.#files.push({ index, reader, blocksOf: reader.blocksInOrder(), position: 0, end: 0 });
@@ -61,12 +61,12 @@ export class StoredFiles {
     }
   }
 
-  /** How much of the files lies before the device that `devices` gave last. */
+  /** The total bytes of the files that precede the device last yielded by `devices`. */
   get passedBytes(): number {
     return this.#files.reduce((bytes, { position }) => bytes + position, 0);
   }
 
-  /** The devices of all files, as numbers: there may be millions. */
+  /** Returns the sort keys of all devices, as a typed array because there may be millions. */
   #orders(): Float64Array {
     const all = concatOrders(this.#files.map(({ reader }) => Float64Array.from(reader.devices(), orderOf))).sort();
     return all.filter((order, i) => order !== all[i - 1]);

@@ -6,7 +6,7 @@ import type { FileRecord } from "../store/records.ts";
 import type { Store } from "../store/store.ts";
 import { blocksForFile, type FileInput } from "./blocks-for-file.ts";
 
-/** The options that the closer and the compactor have in common. */
+/** The options that the flusher and the compactor have in common. */
 export interface WritingOptions {
   readonly group: number;
   readonly directory: string;
@@ -33,17 +33,17 @@ export interface NewFile {
   readonly disk: Disk;
   readonly directory: string;
   readonly group: number;
-  /** Log position of the entry that makes the file. */
+  /** The log position of the entry that creates the file. */
   readonly index: number;
   readonly blockRows: number;
   readonly encoderVersion: EncoderVersion;
-  /** Called after each write. It may limit the rate, or throw to give up. */
+  /** Called after each write. It may limit the rate, or throw to abort. */
   readonly pause: (bytes: number) => Promise<void>;
   /** Called when an unfinished file could not be removed. The next attempt or the next start removes it. */
   readonly onLeftover?: (problem: unknown) => void;
 }
 
-/** Writes a data file of these devices, which come by slot and id. Undefined when there is nothing to write. */
+/** Writes these devices, sorted by slot and id, to a data file. Returns undefined if there is nothing to write. */
 export async function writeFile(
   { disk, directory, group, index, blockRows, encoderVersion, pause, onLeftover }: NewFile,
   devices: Iterable<FileDevice> | AsyncIterable<FileDevice>,

@@ -1,7 +1,7 @@
 import type { Clock } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 
-/** A clock whose timers fire at once. Each moves the clock on by its delay. `waits` has the requested delays. */
+/** A clock whose timers fire immediately. Each advances the clock by its delay. `waits` lists the requested delays. */
 export class HastyClock implements Clock {
   readonly waits: number[] = [];
   /** Called with the number of waits so far, before each timer fires. */
@@ -11,8 +11,8 @@ export class HastyClock implements Clock {
   #skippedMs = 0;
 
   /**
-   * `isStill`: only its timers move the clock, so the speed of the machine does not count. `lookMs`: so does each look at it,
-   * by this much, as if all work took time.
+   * With `isStill`, only timers advance the clock, so the machine's speed does not matter. With `lookMs`, each reading
+   * advances it by that much, as if all work took time.
    */
   constructor({ isStill = false, lookMs = 0 } = {}) {
     this.#isStill = isStill;

@@ -8,14 +8,14 @@ import { GROUP, Host, SLOT_STRATEGY } from "./host.ts";
 import { partsOf } from "./parts.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** A group of another cluster that copies the rows of one here. */
+/** A sync target: a group of another cluster that imports the rows of a group here. */
 export class Copy {
   readonly host: Host;
   readonly #random: SeededRandom;
   readonly #feed: number;
-  /** The border up to which the copy has everything. */
+  /** The feed position up to which the target has everything. */
   has: Border | undefined;
-  /** Where the last range broke off. */
+  /** Where the last range was interrupted. */
   #noted: { readonly end: Border; readonly cut: number; readonly place: RangePlace } | undefined;
 
   private constructor(host: Host, random: SeededRandom, feed: number) {
@@ -28,7 +28,7 @@ export class Copy {
     return new Copy(await Host.start(), random, feed);
   }
 
-  /** Takes a range that a replica has written to `directory`. `breaksOff`: only a part of it. */
+  /** Imports a range that a replica has written to `directory`. With `breaksOff`, imports only part of it. */
   async take(directory: string, end: Border, { breaksOff = false } = {}): Promise<void> {
     const options = { disk: createDisk(), clock: systemClock, group: GROUP, directory, slotStrategy: SLOT_STRATEGY };
     const reader = await RangeReader.open({ ...options, blockRows: 32, encoderVersion: NEWEST_ENCODER_VERSION });
@@ -41,7 +41,7 @@ export class Copy {
       const first = items[at] as ImportItem;
       const chunk = items.slice(at, at + 1 + this.#random.below(4)).filter(({ kind }) => kind === first.kind);
       this.#import(end, cut, chunk);
-      // Answers get lost, and then the same is sent again.
+      // Responses get lost, and then the same items are resent.
       if (this.#random.chance(10)) this.#import(end, cut, chunk);
       if (this.#random.chance(5)) await this.host.restart();
       if (this.#random.chance(5)) await this.host.flushMemtable();
@@ -51,7 +51,7 @@ export class Copy {
     if (!breaksOff) this.has = end;
   }
 
-  /** Where to go on. A device that was half taken begins anew when its blocks may be others. */
+  /** Returns the position to resume at. A partly imported device restarts if its blocks may differ. */
   #placeIn(end: Border, cut: number): RangePlace | undefined {
     if (this.#noted === undefined || !isSameBorder(this.#noted.end, end)) return undefined;
     const { place } = this.#noted;

@@ -47,7 +47,7 @@ export class CrashingPorts {
     });
   }
 
-  /** Call it when nothing uses the ports any more. */
+  /** Call it when nothing uses the disk and the store any more. */
   crash(): void {
     if (this.#losesNames) for (const { undo } of this.#unsynced.reverse()) undo();
     rmSync(this.#backups, { recursive: true });

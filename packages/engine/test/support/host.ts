@@ -58,13 +58,13 @@ export interface HostOptions extends HostPorts {
   readonly onFailure?: (error: RingtideError) => void;
   /** The encoder version that the entry at `index` asks for. If left out, the newest. */
   readonly encoderVersionAt?: (index: number) => EncoderVersion;
-  /** The same for state digests. */
+  /** Like `encoderVersionAt`, for state digests. */
   readonly digestVersionAt?: (index: number) => DigestVersion;
 }
 
 /**
- * An entry of the log: a payload, a FLUSH, perhaps one that asks for a digest of the content or has news of feeds, or
- * a COMPACT of files by index. Entry i has log index i + 1.
+ * A log entry: a payload, a FLUSH (optionally with a content digest request or feed updates), or a COMPACT of files by
+ * index. Entry i has log index i + 1.
  */
 export type LogEntry =
   | Uint8Array
@@ -163,8 +163,8 @@ export class Host {
   }
 
   /**
-   * Divides the replica at its last checkpoint. The first part has its number. Returns the engines of all parts; the caller
-   * closes them before it stops the host.
+   * Splits the replica at its last checkpoint. The first part keeps the group number. Returns the engines of all parts;
+   * the caller closes them before it stops the host.
    */
   async split(parts: readonly SplitPart[], ports: HostPorts = this.#options): Promise<readonly Engine[]> {
     const { checkpointIndex: index } = this.engine;
@@ -247,7 +247,7 @@ export class Host {
     await this.engine.compacted();
   }
 
-  /** Names and digests of all that the replica stores: its files, and one that has its other records. */
+  /** Returns the names and digests of the replica's data files, and of a state file with its other records. */
   async records(): Promise<readonly FileIdentity[]> {
     const directory = join(this.directory, "records");
     const { files } = await this.engine.exportSnapshot(directory);

@@ -1,4 +1,4 @@
-/** A port with some of its methods replaced. */
+/** Returns an environment interface with some of its methods replaced. */
 export function overriding<T extends object>(real: T, calls: Partial<T>): T {
   return new Proxy(real, {
     get: (_, name) => {
