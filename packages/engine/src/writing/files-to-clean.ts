@@ -14,12 +14,12 @@ export class FilesToClean {
   }
 
   /** Returns their log indexes. Closed files cannot be inspected, so they count unless already known to be clean. */
-  among(files: readonly DataFile[], areFlushed: boolean): readonly number[] {
+  among(files: readonly DataFile[], areClosed: boolean): readonly number[] {
     const { epoch, slots } = this.#ownership ?? { epoch: 0, slots: undefined };
     return files
       .filter((file) => {
         if (file.record.index > epoch || this.#clean.has(file)) return false;
-        if (areFlushed || hasForeignData(file, slots)) return true;
+        if (areClosed || hasForeignData(file, slots)) return true;
         this.#clean.add(file);
         return false;
       })
