@@ -15,7 +15,7 @@ export interface EarlierProperties {
 export interface PropertyHistory {
   /** The `alteredAt` of the last unrecorded change, if there is one. */
   readonly untrackedAt: number | undefined;
-  /** By series id, oldest first. */
+  /** The records by series id, oldest first. */
   readonly bySeries: Map<number, readonly EarlierProperties[]>;
 }
 

@@ -35,7 +35,7 @@ interface SessionRecord {
   floor: number;
   /** A retry with a sequence below this one may have been applied before the session expired here. */
   doubtBelow: number;
-  /** By sequence, in log order. */
+  /** The outcomes by sequence, in log order. */
   readonly outcomes: Map<number, ApplyOutcome>;
 }
 

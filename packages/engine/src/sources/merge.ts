@@ -20,7 +20,7 @@ import {
   type Wanted,
 } from "./source.ts";
 
-/** Something with a range of time. Both offsets are inclusive. */
+/** An item with a time range. Both offsets are inclusive. */
 interface Spanning {
   readonly first: number;
   readonly last: number;
@@ -172,7 +172,7 @@ async function cutUp(
   return cut;
 }
 
-/** What to merge: sources of one device and one era, oldest version first. */
+/** The input of a merge: sources of one device and one era, oldest version first. */
 export interface MergeRequest {
   readonly sources: readonly Source[];
   readonly wanted: readonly Wanted[];

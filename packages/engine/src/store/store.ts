@@ -130,21 +130,21 @@ function putU32(into: Uint8Array, at: number, number: number): number {
 /** A group's state at its checkpoint, as loaded from the key-value store. */
 export interface StoredState {
   readonly checkpoint: Checkpoint;
-  /** What the host passed to `flushMemtable` for the checkpoint. Empty when an early version wrote the checkpoint. */
+  /** The `groupState` passed to `flushMemtable` for the checkpoint. Empty if an early version wrote the checkpoint. */
   readonly groupState: Uint8Array;
   readonly devices: readonly StoredDevice[];
   /** Oldest first. */
   readonly files: readonly FileRecord[];
   /** The pending compactions, by ascending index. */
   readonly compactions: readonly Compaction[];
-  /** By ascending index. */
+  /** The deletions, by ascending index. */
   readonly deletions: readonly Deletion[];
   /** Undefined before the first checkpoint. */
   readonly requests: Uint8Array | undefined;
   /** Undefined while the group has never split. */
   readonly ownership: Ownership | undefined;
   readonly feeds: readonly Feed[];
-  /** By ascending index. */
+  /** The sizes of the deletions retained for feeds, by ascending index. */
   readonly keptDeletions: readonly KeptSize[];
   readonly origins: readonly KnownOrigin[];
 }

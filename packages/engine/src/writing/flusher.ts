@@ -88,7 +88,7 @@ class FlushPace {
 export interface PendingFlush {
   readonly index: number;
   readonly captured: Captured;
-  /** What the host stores with the checkpoint. */
+  /** The host's state, which is stored with the checkpoint. */
   readonly groupState: Uint8Array;
   readonly digestVersion: DigestVersion;
   readonly contentVersion?: ContentVersion;

@@ -15,7 +15,7 @@ export function knownDigestVersion(version: number): DigestVersion {
   throw new RingtideError("FORMAT_UNKNOWN", `unknown state digest version ${version}: update this node`);
 }
 
-/** What a FLUSH has changed, and the file that was written for it. */
+/** The changes that a FLUSH covers, and the file that was written for it. */
 interface Change {
   readonly index: number;
   readonly groupState: Uint8Array;
