@@ -27,16 +27,16 @@ export interface Validity {
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-/** Every TLS library knows this kind of key, and it costs less time than RSA. */
+/** Every TLS library supports this key type, and it is faster than RSA. */
 const KEY = { name: "ECDSA", namedCurve: "P-256" } as const;
 const SIGNATURE = { name: "ECDSA", hash: "SHA-256" } as const;
-/** The standard allows no longer common names. Programs look at the alternative names anyway. */
+/** X.509's limit for a common name. TLS clients check the alternative names anyway. */
 const MAX_NAME_LENGTH = 64;
 
-/** Makes an authority, which signs the certificates of a cluster. */
+/** Creates a certificate authority (CA) that signs a cluster's certificates. */
 export async function createAuthority(validity: Validity): Promise<Issued> {
   const keys = await newKeys();
-  // The names of two authorities must differ: programs look for a signer by its name.
+  // CA names must be unique, because TLS libraries look up the issuer by name.
   const name = [{ CN: [`Ringtide authority ${randomHex(4)}`] }];
   const certificate = await X509CertificateGenerator.createSelfSigned({
     ...common(validity),
@@ -51,7 +51,7 @@ export async function createAuthority(validity: Validity): Promise<Issued> {
   return { certificate: pemOf(certificate), key: await keyPem(keys) };
 }
 
-/** Makes a certificate for a server with these host names and addresses, which can also show it as a client. */
+/** Creates a certificate for these host names and addresses, valid for both server and client authentication. */
 export async function createCertificate(
   authority: Issued,
   hosts: readonly string[],
@@ -89,7 +89,7 @@ async function extensionsOf(
 
 function common({ fromMs, days }: Validity) {
   return {
-    serialNumber: `01${randomHex(15)}`, // positive, and never the same twice
+    serialNumber: `01${randomHex(15)}`, // positive and unique
     notBefore: new Date(fromMs),
     notAfter: new Date(fromMs + days * DAY_MS),
     signingAlgorithm: SIGNATURE,

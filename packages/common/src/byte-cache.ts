@@ -1,4 +1,4 @@
-/** Values by key in the order of their last use, with their sizes. */
+/** A map that tracks the size of its values and the order in which they were last used. */
 export class RecentlyUsed<T> {
   readonly #entries = new Map<string, { readonly value: T; readonly sizeBytes: number }>();
   #usedBytes = 0;
@@ -26,7 +26,7 @@ export class RecentlyUsed<T> {
     this.#entries.delete(key);
   }
 
-  /** Removes the entries that were not used for the longest time, until all take at most `maxBytes`. */
+  /** Evicts the least recently used entries until the rest take at most `maxBytes`. */
   shrinkTo(maxBytes: number): void {
     for (const oldest of this.#entries.keys()) {
       if (this.#usedBytes <= maxBytes) return;
@@ -40,10 +40,10 @@ export class RecentlyUsed<T> {
   }
 }
 
-/** Memory of an entry besides its key and its value. */
+/** The memory overhead of an entry, excluding its key and value. */
 const ENTRY_BYTES = 128;
 
-/** Values by key, bounded by their sizes. Those that were not used for the longest time make room. */
+/** An LRU cache that is bounded by the total size of its entries. */
 export class ByteCache<T> extends RecentlyUsed<T> {
   readonly #maxBytes: number;
 
@@ -52,7 +52,7 @@ export class ByteCache<T> extends RecentlyUsed<T> {
     this.#maxBytes = maxBytes;
   }
 
-  /** A value that is larger than the whole cache is not kept. It still ends the one before. */
+  /** A value larger than the whole cache is not stored, but still removes the key's previous value. */
   override put(key: string, value: T, valueBytes: number): void {
     const sizeBytes = ENTRY_BYTES + 2 * key.length + valueBytes;
     if (sizeBytes > this.#maxBytes) this.delete(key);

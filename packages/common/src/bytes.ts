@@ -3,17 +3,17 @@ import { RingtideError } from "./errors.ts";
 
 /** A power of 2. */
 const SLOTS = 4096;
-/** Longer texts are not cached. */
+/** Longer strings are not cached. */
 const MAX_LENGTH = 64;
 
 /**
- * A cache of short ASCII texts that were decoded before. The names of devices and series come with every write and
- * every answer. Cached names need no decoding. Equal names are then the same string, which a map finds faster.
+ * Caches short decoded ASCII strings. Device and series names repeat in every write and response. A cached name needs
+ * no decoding, and equal names share one string, which speeds up map lookups.
  */
 class NameCache {
   readonly #kept: string[] = new Array(SLOTS).fill("");
 
-  /** The text of these bytes. `decode` is called if the text is not cached. */
+  /** Returns the string for these bytes, calling `decode` on a cache miss. */
   text(bytes: Uint8Array, decode: (bytes: Uint8Array) => string): string {
     const { length } = bytes;
     if (length > MAX_LENGTH) return decode(bytes);
@@ -23,7 +23,7 @@ class NameCache {
     const kept = this.#kept[slot] as string;
     if (isTextOf(kept, bytes)) return kept;
     const text = decode(bytes);
-    // If there are as many UTF-16 units as bytes, each byte is one unit. Only such texts are cached.
+    // Cache only ASCII strings, which have one UTF-16 unit per byte.
     if (text.length === length) this.#kept[slot] = text;
     return text;
   }
@@ -35,7 +35,7 @@ function isTextOf(text: string, bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Up to this length, a loop is faster than a call of native code. */
+/** Up to this length, a loop is faster than calling native code. */
 const SHORT_BYTES = 128;
 
 /** The CRC of each byte (Castagnoli's polynomial, reflected). */
@@ -45,9 +45,7 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/**
- * The CRC-32C of `bytes` as an unsigned number. With the CRC of earlier bytes as `before`, the CRC of both together.
- */
+/** Returns the unsigned CRC-32C of `bytes`. Pass the CRC of preceding bytes as `before` to continue it. */
 export function crc32c(bytes: Uint8Array, before = 0): number {
   if (bytes.length > SHORT_BYTES) return nativeCrc32c(bytes, before);
   let crc = ~before;
@@ -56,21 +54,20 @@ export function crc32c(bytes: Uint8Array, before = 0): number {
 }
 
 const utf8Encoder = new TextEncoder();
-/** Longer texts are encoded separately: reserving three bytes for each unit would take too much room. */
+/** Longer strings are encoded separately, because reserving three bytes per UTF-16 unit would waste memory. */
 const NAME_LENGTH = 1024;
-/** The most UTF-8 bytes for one UTF-16 unit of a string. */
+/** The maximum number of UTF-8 bytes per UTF-16 unit. */
 const UTF8_BYTES_PER_UNIT = 3;
 const utf8Decoder = new TextDecoder("utf-8", { fatal: true });
-/** Up to this length, a loop over the units is faster than a call of the encoder. */
+/** Up to this length, a loop is faster than calling the encoder. */
 const SHORT_LENGTH = 64;
 const names = new NameCache();
 
-/** UTF-8 bytes of a string. */
 export function utf8Bytes(text: string): Uint8Array {
   return utf8Encoder.encode(text);
 }
 
-/** The string of UTF-8 bytes; FRAME_MALFORMED when they are not UTF-8. */
+/** Decodes UTF-8. Throws FRAME_MALFORMED for invalid bytes. */
 export function utf8Text(bytes: Uint8Array): string {
   try {
     return utf8Decoder.decode(bytes);
@@ -79,7 +76,6 @@ export function utf8Text(bytes: Uint8Array): string {
   }
 }
 
-/** One buffer with all parts in order. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -100,7 +96,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 
 const HEX_DIGITS = "0123456789abcdef";
 
-/** Two hexadecimal digits a byte. */
+/** Encodes bytes as two hexadecimal digits each. */
 export function hexText(bytes: Uint8Array): string {
   const digits = new Uint8Array(2 * bytes.length);
   for (let i = 0; i < bytes.length; i++) {
@@ -117,13 +113,13 @@ export function hexBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** The last four bits of a letter, capital or not, are 9 less than its value. */
+/** The low four bits of a hexadecimal letter, in either case, are 9 less than its value. */
 function digitAt(text: string, at: number): number {
   const code = text.charCodeAt(at);
   return (code & 15) + (code > 0x39 ? 9 : 0);
 }
 
-/** Returns false when the text has other characters than ASCII. Then the bytes from `at` on are undefined. */
+/** Returns false if the string is not pure ASCII. The bytes from `at` on are then undefined. */
 function writeAscii(text: string, into: Uint8Array, at: number): boolean {
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
@@ -133,9 +129,7 @@ function writeAscii(text: string, into: Uint8Array, at: number): boolean {
   return true;
 }
 
-/**
- * Builds a binary message of little-endian integers of fixed width, and of bytes and strings with a length before them.
- */
+/** Builds a binary message from fixed-width little-endian integers and length-prefixed bytes and strings. */
 export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;
@@ -150,7 +144,7 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** Reserves room. This may replace `#bytes` and `#view`, so read them only afterwards. */
+  /** Reserves space. This may replace `#bytes` and `#view`, so read them only afterward. */
   #reserve(extra: number): number {
     const at = this.#length;
     const needed = at + extra;
@@ -219,7 +213,7 @@ export class ByteWriter {
       this.#length = at + 4 + text.length;
       return this;
     }
-    // Encoding into the same buffer is ten times as fast as encoding into a new one for each name.
+    // Encoding in place is 10x as fast as allocating a buffer per name.
     const { written } = utf8Encoder.encodeInto(text, this.#bytes.subarray(at + 4));
     this.#view.setUint32(at, written, true);
     this.#length = at + 4 + written;
@@ -229,11 +223,11 @@ export class ByteWriter {
   patchU32(at: number, value: number): void {
     this.#view.setUint32(at, value, true);
   }
-  /** A view of what was written, valid until the next write. */
+  /** Returns a view of the written bytes, valid until the next write. */
   view(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
-  /** A copy of what was written. */
+  /** Returns a copy of the written bytes. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length);
   }
@@ -311,15 +305,15 @@ export class ByteReader {
     return length === 0 ? "" : names.text(this.raw(length), utf8Text);
   }
   /**
-   * Reads a u32 count of items that have at least `minBytesEach` bytes each. Throws if that many items cannot follow,
-   * so that nothing is allocated for them.
+   * Reads a u32 count of items of at least `minBytesEach` bytes each. Throws if the remaining bytes cannot hold that
+   * many, so that a bad count causes no allocation.
    */
   count(minBytesEach: number): number {
     const count = this.u32();
-    if (count * minBytesEach > this.remaining) this.fail(`a count of ${count} items`);
+    if (count * minBytesEach > this.remaining) this.fail(`impossible count of ${count} items`);
     return count;
   }
   end(): void {
-    if (this.remaining !== 0) this.fail(`${this.remaining} bytes too many`);
+    if (this.remaining !== 0) this.fail(`${this.remaining} trailing bytes`);
   }
 }

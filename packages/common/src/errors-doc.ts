@@ -11,20 +11,21 @@ const CHAPTERS = [
   "6xxx: node",
 ] as const;
 
-/** The manual page of the error table, in Markdown. */
+/** Renders docs/errors.md. */
 export function renderErrorDocs(): string {
   const chapters = CHAPTERS.slice(1).map((title, i) => {
     const rows = Object.entries(ERRORS)
       .filter(([, spec]) => Math.floor(spec.number / 1000) === i + 1)
+      .sort(([, a], [, b]) => a.number - b.number)
       .map(([code, spec]) => row(code, spec));
-    const header = ["code", "number", "IoTDB", "try again", "outcome", "meaning"];
+    const header = ["code", "number", "IoTDB", "retryable", "outcome", "meaning"];
     return `## ${title}\n\n${markdownTable(header, rows, ["number", "IoTDB"])}`;
   });
   return `# Errors
 
-Every error has a stable code and number; programs go by the code. _IoTDB_ is the status that
-[clients made for IoTDB](iotdb-compatibility.md#status-codes) before release 1.0 get. _Try again_: the same call may succeed
-later, or at another node. _Outcome_ unknown: the call may or may not have taken effect.
+Every error has a stable code and number; applications should check the code. _IoTDB_ is the
+[status code](iotdb-compatibility.md#status-codes) that IoTDB clients before 1.0 receive. A _retryable_ call may succeed
+later or on another node. If the _outcome_ is unknown, the call may or may not have taken effect.
 
 ${chapters.join("\n\n")}
 `;

@@ -1,30 +1,30 @@
 /**
- * The cluster version that brings each feature: from that version on, all members know it. A node checks this before it
- * sends something new or writes it to a log.
+ * The cluster version that introduces each feature: from that version on, all members support it. A node checks this
+ * before it sends anything new or writes it to a log.
  *
- * Versions 1 to 3 are released, as 0.1.0 to 0.3.0, and get no more features: a released node would report the version
- * without knowing them. Whatever is new between nodes or on disk comes with version 4.
+ * Versions 1 to 3 are released (0.1.0 to 0.3.0) and must not gain features, because a released node would report the
+ * version without supporting them. Anything new between nodes or on disk belongs to version 4.
  */
 export const FEATURES = {
-  /** Commands that change the members of the cluster, and where replicas should be. */
+  /** Commands that change cluster membership and replica placement. */
   plan: 2,
   /** Commands that change users and roles. */
   users: 2,
-  /** Leaders give rows their times, and get values as they were typed. */
+  /** Leaders assign timestamps to rows, and receive values as the user typed them. */
   writtenRows: 2,
   /** A series may have other series below it. */
   nestedSeries: 2,
-  /** All that today's rules for writes allow. */
+  /** Everything that the current validation rules for writes allow. */
   newestWriteRules: 2,
   /** Points expire by the time on which a majority of the nodes agrees. */
   agreedExpiry: 2,
   /** Patterns such as `d*`. */
   partialWildcards: 2,
-  /** The mark `!` after a path: it does not stand for what is below it. */
+  /** The suffix `!` on a path, which excludes its descendants. */
   exactDepth: 2,
   /** Replicas name the columns of aggregates. */
   namedColumns: 2,
-  /** Replicas number the series of an answer. */
+  /** Replicas number the series in a response. */
   numberedSeries: 2,
   /** Windows of whole days follow the calendar of the time zone. */
   calendarDays: 2,
@@ -32,51 +32,51 @@ export const FEATURES = {
   outerWindows: 2,
   /** The command that renews a credential. */
   renewedCredentials: 3,
-  /** Replicas leave out of an answer what its user may not see. */
+  /** Replicas omit series that the user may not see. */
   hiddenSeries: 3,
-  /** A time to live can hold for the storage groups below a path. */
+  /** A TTL can apply to the storage groups below a path. */
   ttlBelow: 3,
-  /** The news that a group has split says which slots it has kept. */
+  /** The notification of a split lists the slots that the group kept. */
   splitSlots: 3,
   /** Names with a quote, a backslash or a line feed inside. */
   anyName: 3,
-  /** A linear FILL adds a part of the difference to the first value of a line. */
+  /** A linear FILL computes a value as the first point plus a fraction of the difference. */
   exactLines: 3,
   /** Replicas filter by conditions that are computed, such as `a > b + 1` and LIKE. */
   computedFilters: 3,
   /** SELECT LAST finds the last point for which a condition on time holds. */
   lastPassing: 3,
-  /** Replicas send last points without their names to a node that has those. */
+  /** Replicas send last points without names to a node that already has the names. */
   lastNames: 3,
-  /** A replica that asks its leader for a read says its term, which may spare the leader a round of heartbeats. */
+  /** A follower sends its term with a read request, which can save the leader a round of heartbeats. */
   followerConfirmedReads: 3,
-  /** FILL at one time knows previousUntilLast, and looks at each device by itself. */
+  /** FILL at a single timestamp supports previousUntilLast and handles each device separately. */
   newFills: 3,
-  /** Aggregates that came after `last_value`, and several levels of GROUP BY. */
+  /** Aggregates added after `last_value`, and GROUP BY with several levels. */
   laterAggregates: 3,
   /** Replicas count the blocks that a query reads, for EXPLAIN ANALYZE. */
   countedBlocks: 3,
-  /** Groups know the copies of their rows outside, and close files for them. */
+  /** Change feeds: groups track their sync targets and exports, and flush for them. */
   feeds: 3,
-  /** The cluster knows which others send it their rows. */
+  /** The cluster tracks the source clusters that sync to it. */
   sources: 3,
   /** Checkpoints have a digest over everything that the log has changed. */
   stateDigests: 3,
-  /** A FLUSH can ask for digests of all that a replica has. */
+  /** A FLUSH can request digests of a replica's entire content. */
   contentDigests: 3,
-  /** What is left of a data file can take its place. */
+  /** A salvaged file can replace a damaged data file. */
   replacedFiles: 3,
   /** Tasks that export rows to tables, and the privilege EXPORT. */
   exports: 3,
-  /** Groups close their newest rows for a backup, and the cluster remembers the last one. */
+  /** Groups flush for a backup, and the cluster records the last backup. */
   backups: 3,
-  /** Single rows as plain values, and one entry for those of several requests. */
+  /** Unencoded single rows, with the rows of several requests in one log entry. */
   plainRows: 3,
   /** The cluster can be read-only. */
   mode: 3,
-  /** Times to live of any path, and settings of storage groups. */
+  /** TTLs on any path, and storage group settings. */
   ttlOfPaths: 3,
-  /** Nodes tell each other their queries, and end them on request. */
+  /** Nodes list their running queries to each other, and cancel them on request. */
   nodeQueries: 3,
   /** Aliases, tags and other properties of series, their meanings and templates, and aligned devices. */
   seriesProperties: 3,
@@ -94,7 +94,7 @@ export const FEATURES = {
   nestedTemplates: 4,
 } as const;
 
-/** True once all members know the feature. Without a version, they know what this node knows. */
+/** True once all members support the feature. Without a cluster version, every feature counts as supported. */
 export function knows(
   { clusterVersion = Number.POSITIVE_INFINITY }: { readonly clusterVersion?: number },
   feature: keyof typeof FEATURES,

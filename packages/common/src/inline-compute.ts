@@ -1,7 +1,7 @@
 import { assert } from "./errors.ts";
 import type { Compute, ComputeTask, TaskOptions, TaskPorts } from "./ports/index.ts";
 
-/** Loads the function that a task names. INTERNAL when its module has no such export. */
+/** Loads the function that a task names. Throws INTERNAL if its module has no such export. */
 export async function loadTask<In, Out>(
   task: ComputeTask<In, Out>,
 ): Promise<(input: In, ports: TaskPorts) => Out | Promise<Out>> {
@@ -14,8 +14,8 @@ export async function loadTask<In, Out>(
 const loaded = new Map<string, (input: unknown, ports: TaskPorts) => unknown>();
 
 /**
- * Runs tasks in the calling thread, for simulation, tests and small tools. Input and output are cloned as they are for
- * a worker thread. So a task that keeps or changes its input fails here too. The first run of a task loads its module.
+ * Runs tasks on the calling thread, for the simulator, tests and small tools. Input and output are cloned as for a
+ * worker thread, so a task that relies on sharing its input fails here too. The first run of a task loads its module.
  */
 export function createInlineCompute(ports: TaskPorts): Compute {
   return {

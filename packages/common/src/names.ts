@@ -28,7 +28,7 @@ export function murmur3(text: string, seed: number): number {
 }
 
 const utf8 = new TextEncoder();
-/** For the bytes of a text, at most three for each of its units: new memory would cost more than the hash. */
+/** A reusable buffer for UTF-8 bytes (at most three per UTF-16 unit). Allocating would cost more than the hash. */
 const scratch = new Uint8Array(1024);
 
 function byteAt(bytes: Uint8Array, i: number): number {
@@ -40,7 +40,7 @@ function scramble(k: number): number {
   return Math.imul((a << 15) | (a >>> 17), 0x1b873593);
 }
 
-/** How devices are spread over slots. All nodes agree on it, and each client session is told. */
+/** How devices are assigned to slots. It is identical on all nodes and is sent to each client session. */
 export interface SlotStrategy {
   readonly name: "device-hash";
   readonly slotCount: number;
@@ -56,8 +56,8 @@ export function slotOf(device: string, strategy: SlotStrategy): number {
 export type NodeId = number;
 
 /**
- * The number of a Raft group in logs and messages, which is never used again. The meta group has 0. The data groups with
- * which a cluster begins have header × 16 + k. Those that split off later count from FIRST_PART on.
+ * Identifies a Raft group in logs and messages; never reused. The meta group is 0. The initial data groups are header ×
+ * 16 + k. Groups created by splits count up from FIRST_PART.
  */
 export type GroupNumber = number;
 
@@ -85,19 +85,21 @@ export function groupName(group: GroupNumber): string {
 }
 
 /**
- * The session of the cluster's own commands that may arrive twice and must take effect once. No client gets this
- * number.
+ * The session for the cluster's own commands that may arrive twice but must take effect once. It is never assigned to a
+ * client.
  */
 export const CLUSTER_SESSION = Number.MAX_SAFE_INTEGER;
 
 export const MAX_CONTINUOUS_QUERIES = 1000;
 
-/** Each continuous query writes in a session of its own, from this one on. No client gets these numbers either. */
+/**
+ * Each continuous query writes in its own session, numbered from this one. These are never assigned to clients either.
+ */
 export const FIRST_RESERVED_SESSION = CLUSTER_SESSION - MAX_CONTINUOUS_QUERIES;
 
 /**
- * Identifies a write. Repeats with the same session and sequence take effect only once. Session 0 means no session, for
- * the cluster's own entries.
+ * Identifies a write. Retries with the same session and sequence take effect only once. Session 0 means no session, and
+ * is used for the cluster's own entries.
  */
 export interface RequestId {
   /** A random safe integer, drawn when the session opens. */
@@ -108,7 +110,7 @@ export interface RequestId {
   readonly acknowledged: number;
   /** True when the same (session, sequence) may have been sent before. */
   readonly retry: boolean;
-  /** The client does not come back when there is no room for the moment. So the node that was asked waits for it. */
+  /** The client does not retry when the node is temporarily out of capacity, so the node waits for capacity instead. */
   readonly waitsForRoom?: true;
 }
 
@@ -118,8 +120,8 @@ export interface RequestId {
  */
 
 /**
- * Skips blanks and comments from `from` on, and returns where they end. Comments go from two dashes to the end of the
- * line, or are written as in C. Stops at a comment that is not closed.
+ * Skips white space and comments starting at `from`, and returns the position after them. Comments run from two dashes
+ * to the end of the line, or are C-style. Stops at an unterminated comment.
  */
 export function skipBlank(text: string, from: number): number {
   let at = from;
@@ -141,7 +143,7 @@ export function skipBlank(text: string, from: number): number {
   return at;
 }
 
-/** Texts, quoted names and comments, or the word by which a SELECT writes. */
+/** Matches strings, quoted names and comments, or captures the keyword INTO outside them. */
 const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*.*?\*\/|(?<![\w.])(into)(?![\w.])/gis;
 
 /** True when a statement has the word INTO, so that it may write although it begins with SELECT. */
@@ -149,14 +151,14 @@ export function hasInto(sql: string): boolean {
   return /into/i.test(sql) && Array.from(sql.matchAll(TEXTS_OR_INTO)).some(([, into]) => into !== undefined);
 }
 
-/** Pasted text may have blanks beyond ASCII, such as no-break and ideographic spaces. */
+/** Pasted text may contain non-ASCII spaces, such as no-break and ideographic spaces. */
 function isSpace(text: string, at: number): boolean {
   return text.charAt(at).trim() === "";
 }
 
 /**
- * Returns the position after the closing quote of the string that begins at `from` with ' or "; -1 when it is not
- * closed. A quote inside the string is doubled or, if it `escapes`, has a backslash before it.
+ * Returns the position after the closing quote of the string that starts at `from` with ' or ", or -1 if it is
+ * unterminated. A quote inside the string is doubled or, if `escapes` is set, preceded by a backslash.
  */
 export function endOfQuoted(text: string, from: number, escapes = true): number {
   const quote = text.charCodeAt(from);
@@ -173,8 +175,8 @@ export function endOfQuoted(text: string, from: number, escapes = true): number 
 }
 
 /**
- * One character of a node in double quotes. Quotes inside of the name are doubled, and a backslash and a line feed are
- * `\\` and `\n`, as in texts. So a path is always one line, and a name has only one spelling.
+ * One character of a double-quoted path node. Quotes inside the name are doubled, and backslash and line feed are
+ * written `\\` and `\n`, as in strings. So a path is always one line, and a name has only one spelling.
  */
 export const QUOTED_CHAR = String.raw`(?:[^"\\\n]|""|\\[\\n])`;
 /**
@@ -194,8 +196,7 @@ const PATTERN_NODES = new RegExp(PATTERN_NODE, "gu");
 export const MAX_PATH_LENGTH = 1024;
 
 /**
- * Splits a path without wildcards into its nodes. PATH_INVALID when the path is malformed or does not start with
- * `root`.
+ * Splits a path without wildcards into its nodes. Throws PATH_INVALID if it is malformed or does not start with `root`.
  */
 export function splitPath(path: string): string[] {
   if (path.length > MAX_PATH_LENGTH || !PATH.test(path)) throw invalid(path);
@@ -208,7 +209,7 @@ function invalid(path: string): RingtideError {
   const shown = path.length > 80 ? `${path.slice(0, 77)}...` : path;
   return new RingtideError(
     "PATH_INVALID",
-    `'${shown}' is no path: expected nodes of letters, digits and _ - : @ # $ %, joined by dots, from root on`,
+    `'${shown}' is not a valid path: expected root, followed by dot-separated names of letters, digits and _ - : @ # $ %`,
   );
 }
 
@@ -219,7 +220,7 @@ export function isNode(text: string): boolean {
 
 const NAME_ESCAPES: Readonly<Record<string, string>> = { '"': '""', "\\": "\\\\", "\n": "\\n" };
 
-/** The node for any name, in double quotes. */
+/** Quotes any name as a path node. */
 export function quotedNode(name: string): string {
   return `"${name.replaceAll(/["\\\n]/g, (char) => NAME_ESCAPES[char] ?? char)}"`;
 }
@@ -230,7 +231,7 @@ export function nameOfNode(node: string): string {
   return node.slice(1, -1).replaceAll(/""|\\[\\n]/g, (pair) => (pair === "\\n" ? "\n" : pair.charAt(0)));
 }
 
-/** Refuses names that some members of a cluster of that version do not know. */
+/** Rejects names that some members of a cluster at this version cannot parse. */
 export function requireKnownNames(clusterVersion: number, paths: () => readonly string[]): void {
   if (knows({ clusterVersion }, "anyName")) return;
   for (const path of paths())
@@ -245,7 +246,7 @@ export function splitSeries(path: string): { readonly device: string; readonly m
   if (nodes.length < 3)
     throw new RingtideError(
       "PATH_INVALID",
-      `'${path}' is no series: it needs a storage group, or device, and a measurement`,
+      `'${path}' is not a series: it needs a storage group or device, and a measurement`,
     );
   return { device: path.slice(0, path.length - measurement.length - 1), measurement };
 }
@@ -255,9 +256,7 @@ export function isPrefixPath(prefix: string, path: string): boolean {
   return path === prefix || (path.startsWith(prefix) && path[prefix.length] === ".");
 }
 
-/**
- * The shortest of a path and its ancestors for which `test` returns true. For example the storage group of a device.
- */
+/** Returns the shortest prefix of a path (or the path itself) that passes `test`, such as a device's storage group. */
 export function findPrefix(path: string, test: (prefix: string) => boolean): string | undefined {
   for (let end = path.indexOf("."); end >= 0; end = path.indexOf(".", end + 1)) {
     const prefix = path.slice(0, end);
@@ -295,17 +294,17 @@ export class PathPattern {
     this.#pieces = this.nodes.map((node) => (isPartial(node) ? node.split("*") : undefined));
   }
 
-  /** The pattern without the mark of its depth, for messages. */
+  /** The pattern without the `!` suffix, for messages. */
   get path(): string {
     return this.nodes.join(".");
   }
 
-  /** True for what nodes of the first release do not understand. */
+  /** True if the pattern uses syntax that nodes of release 0.1.0 do not support. */
   get isNewer(): boolean {
     return this.hasFixedDepth || this.hasPartialNames;
   }
 
-  /** True when a node such as `d*` stands for a part of the names. */
+  /** True if a node of the pattern, such as `d*`, matches only some names. */
   get hasPartialNames(): boolean {
     return this.#pieces.some((pieces) => pieces !== undefined);
   }
@@ -376,17 +375,17 @@ export class PathPattern {
   }
 }
 
-/** True for a node of a pattern that has a wildcard. In quotes, `*` is a character like others. */
+/** True for a pattern node that has a wildcard. Inside quotes, `*` is an ordinary character. */
 export function isWildcard(node: string): boolean {
   return node.includes("*") && !node.startsWith('"');
 }
 
-/** True for a wildcard such as `d*`. Others stand for any name. */
+/** True for a partial wildcard such as `d*`, as opposed to `*` and `**`. */
 function isPartial(node: string): boolean {
   return isWildcard(node) && node !== "*" && node !== "**";
 }
 
-/** True when the node has the pieces of a name with `*` between them, in their order. */
+/** True if the node matches the pattern that consists of `pieces` joined by `*`. */
 function hasPieces(node: string, pieces: readonly string[]): boolean {
   const first = pieces[0] ?? "";
   const last = pieces.at(-1) ?? "";

@@ -1,9 +1,6 @@
 import { RingtideError } from "./errors.ts";
 
-/**
- * What users and roles can be granted, in the order in which IoTDB lists it. A privilege of the first list holds for a
- * path and everything below it.
- */
+/** The privileges that apply to a path and everything below it, in the order in which IoTDB lists them. */
 export const PATH_PRIVILEGES = [
   "SET_STORAGE_GROUP",
   "INSERT_TIMESERIES",
@@ -16,7 +13,7 @@ export const PATH_PRIVILEGES = [
   "APPLY_TEMPLATE",
 ] as const;
 
-/** Privileges that hold for the whole cluster. */
+/** The privileges that apply to the whole cluster. */
 export const CLUSTER_PRIVILEGES = [
   "CREATE_USER",
   "DELETE_USER",
@@ -31,7 +28,7 @@ export const CLUSTER_PRIVILEGES = [
   "LIST_ROLE",
   "GRANT_ROLE_PRIVILEGE",
   "REVOKE_ROLE_PRIVILEGE",
-  // Scripts made for IoTDB grant these. Nothing needs them here.
+  // IoTDB scripts grant these. No Ringtide operation requires them.
   "CREATE_FUNCTION",
   "DROP_FUNCTION",
   "CREATE_TRIGGER",
@@ -42,7 +39,7 @@ export const CLUSTER_PRIVILEGES = [
   "CREATE_CONTINUOUS_QUERY",
   "DROP_CONTINUOUS_QUERY",
   "UPDATE_TEMPLATE",
-  // Ours: to look at the cluster's state and metrics, to look after it, and to copy rows to tables outside.
+  // Ringtide's own: reading cluster state and metrics, maintenance, and exports.
   "MONITOR",
   "MAINTAIN",
   "EXPORT",
@@ -71,7 +68,7 @@ const LATER_PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map<stri
 
 const later = (...names: readonly string[]) => names.flatMap((name) => LATER_PRIVILEGES.get(name) ?? []);
 
-/** Words for several privileges, and the names that releases 1.0 to 1.2 gave to two of them. */
+/** Names for sets of privileges, and the names that IoTDB 1.0 to 1.2 used for two of them. */
 const OTHER_NAMES: ReadonlyMap<string, readonly Privilege[]> = new Map<string, readonly Privilege[]>([
   ["ALL", PRIVILEGES],
   ["READ", ["READ_TIMESERIES"]],
@@ -88,12 +85,12 @@ const OTHER_NAMES: ReadonlyMap<string, readonly Privilege[]> = new Map<string, r
 /** All names that `privilegesNamed` knows. */
 export const PRIVILEGE_NAMES: readonly string[] = [...OTHER_NAMES.keys(), ...LATER_PRIVILEGES.keys(), ...PRIVILEGES];
 
-/** The privileges that a name in upper case stands for, in any release of IoTDB. Undefined: there is no such name. */
+/** Returns the privileges that an uppercase name stands for in any IoTDB release, or undefined for an unknown name. */
 export function privilegesNamed(name: string): readonly Privilege[] | undefined {
   return OTHER_NAMES.get(name) ?? LATER_PRIVILEGES.get(name) ?? (isPrivilege(name) ? [name] : undefined);
 }
 
-/** The names of these privileges from release 1.3 on. Those without one there keep their own. */
+/** Returns the names of these privileges in IoTDB 1.3 and later. Those without an equivalent keep their own name. */
 export function laterNamesOf(privileges: readonly Privilege[]): readonly string[] {
   const whole = Array.from(LATER_PRIVILEGES).filter(([, parts]) => parts.every((part) => privileges.includes(part)));
   const named = new Set(whole.flatMap(([, parts]) => parts));
@@ -112,32 +109,32 @@ export function isPathPrivilege(privilege: Privilege): privilege is PathPrivileg
 const MAX_NAME_LENGTH = 64;
 const MAX_PASSWORD_LENGTH = 256;
 
-/** Refuses a name that people could not tell from another one. ACCESS_INVALID. */
+/** Throws ACCESS_INVALID for a name that is too long, or that could be mistaken for another one. */
 export function checkAccessName(what: "user" | "role", name: string): void {
   const isFine =
     name.length >= 1 && name.length <= MAX_NAME_LENGTH && name === name.trim() && !/[\p{C}\p{Zl}\p{Zp}]/u.test(name);
   if (isFine) return;
   throw new RingtideError(
     "ACCESS_INVALID",
-    `this is no name for a ${what}: it needs 1 to ${MAX_NAME_LENGTH} characters, without control characters and without blanks at its ends`,
+    `invalid ${what} name: it needs 1 to ${MAX_NAME_LENGTH} characters, without control characters or leading or trailing spaces`,
   );
 }
 
-/** ACCESS_INVALID. The message does not contain the password. */
+/** Throws ACCESS_INVALID for an invalid password. The message does not contain the password. */
 export function checkPassword(password: string): void {
   if (password.length >= 4 && password.length <= MAX_PASSWORD_LENGTH) return;
   throw new RingtideError("ACCESS_INVALID", `a password needs 4 to ${MAX_PASSWORD_LENGTH} characters`);
 }
 
 /**
- * The salt in a credential, `scrypt$N$r$p$SALT$KEY`. It is drawn for each new password, and stays when the password gets
- * a credential with higher costs. The whole text when it has another form.
+ * Returns the salt of a credential, `scrypt$N$r$p$SALT$KEY`, or the whole string if it has another form. Each new
+ * password gets a new salt, which is kept when the credential is upgraded to stronger parameters.
  */
 export function saltOf(credential: string): string {
   return credential.split("$")[4] ?? credential;
 }
 
-/** True when two credentials are of one password, which was not set anew in between. */
+/** True if both credentials stem from the same password, and it was not set again in between. */
 export function isSamePassword(a: string | undefined, b: string | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && saltOf(a) === saltOf(b));
 }

@@ -3,8 +3,8 @@ import { asRingtideError, RingtideError } from "./errors.ts";
 import type { Disk } from "./ports/disk.ts";
 
 /*
- * Small files of JSON have a checksum as their last field, `checksum`: the CRC-32C of the others. A flipped bit in a
- * number or a name would otherwise pass for another number or name.
+ * Small JSON files end with the field `checksum`, the CRC-32C of the other fields. Without it, a flipped bit in a
+ * number or name would go unnoticed.
  */
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -13,14 +13,14 @@ function checksumOf(fields: object): number {
   return crc32c(utf8Bytes(JSON.stringify(fields)));
 }
 
-/** The bytes of such a file. */
+/** Encodes the fields as JSON with a checksum. */
 export function sealedJson(fields: object): Uint8Array {
   return utf8Bytes(`${JSON.stringify({ ...fields, checksum: checksumOf(fields) }, null, 2)}\n`);
 }
 
 /**
- * Reads such a file. Undefined when there is none. DISK_CORRUPT says what is wrong with it. `isOld`: released versions wrote it
- * without a checksum.
+ * Reads and verifies such a file. Returns undefined if it does not exist, and throws DISK_CORRUPT if it is damaged. Set
+ * `isOld` for files that released versions wrote without a checksum.
  */
 export async function readSealedJson(disk: Disk, path: string, { isOld = false } = {}): Promise<Fields | undefined> {
   if ((await disk.stat(path)) === undefined) return undefined;
@@ -32,9 +32,9 @@ export async function readSealedJson(disk: Disk, path: string, { isOld = false }
   try {
     found = JSON.parse(utf8Text(bytes));
   } catch (error) {
-    throw damaged(`it is no JSON (${asRingtideError(error).message})`);
+    throw damaged(`it is not valid JSON (${asRingtideError(error).message})`);
   }
-  if (typeof found !== "object" || found === null || Array.isArray(found)) throw damaged("it has no fields");
+  if (typeof found !== "object" || found === null || Array.isArray(found)) throw damaged("it is not a JSON object");
   const { checksum, ...fields } = found as Fields;
   if (checksum === undefined && isOld) return fields;
   if (checksum !== checksumOf(fields)) throw damaged("its checksum is wrong");

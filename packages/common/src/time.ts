@@ -7,7 +7,7 @@ export type Precision = "ms" | "us" | "ns";
 
 export const TICKS_PER_MS: Readonly<Record<Precision, bigint>> = { ms: 1n, us: 1000n, ns: 1_000_000n };
 
-/** The ticks of a time in milliseconds since 1970, which may have a fraction. */
+/** Converts fractional milliseconds since 1970 to ticks. */
 export function ticksOf(wallMs: number, precision: Precision): bigint {
   const wholeMs = Math.floor(wallMs);
   const ticksPerMs = TICKS_PER_MS[precision];
@@ -30,23 +30,17 @@ export function deferred<T>(): Deferred<T> {
   return { promise, ...(settle as unknown as Omit<Deferred<T>, "promise">) };
 }
 
-/**
- * The longest stretch of work between two turns of the main loop. Together with one more step of the work, it stays
- * well below 10 ms.
- */
+/** How long work runs before it yields to the event loop. Even with one more step, this stays well below 10 ms. */
 const STRETCH_MS = 4;
 
-/**
- * Gives sockets and timers their turn during long work on the main loop. The result of the work must not depend on when
- * that happens.
- */
+/** Yields to the event loop periodically during long work. The result of the work must not depend on when it yields. */
 export class Pacer {
   readonly #clock: Clock;
   readonly #stretchMs: number;
   readonly #giveTurn: (workedMs: number) => Promise<void>;
   #sinceMs: number;
 
-  /** `giveTurn` resolves when the work may go on. It is told how long the work has had the turn. */
+  /** `giveTurn` receives the time worked since the last yield, and resolves when the work may continue. */
   constructor(
     clock: Clock,
     stretchMs = STRETCH_MS,
@@ -58,15 +52,12 @@ export class Pacer {
     this.#sinceMs = clock.monotonicMs();
   }
 
-  /**
-   * True when the work should give up its turn. Ask this in loops where a promise for each step would cost more than
-   * the step.
-   */
+  /** True if the work should yield. Check this in loops where a promise per step would cost more than the step. */
   get isDue(): boolean {
     return this.#clock.monotonicMs() - this.#sinceMs >= this.#stretchMs;
   }
 
-  /** Called between two steps. Gives up the turn if that is due. */
+  /** Yields if that is due. Call it between steps. */
   async pace(): Promise<void> {
     if (!this.isDue) return;
     await this.#giveTurn(this.#clock.monotonicMs() - this.#sinceMs);
@@ -75,8 +66,7 @@ export class Pacer {
 }
 
 /**
- * Runs all steps of some work and resolves with its result. Gives up the turn between steps only when that is due, so
- * short work is done within the call.
+ * Runs all steps and resolves with the result. It yields only when that is due, so short work completes synchronously.
  */
 export async function inTurns<T>(clock: Clock, steps: Iterable<void, T>): Promise<T> {
   const pacer = new Pacer(clock);
@@ -86,19 +76,21 @@ export async function inTurns<T>(clock: Clock, steps: Iterable<void, T>): Promis
   return step.value;
 }
 
-/** Resolves when all works have ended. Rejects when one has failed, but only then: the next attempt meets none of them. */
+/**
+ * Waits for all promises to settle, and only then rethrows the first failure, so that a retry cannot overlap with them.
+ */
 export async function allEnded(works: readonly Promise<unknown>[]): Promise<void> {
   for (const ended of await Promise.allSettled(works)) if (ended.status === "rejected") throw ended.reason;
 }
 
-/** Time that a late timer or a slow disk has lost is made up for, but at most this much. */
+/** The maximum time lost to a late timer or slow disk that the rate limiter makes up for. */
 const SLACK_MS = 100;
 
-/** Limits a rate of bytes. All users of one ByteRate share the rate. */
+/** A rate limiter for bytes. All users of one instance share the rate. */
 export class ByteRate {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
-  /** When the bytes so far should have passed. */
+  /** The time at which the bytes counted so far are within the rate. */
   #dueMs: number;
 
   constructor(clock: Clock, bytesPerSecond: number) {
@@ -107,7 +99,7 @@ export class ByteRate {
     this.#dueMs = clock.monotonicMs();
   }
 
-  /** Must be called when `bytes` have passed. Resolves when it is time for more. */
+  /** Counts transferred bytes. Resolves when the rate allows more. */
   async passed(bytes: number, signal?: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
     this.#dueMs = Math.max(this.#dueMs, nowMs - SLACK_MS) + (bytes / this.#bytesPerSecond) * 1000;
@@ -117,13 +109,12 @@ export class ByteRate {
 }
 
 /**
- * The time limit of a piece of work. It is handed down, and every wait inside the work uses what is left of it. So
- * time-outs never add up.
+ * The time limit of an operation. It is passed down, and every wait within the operation uses the remaining time, so
+ * timeouts never add up.
  */
 export class Deadline {
-  /** The time from the start to the end. */
+  /** The total time allowed. */
   readonly timeoutMs: number;
-  /** The clock that measures the time. */
   readonly clock: Clock;
   #endMs: number;
   #restsSinceMs: number | undefined;
@@ -134,7 +125,7 @@ export class Deadline {
     this.#endMs = clock.monotonicMs() + timeoutMs;
   }
 
-  /** 0 when the time is over. */
+  /** The remaining time, or 0 once the deadline has passed. */
   get leftMs(): number {
     return Math.max(0, this.#endMs - (this.#restsSinceMs ?? this.clock.monotonicMs()));
   }
@@ -143,7 +134,7 @@ export class Deadline {
     return this.leftMs === 0;
   }
 
-  /** Stops the time until `goOn` is called. For work that waits for somebody else, such as its client. */
+  /** Pauses the deadline until `goOn` is called, for example while the operation waits for its client. */
   rest(): void {
     this.#restsSinceMs ??= this.clock.monotonicMs();
   }
@@ -165,7 +156,7 @@ export interface RoomWaitOptions extends Pick<RetryOptions, "clock" | "firstPaus
   readonly onFull?: (error: RingtideError) => void;
 }
 
-/** Repeats work that fails because the disk is full, until there is room. */
+/** Retries work that fails with DISK_FULL until space is available. */
 export class RoomWait {
   readonly #options: RoomWaitOptions;
   #waiting = 0;
@@ -174,14 +165,14 @@ export class RoomWait {
     this.#options = options;
   }
 
-  /** True while some work waits for room. */
+  /** True while some work waits for disk space. */
   get isFull(): boolean {
     return this.#waiting > 0;
   }
 
   /**
-   * Calls `work` until it does not fail with DISK_FULL, and returns its result. `work` must do everything again each
-   * time. Any other error ends the wait. So does `signal`, with its reason, but it does not interrupt `work`.
+   * Retries `work` while it fails with DISK_FULL, and returns its result. `work` must redo everything on each attempt.
+   * Any other error ends the wait. So does `signal`, with its reason, but it does not interrupt `work`.
    */
   async repeat<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const { clock, firstPauseMs, longestPauseMs, onFull } = this.#options;
@@ -222,8 +213,8 @@ export async function within<T>(
 }
 
 /**
- * Aborts the controller when `signal` is aborted. Returns the function that ends this. For a short time, that costs much
- * less than AbortSignal.any.
+ * Aborts the controller when `signal` aborts. Returns a function that removes the link. For short operations this is
+ * much cheaper than AbortSignal.any.
  */
 export function abortWith(controller: AbortController, signal: AbortSignal): () => void {
   const abort = () => controller.abort(signal.reason);
@@ -242,14 +233,14 @@ interface EachWithinOptions {
   readonly signal: AbortSignal;
 }
 
-/** A duration in a message: whole milliseconds, and never 0, because some time has passed. */
+/** Formats a duration as whole milliseconds, never 0, because some time has passed. */
 export function msText(ms: number): string {
   return `${Math.max(1, Math.round(ms))} ms`;
 }
 
 /**
- * Passes items on. NET_TIMEOUT when an item takes too long. A source that is waiting for its next item can only be
- * ended by its signal, so the signal is aborted then.
+ * Yields the source's items, and throws NET_TIMEOUT if one takes too long. It then aborts the source's signal, which is
+ * the only way to stop a source that is waiting.
  */
 export async function* eachWithin<T>(
   open: (signal: AbortSignal) => AsyncIterable<T>,
@@ -279,7 +270,7 @@ export async function* eachWithin<T>(
   }
 }
 
-/** Runs tasks one after the other, in the order of the calls. Each caller waits for its own task. */
+/** Runs tasks one at a time, in call order. Each caller waits for its own task. */
 export class Exclusive {
   #last: Promise<unknown> = Promise.resolve();
 

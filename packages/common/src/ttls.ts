@@ -2,23 +2,23 @@ import { counted } from "./amounts.ts";
 import { isPrefixPath } from "./names.ts";
 
 /**
- * A time to live. `path` says for which devices: `root.a` for those at and below it, `root.a.**` for those below it, and
- * `root.a!` for that one only. The nearest one counts for a device.
+ * A time to live (TTL). `path` selects the devices: `root.a` those at and below it, `root.a.**` those below it, and
+ * `root.a!` only that one. The nearest path applies to a device.
  */
 export interface Ttl {
   readonly path: string;
   readonly ttlMs: number;
 }
 
-/** The time to live of points that do not expire, whatever holds further up. */
+/** The TTL of points that never expire. It overrides a TTL on an ancestor. */
 export const FOREVER_MS = Number.MAX_SAFE_INTEGER;
 
-/** The path of a time to live without its `.**` or `!`. */
+/** Strips `.**` or `!` from the path of a TTL. */
 export function ttlTopOf(path: string): string {
   return path.replace(/(?:\.\*\*|!)$/, "");
 }
 
-/** The path of the time to live that counts for a device. Undefined: none does. */
+/** Returns the path of the TTL that applies to a device, if any. */
 export function nearestTtlPath(paths: { has(path: string): boolean }, device: string): string | undefined {
   if (paths.has(`${device}!`)) return `${device}!`;
   if (paths.has(device)) return device;
@@ -30,7 +30,7 @@ export function nearestTtlPath(paths: { has(path: string): boolean }, device: st
   return undefined;
 }
 
-/** Finds the time to live of devices. Undefined for one whose points do not expire. */
+/** Returns a function that looks up a device's TTL, which is undefined if its points never expire. */
 export function ttlFinder(ttls: readonly Ttl[]): (device: string) => number | undefined {
   const byPath = new Map(ttls.map(({ path, ttlMs }) => [path, ttlMs]));
   return (device) => {
@@ -39,7 +39,7 @@ export function ttlFinder(ttls: readonly Ttl[]): (device: string) => number | un
   };
 }
 
-/** The times to live that let points at or below a path expire. */
+/** Returns the finite TTLs that affect points at or below a path. */
 export function ttlsFor(ttls: readonly Ttl[], top: string): readonly Ttl[] {
   const paths = new Set(ttls.map(({ path }) => path));
   const nearest = [top, `${top}.*`].map((device) => nearestTtlPath(paths, device));
@@ -53,7 +53,7 @@ const MS_PER_UNIT = { y: 31_536e6, mo: 2592e6, w: 6048e5, d: 864e5, h: 36e5, m: 
 const DURATION_PART = /(\d+)(mo|ms|[ywdhms])/g;
 
 /** Completes the sentence "a TTL is …". */
-export const TTL_FORMS = "a duration such as 7d or 1h30m, a whole number of milliseconds from 1 on, or INF";
+export const TTL_FORMS = "a duration such as 7d or 1h30m, a positive number of milliseconds, or INF";
 
 /** The milliseconds of a TTL in one of `TTL_FORMS`. Undefined for any other text. */
 export function parseTtl(text: string): number | undefined {
@@ -81,7 +81,7 @@ export function ttlText(ttlMs: number): string {
   return text;
 }
 
-/** What every statement and tool says after it has written rows that are older than their TTL. */
+/** The note that statements and tools show after writing rows that are older than their TTL. */
 export function expiredRowsText(rows: number): string {
   const [were, them] = rows === 1 ? ["was", "it"] : ["were", "them"];
   return `${counted(rows, "row")} ${were} already expired when written, so queries do not return ${them}`;

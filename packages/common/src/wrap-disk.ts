@@ -57,10 +57,7 @@ export async function writeAndSync(file: DiskFile, parts: readonly Uint8Array[],
 
 const STEP_BYTES = 256 * 1024;
 
-/**
- * A disk for readers that read a file from one end to the other in small parts. It reads large steps and keeps the last
- * one.
- */
+/** Wraps a disk with read-ahead, for sequential readers that make small reads. It caches the last large read. */
 export function readInSteps(inner: Disk): Disk {
   return wrapDisk(inner, {
     open: async (path, mode) => {
@@ -72,7 +69,7 @@ export function readInSteps(inner: Disk): Disk {
           let step = last;
           if (position < step.position || position + into.length > step.position + step.bytes.length) {
             const bytes = new Uint8Array(STEP_BYTES);
-            // Only a later part of the step may be unreadable. So read exactly what was asked for.
+            // The error may be in the read-ahead part only. In that case, read just the requested bytes.
             const count = await file.read(bytes, position).catch(() => undefined);
             if (count === undefined) return file.read(into, position);
             step = { position, bytes: bytes.subarray(0, count) };
@@ -87,17 +84,15 @@ export function readInSteps(inner: Disk): Disk {
   });
 }
 
-/**
- * The most bytes between two syncs. They are written within some milliseconds, and the log's next write may have to
- * wait for that long.
- */
+/** The maximum bytes between two syncs. Writing them takes a few milliseconds, which can delay the log's next write. */
 const SPAN_BYTES = 1024 * 1024;
 
 /**
- * A disk that syncs long files while they are written.
- * A sync of a whole data file may take seconds on a busy disk. The log's writes would wait for it, because a file
- * system may write the new data of other files first. With at most SPAN_BYTES to write, a sync that takes too long
- * means that the disk hangs, as it does for the log.
+ * Wraps a disk so that large files are synced while they are written.
+ *
+ * Syncing a whole data file can take seconds on a busy disk. Log writes would wait for it, because a file system may
+ * write other files' new data first. With at most SPAN_BYTES per sync, a slow sync indicates a stalled disk, as it does
+ * for the log.
  */
 export function syncOften(inner: Disk): Disk {
   return wrapDisk(inner, {

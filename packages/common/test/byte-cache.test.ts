@@ -1,7 +1,7 @@
 import { ByteCache } from "@ringtide/common";
 import { expect, it } from "vitest";
 
-it("a cache drops what was not used for the longest time, and keeps nothing that is larger than itself", () => {
+it("a cache evicts the least recently used entries, and stores no value larger than itself", () => {
   const cache = new ByteCache<number>(3500);
   for (const [value, key] of ["a", "b", "c"].entries()) cache.put(key, value, 1000);
   cache.get("a");

@@ -78,15 +78,15 @@ describe("loading a configuration", () => {
     expect(config.seedNodes.map((seed) => seed.host)).toEqual(["db-1.example.org", "fe80::1"]);
   });
 
-  it("takes 0 for each door that may be left out", () => {
+  it("accepts 0 for each optional port", () => {
     const { config, warnings } = load("", "rpc_port=0\nhttp_port=0");
     expect([config.rpcPort, config.httpPort, warnings]).toEqual([0, 0, []]);
   });
 
-  it("warns of keys without effect, and names what does their work", () => {
+  it("warns of keys without effect, and says what applies instead", () => {
     const { warnings } = load("flush_raft_log_threshold=5\nis_enable_raft_log_persistence=true");
     expect(warnings).toHaveLength(1);
-    expect(warnings[0]).toMatch(/^c\.properties:1: flush_raft_log_threshold .* never unsynced/);
+    expect(warnings[0]).toMatch(/^c\.properties:1: flush_raft_log_threshold .* always synced/);
   });
 });
 
@@ -94,9 +94,9 @@ describe("a configuration that is refused", () => {
   const SEED = "host:meta_port:data_port:client_port";
   const cases: readonly (readonly [cluster: string, engine: string, code: ErrorCode, parts: readonly string[]])[] = [
     ["\nreplica_num=3", "", "CONFIG_UNKNOWN_KEY", ["c.properties:2", "'replica_num'", "default_replica_num"]],
-    ["", "clustr_name=x", "CONFIG_UNKNOWN_KEY", ["e.properties:1", "nearest is cluster_name"]],
-    ["tick_ms=50", "", "CONFIG_UNKNOWN_KEY", ["c.properties:1", "belongs into ringtide-engine.properties"]],
-    ["cluster_name=a\ncluster_name=a", "", "CONFIG_INVALID_VALUE", ["c.properties:2", "set already at c.properties:1"]],
+    ["", "clustr_name=x", "CONFIG_UNKNOWN_KEY", ["e.properties:1", "closest match is cluster_name"]],
+    ["tick_ms=50", "", "CONFIG_UNKNOWN_KEY", ["c.properties:1", "belongs in ringtide-engine.properties"]],
+    ["cluster_name=a\ncluster_name=a", "", "CONFIG_INVALID_VALUE", ["c.properties:2", "already set at c.properties:1"]],
     ["what is this", "", "CONFIG_INVALID_VALUE", ["c.properties:1", "'what is this'"]],
     ["=3", "", "CONFIG_INVALID_VALUE", ["c.properties:1"]],
     ["internal_meta_port=x", "", "CONFIG_INVALID_VALUE", ["internal_meta_port='x'", "from 1 to 65534"]],
@@ -113,7 +113,7 @@ describe("a configuration that is refused", () => {
     ["seed_nodes=a:0:3:5", "", "CONFIG_INVALID_VALUE", [SEED]],
     ["seed_nodes=a:1:65535:5", "", "CONFIG_INVALID_VALUE", [SEED]],
     ["seed_nodes=a b:1:3:5", "", "CONFIG_INVALID_VALUE", [SEED]],
-    ["is_enable_raft_log_persistence=false", "", "CONFIG_INVALID_VALUE", ["only true", "always on disk"]],
+    ["is_enable_raft_log_persistence=false", "", "CONFIG_INVALID_VALUE", ["expected true", "always on disk"]],
     ["", "time_zone=Mars/Olympus", "CONFIG_INVALID_VALUE", ["time_zone"]],
     ["", "slot_strategy=round-robin", "CONFIG_INVALID_VALUE", ["only device-hash"]],
     ["", "advertised_addresses=door=a:1", "CONFIG_INVALID_VALUE", ["advertised_addresses"]],
@@ -127,7 +127,7 @@ describe("a configuration that is refused", () => {
     ["", "heartbeat_interval_ms=900", "CONFIG_CONFLICT", ["heartbeat_interval_ms (2700)"]],
     ["", "heartbeat_interval_ms=75\nelection_timeout_min_ms=225", "CONFIG_CONFLICT", ["ticks of tick_ms"]],
     ["", "query_memory_percent=60", "CONFIG_CONFLICT", ["(130)"]],
-    ["", "advertised_addresses=client=db.example.org:443", "UNSUPPORTED", ["nodes advertise what they bind"]],
+    ["", "advertised_addresses=client=db.example.org:443", "UNSUPPORTED", ["nodes advertise their listen addresses"]],
     ["internal_data_port=9004", "", "CONFIG_CONFLICT", ["internal_meta_port + 1", "internal_data_port", "9004"]],
   ];
   for (const [cluster, engine, code, parts] of cases) {
@@ -172,8 +172,8 @@ describe("flags", () => {
     for (const [args, part] of [
       [["--a"], "--a needs a value"],
       [["--a", "1", "-a", "2"], "--a is given twice"],
-      [["a", "1"], "'a' is no flag"],
-      [["--", "1"], "'--' is no flag"],
+      [["a", "1"], "'a' is not a flag"],
+      [["--", "1"], "'--' is not a flag"],
     ] as const) {
       const error = failure(() => parseFlags(args));
       expect(error.code).toBe("CONFIG_INVALID_VALUE");

@@ -104,7 +104,7 @@ describe("checks at start", () => {
 });
 
 describe("agreement between nodes", () => {
-  it("covers the keys that must agree, and what matters only then when a cluster forms", () => {
+  it("covers the keys that must match, with the seed-only keys only when a cluster forms", () => {
     const always = [
       "cluster_name",
       "lease_reads",

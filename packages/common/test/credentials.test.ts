@@ -14,7 +14,7 @@ function passwordFile(text: string, mode = 0o600): string {
   return path;
 }
 
-describe("who calls", () => {
+describe("credentials", () => {
   const environment = { RINGTIDE_USER: "ann", RINGTIDE_PASSWORD: "a" };
 
   it("is said by flags before the environment", async () => {
@@ -43,7 +43,9 @@ describe("who calls", () => {
 describe("a password file", () => {
   it("is refused when others may read it", () => {
     for (const mode of [0o640, 0o604, 0o620])
-      expect(() => readPasswordFile(passwordFile("x\n", mode))).toThrow(/others may use .*: chmod 600/);
+      expect(() => readPasswordFile(passwordFile("x\n", mode))).toThrow(
+        /password file .* is accessible to other users: restrict it with chmod 600/,
+      );
   });
 
   it("may begin with the mark that editors of Windows write", () => {
@@ -60,7 +62,7 @@ it("takes -pw as IoTDB's tools do, whatever the password looks like", () => {
   expect(withPasswordFlag(["-p", "1", "-pw", "--x", "status"])).toEqual(["-p", "1", "--password=--x", "status"]);
 });
 
-it("tells a caller without a name how to name one, and leaves all other errors", () => {
+it("explains how to specify a missing user, and leaves other errors unchanged", () => {
   const refusal = new RingtideError("UNAUTHENTICATED", "wrong");
   expect(explainRefusal(refusal, undefined)).toMatchObject({
     code: "UNAUTHENTICATED",

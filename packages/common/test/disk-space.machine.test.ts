@@ -109,7 +109,7 @@ it.runIf(isMounted)("counts free space in the file system's blocks, not in the b
   expect(await spaceFrom(directory, withoutSize)).toEqual(right);
 });
 
-it.runIf(isMounted)("a key-value store does the same when it checks the room for opening again", async () => {
+it.runIf(isMounted)("a key-value store does the same when it checks the disk space for reopening", async () => {
   await expect(checkRoom(directory)).rejects.toMatchObject({
     code: "DISK_FULL",
     details: { freeBytes: Number(AVAILABLE) * BLOCK_BYTES },

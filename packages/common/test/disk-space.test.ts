@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { spaceFrom } from "../src/node/disk-errors.ts";
 
-it("uses the only known size if the system has no tool that tells the other", async () => {
+it("uses the only known size if the system has no tool that reports the other", async () => {
   const path = process.env["PATH"];
   process.env["PATH"] = "/nowhere";
   try {

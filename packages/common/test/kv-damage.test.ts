@@ -98,7 +98,7 @@ describe("a damaged store", () => {
     for (let i = 0; i < value.length; i++) value[i] = (i * i * 31 + (i >> 3)) & 0xff;
     await kv.write([{ op: "put", key: utf8Bytes("a"), value }], { sync: true });
     await kv.close();
-    // Opening again moves the log into a table file.
+    // Reopening moves the log into a table file.
     await (await openLevelKv(path)).close();
     const table = readdirSync(path).find((name) => name.endsWith(".ldb"));
     // Damage from before the opening would be refused then. So the damage comes afterwards.
@@ -117,7 +117,7 @@ describe("a damaged store", () => {
 });
 
 describe("a store on a disk that was full", () => {
-  it("continues when there is room, and has everything that it accepted after opening again", async () => {
+  it("resumes when space is freed, and has all accepted writes after reopening", async () => {
     const path = join(directory, "full");
     const kv = await openLevelKv(path);
     const taken: string[] = [];

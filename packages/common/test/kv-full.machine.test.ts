@@ -10,12 +10,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 const SIZE_MIB = 32;
 const random = new SeededRandom(SEED);
 const directory = mkdtempSync(join(tmpdir(), "ringtide-full-"));
-/** Tools of the system. */
+/** System tools. */
 const MOUNT = "mount";
 const UNMOUNT = "umount";
 const FILLER = join(directory, "filler");
 
-/** A small file system of its own can really be full. Making one needs root. */
+/** A small dedicated file system can really fill up. Mounting one requires root. */
 const canMount = spawnSync(MOUNT, ["-t", "tmpfs", "-o", `size=${SIZE_MIB}m`, "tmpfs", directory]).status === 0;
 if (!canMount)
   console.warn("SKIPPED: a store on a full disk. Mounting a tmpfs is not allowed here; run these tests as root.");
@@ -83,7 +83,7 @@ describe.skipIf(!canMount)("a store on a full disk", () => {
     [50_000, 1_200_000],
     [900_000, 6_000_000],
   ] as const)
-    it(`loses nothing acknowledged, keeps no partial batch, and continues when there is room: values of ${bytes} bytes`, async () => {
+    it(`loses nothing acknowledged, keeps no partial batch, and resumes when space is freed: values of ${bytes} bytes`, async () => {
       path = join(directory, `kv${bytes}`);
       const kv = await openLevelKv(path);
       const acknowledged: string[] = [];

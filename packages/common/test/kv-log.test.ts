@@ -5,10 +5,7 @@ import { hasCode, utf8Bytes } from "@ringtide/common";
 import { openLevelKv } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
 
-/*
- * LevelDB writes into LOG what it does, and keeps that of the run before as LOG.old. That tells what happened to a store
- * that is damaged.
- */
+/* LevelDB logs to the file LOG, and keeps the previous run's as LOG.old. They help to diagnose a damaged store. */
 
 function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-kv-log-"));

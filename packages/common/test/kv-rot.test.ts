@@ -72,7 +72,7 @@ it(`returns everything that a store has, or reports the damage, whichever bit of
   cpSync(store, sound, { recursive: true });
   const content = await contentOf(sound);
   expect(content.length).toBeGreaterThan(500);
-  // The lock and the texts for people do not belong to the data.
+  // The lock file and LevelDB's text logs are not data.
   const files = readdirSync(store).filter((name) => !/^LO/.test(name));
   expect(files.filter((name) => name.endsWith(".ldb")).length).toBeGreaterThan(1);
   const rotten = join(directory, "rotten");
@@ -104,7 +104,7 @@ it("refuses every call after it has found damage while it was open", async () =>
   const before = await openLevelKv(store);
   await before.write([put(new SeededRandom(SEED), 1)], { sync: true });
   await before.close();
-  // Opening again moves the log into a table.
+  // Reopening moves the log into a table.
   const kv = await openLevelKv(store, 20);
   const table = readdirSync(store).find((name) => name.endsWith(".ldb")) ?? "no table";
   const write = () => kv.write([{ op: "put", key: utf8Bytes("a"), value: utf8Bytes("b") }], { sync: true });

@@ -8,7 +8,7 @@ import { eventually } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 
 const LOGGER = join(import.meta.dirname, "../src/node/index.ts");
-/** A tool of the system. */
+/** A system tool. */
 const MAKE_PIPE = "mkfifo";
 
 function temporary(): string {
@@ -108,6 +108,6 @@ it("keeps a limited part of the log while nobody reads it, logs how much is lost
 
 it.each([false, true])("logs how much is lost although no other line follows (sync: %s)", async (sync) => {
   const { readUntil } = floodedLogger(sync);
-  const lines = parsed(await readUntil((text) => text.endsWith('could not be written"}\n')));
+  const lines = parsed(await readUntil((text) => text.endsWith('was not writable"}\n')));
   expect(lines.at(-1)).toMatchObject({ level: "warn", lines: FLOOD_LINES - (lines.length - 1) });
 });

@@ -135,7 +135,7 @@ describe("iotdb-cluster.properties, with every key set", () => {
 });
 
 describe("seeds that name their meta port only", () => {
-  it("have the other ports of this node, and as far apart as the meta ports", () => {
+  it("get this node's other ports, shifted by the offset of their meta port", () => {
     const { config, warnings } = load(
       "internal_ip=db-2\ninternal_data_port=41000\ncluster_rpc_port=6000\nseed_nodes=db-1:9003, db-2:9003,[::1]:9013",
     );

@@ -11,7 +11,7 @@ const OWASP: readonly (readonly [number, number])[] = [
   [2 ** 13, 10],
 ];
 
-it("a password costs who guesses it as much as OWASP asks", async () => {
+it("password hashes are as costly as OWASP recommends", async () => {
   const credential = await scryptPasswords.credentialOf("secret");
   const [, N, r, p] = credential.split("$").map(Number);
   expect(r).toBe(8);

@@ -57,7 +57,8 @@ describe("a path pattern", () => {
     expect(["pump-1-a", "pump-a", "p-a"].map((name) => matches("p*p-*a", name))).toEqual([true, true, false]);
     expect(matches("aba*aba", "ababa")).toBe(false);
     expect(matches("a".repeat(40).replaceAll("a", "a*"), "a".repeat(900))).toBe(true);
-    for (const wrong of ["d**", "***", "a.*!b"]) expect(() => new PathPattern(`root.${wrong}`)).toThrow(/is no path/);
+    for (const wrong of ["d**", "***", "a.*!b"])
+      expect(() => new PathPattern(`root.${wrong}`)).toThrow(/is not a valid path/);
     expect(new PathPattern('root."d*"').isExact).toBe(true);
   });
 });

@@ -5,7 +5,7 @@ import { printable, printableLines, printableMessage, RingtideError } from "@rin
 import { createLogger, createMetrics } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
 
-/** Texts that command terminals, begin lines, or change the order of what follows. */
+/** Strings that control terminals, break lines, or reorder the following text. */
 const COMMANDING = [
   "\u001b]0;title\u0007",
   "\u009b31m",
@@ -16,7 +16,7 @@ const COMMANDING = [
 ];
 const COMMANDS = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u;
 
-it("keeps ordinary text of all scripts, and escapes what a terminal obeys", () => {
+it("keeps ordinary text of all scripts, and escapes terminal control characters", () => {
   for (const text of ["21.5 °C", "=1+1 $(x) `y` %n <b>", "שלום 温度 🧑‍🔬", "C:\\new"])
     expect(printable(text)).toBe(text);
   for (const text of COMMANDING) {

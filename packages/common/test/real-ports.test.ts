@@ -48,7 +48,7 @@ computeConformance("inline", async () => ({
 }));
 metricsConformance("prom-client", async () => ({ metrics: createMetrics(), dispose }));
 
-it.runIf(process.platform === "linux")("runs worker threads at a lower priority than the main loop", async () => {
+it.runIf(process.platform === "linux")("runs worker threads at a lower priority than the event loop", async () => {
   const compute = createCompute({ threads: 1 });
   const own = getPriority();
   try {
@@ -60,7 +60,7 @@ it.runIf(process.platform === "linux")("runs worker threads at a lower priority 
   }
 });
 
-it("draws any number of random numbers, also when the function is optimised", () => {
+it("draws any number of random numbers, also when the function is optimized", () => {
   expect(() => {
     for (let i = 0; i < 3_000_000; i++) systemRandom.uint32();
   }).not.toThrow();
@@ -83,7 +83,7 @@ function parseLine(text: string) {
   return { level: String(level), message: String(message), fields };
 }
 
-it("lets work continue for some milliseconds before it gives up its turn", () => {
+it("lets work continue for some milliseconds before it yields", () => {
   for (const clock of [systemClock, holdingClock]) {
     expect(clock.shouldYield(clock.monotonicMs() - 1000)).toBe(true);
     expect(clock.shouldYield(Number.POSITIVE_INFINITY)).toBe(false);

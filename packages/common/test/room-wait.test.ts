@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type Clock, RingtideError, RoomWait } from "../src/index.ts";
 
-/** Timers fire at once. `pausesMs` tells how long they were set for. */
+/** Timers fire immediately. `pausesMs` records their delays. */
 function quickClock(pausesMs: number[]): Clock {
   return {
     monotonicMs: () => 0,
@@ -45,8 +45,8 @@ function waitFor(failures: readonly Error[]) {
 
 const full = new RingtideError("DISK_FULL", "no room");
 
-describe("waiting for room on a full disk", () => {
-  it("repeats the work with longer and longer pauses, and reports the full disk once", async () => {
+describe("waiting for space on a full disk", () => {
+  it("retries with increasing pauses, and reports the full disk once", async () => {
     const { room, work, pausesMs, told, seenFull } = waitFor(Array(5).fill(full));
     expect(await Promise.all([room.repeat(work), room.repeat(async () => "other work")])).toEqual([
       "done",

@@ -20,7 +20,7 @@ function file() {
   return { path, disk, read };
 }
 
-it("notices each flipped bit and each cut", async () => {
+it("detects every flipped bit and every truncation", async () => {
   const { read } = file();
   const bytes = sealedJson(VALUE);
   expect(await read(bytes)).toEqual(VALUE);

@@ -29,9 +29,9 @@ it("reads a file as people save it, and flags over it", () => {
 });
 
 it.each([
-  ["server_prt=1", "nearest is server_port"],
+  ["server_prt=1", "closest match is server_port"],
   ["server_port=0", "1 to 65535"],
-  ["server_port=1\nserver_port=2", "set already"],
+  ["server_port=1\nserver_port=2", "already set"],
   ["target_path=a.b", "a path"],
   ["sync_storage_groups=root.a,,root.b", "list of paths"],
   ["server_ip=", "host names"],
@@ -44,6 +44,6 @@ it("needs no file, unless a directory is named", () => {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-conf-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   mkdirSync(join(directory, "conf"));
-  expect(() => readSyncClientFile({ directory, flags: {} })).toThrow("name the configuration directory with -c");
+  expect(() => readSyncClientFile({ directory, flags: {} })).toThrow("specify the configuration directory with -c");
   expect(readSyncClientFile({ flags: { server_ip: "10.0.0.1" } }).serverIp).toEqual(["10.0.0.1"]);
 });

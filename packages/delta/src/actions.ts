@@ -4,7 +4,7 @@ export interface AddedFile {
   readonly partitionValues: Readonly<Record<string, string | null>>;
   readonly size: number;
   readonly modificationTime: number;
-  /** False when the table has the same rows as before: readers that follow it leave such files out. */
+  /** False if the table's rows are unchanged, as after a compaction. Streaming readers skip such files. */
   readonly dataChange: boolean;
   /** JSON: numRecords, minValues, maxValues, nullCount. */
   readonly stats?: string;
@@ -12,12 +12,12 @@ export interface AddedFile {
 
 export interface RemovedFile {
   readonly path: string;
-  /** Other programs may leave it out. */
+  /** Other writers may omit it. */
   readonly deletionTimestamp?: number | null;
   readonly dataChange: boolean;
 }
 
-/** How far a program is with something. The highest version counts. */
+/** Records a writer's progress under an application id. The latest version applies. */
 export interface Transaction {
   readonly appId: string;
   readonly version: number;
@@ -41,7 +41,7 @@ export interface Protocol {
   readonly minWriterVersion: number;
 }
 
-/** A line of a commit has one of these. Others say nothing about the content of the table. */
+/** One line of a commit, which has one of these fields. Other Delta actions do not affect the table's content. */
 export interface Action {
   readonly add?: AddedFile;
   readonly remove?: RemovedFile;
@@ -51,5 +51,5 @@ export interface Action {
   readonly commitInfo?: Readonly<Record<string, unknown>>;
 }
 
-/** Every reader knows this one: files that are added and removed whole, in partitions. */
+/** The protocol version that every reader supports: whole files are added and removed, in partitions. */
 export const PROTOCOL: Protocol = { minReaderVersion: 1, minWriterVersion: 2 };

@@ -29,7 +29,7 @@ const textsByName = (name: string): readonly Field[] => [
 
 const FILE = [text("path"), ...textsByName("partitionValues"), long("size"), long("modificationTime")];
 
-/** The columns of a checkpoint: each row has one action, and nulls beside it. */
+/** The columns of a checkpoint. Each row holds one action; its other columns are null. */
 const SCHEMA: readonly Field[] = [
   { name: "root", num_children: 5 },
   ...[struct("txn", 3), text("appId"), long("version"), long("lastUpdated")],
@@ -42,7 +42,7 @@ const SCHEMA: readonly Field[] = [
 ];
 const COLUMNS = ["txn", "add", "remove", "metaData", "protocol"] as const;
 
-/** The Parquet file of a checkpoint. */
+/** Encodes a checkpoint as a Parquet file. */
 export function encodeCheckpoint(actions: readonly Action[]): Uint8Array {
   const columnData = COLUMNS.map((name) => ({ name, data: actions.map((action) => withLongs(action[name])) }));
   return new Uint8Array(parquetWriteBuffer({ columnData, schema: [...SCHEMA], statistics: false }));
@@ -53,13 +53,15 @@ export async function decodeCheckpoint(bytes: Uint8Array, what: string): Promise
     const rows = await parquetReadObjects({ file: Uint8Array.from(bytes).buffer });
     return rows.map((row) => withoutLongs(row) as Action);
   } catch (error) {
-    throw new RingtideError("DISK_CORRUPT", `${what} is no checkpoint of a table: ${String(error)}`, { cause: error });
+    throw new RingtideError("DISK_CORRUPT", `${what} is not a valid Delta checkpoint: ${String(error)}`, {
+      cause: error,
+    });
   }
 }
 
 const INTS = new Set(["minReaderVersion", "minWriterVersion"]);
 
-/** The library writes numbers of 64 bits only from bigints. */
+/** Converts numbers to bigints, which the library requires for 64-bit columns. */
 function withLongs(value: unknown, name = ""): unknown {
   if (typeof value === "number" && !INTS.has(name)) return BigInt(value);
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;

@@ -1,12 +1,12 @@
 import { RingtideError } from "@ringtide/common";
 import { type Action, type AddedFile, type MetaData, PROTOCOL, type RemovedFile } from "./actions.ts";
 
-/** What a table has after some commit. */
+/** The state of a table as of one commit. */
 export class TableState {
   readonly files = new Map<string, AddedFile>();
-  /** Files that readers of earlier versions may still need. Who deletes one takes it out. */
+  /** Removed files that readers of earlier versions may still need. Code that deletes such a file removes its entry. */
   readonly removed = new Map<string, RemovedFile>();
-  /** How far each program is. */
+  /** The latest transaction version of each application id. */
   readonly transactions = new Map<string, number>();
   metaData: MetaData | undefined;
 
@@ -24,7 +24,7 @@ export class TableState {
     if (txn !== undefined) this.transactions.set(txn.appId, txn.version);
   }
 
-  /** Everything again, as a checkpoint has it. */
+  /** Returns the whole state as actions, for a checkpoint. */
   actions(): readonly Action[] {
     return [
       { protocol: PROTOCOL },
@@ -40,6 +40,6 @@ function requireKnown({ minReaderVersion, minWriterVersion }: NonNullable<Action
   if (minReaderVersion <= PROTOCOL.minReaderVersion && minWriterVersion <= PROTOCOL.minWriterVersion) return;
   throw new RingtideError(
     "UNSUPPORTED",
-    `another program has given the table features that this one does not know: readers need version ${minReaderVersion}, writers ${minWriterVersion}`,
+    `another writer has enabled table features that Ringtide does not support: readers need version ${minReaderVersion}, writers ${minWriterVersion}`,
   );
 }

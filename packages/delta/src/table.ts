@@ -6,7 +6,7 @@ import { TableState } from "./state.ts";
 
 export interface TableOptions {
   readonly store: ObjectStore;
-  /** Of the table in the store; "" for all of it. */
+  /** The table's directory in the store, or "" for the store's root. */
   readonly folder: string;
   readonly clock: Clock;
 }
@@ -19,8 +19,8 @@ const COMMITS_FOR_CHECKPOINT = 100;
 const VERSION_DIGITS = 20;
 
 /**
- * A Delta Lake table, as its log describes it. A commit is a file that is created only if it does not exist. So of several
- * writers that planned on the same version, one wins, and the others read on and plan again.
+ * A Delta Lake table, as described by its log. A commit is a file that is created only if absent. So when several
+ * writers plan against the same version, one wins, and the others read its commit and plan again.
  */
 export class DeltaTable {
   readonly #options: TableOptions;
@@ -39,7 +39,7 @@ export class DeltaTable {
     return table;
   }
 
-  /** Number of the last commit that was read. −1: there is no table. */
+  /** The number of the last commit that was read, or −1 if the table does not exist. */
   get version(): number {
     return this.#version;
   }
@@ -48,7 +48,7 @@ export class DeltaTable {
     return this.#state;
   }
 
-  /** Reads the commits that others have made. */
+  /** Reads and applies the commits of other writers. */
   async readOn(): Promise<void> {
     for (;;) {
       const name = this.#commitName(this.#version + 1);
@@ -59,8 +59,9 @@ export class DeltaTable {
   }
 
   /**
-   * Makes a commit that follows the last one that was read. Returns false when there is another one, or when the table
-   * is gone: read it again, and plan again. The first commit has to have metaData. `id` is unique.
+   * Writes the commit after the last one that was read. Returns false if another writer committed first or the table
+   * was deleted; the caller must then reread the table and plan again. The first commit must include metaData. `id`
+   * must be unique.
    */
   async commit(actions: readonly Action[], { id, operation }: { readonly id: string; readonly operation: string }) {
     const timestamp = Math.floor(this.#options.clock.wallMs());
@@ -68,7 +69,7 @@ export class DeltaTable {
     const all: readonly Action[] = this.#version < 0 ? [info, { protocol: PROTOCOL }, ...actions] : [info, ...actions];
     if (this.#version < 0 && !all.some(({ metaData }) => metaData !== undefined))
       throw new RingtideError("INTERNAL", "the first commit of a table has no metaData");
-    // A commit in a folder that was emptied would make a table that nobody can read.
+    // A commit in an emptied directory would create an unreadable table.
     if (this.#version >= 0 && (await this.#options.store.read(this.#commitName(this.#version), 0, 1)) === undefined)
       return false;
     const text = all.map((action) => `${JSON.stringify(action)}\n`).join("");
@@ -101,10 +102,14 @@ export class DeltaTable {
     const pointer = await readWhole(store, this.#nameOf("_last_checkpoint"), MAX_COMMIT_BYTES);
     if (pointer === undefined) return;
     const { version, parts } = pointerOf(utf8Text(pointer), this.#nameOf("_last_checkpoint"));
-    if ((parts ?? 1) > 1) throw new RingtideError("UNSUPPORTED", "another program has written checkpoints in parts");
+    if ((parts ?? 1) > 1)
+      throw new RingtideError(
+        "UNSUPPORTED",
+        "another writer has created multi-part checkpoints, which are not supported",
+      );
     const name = this.#checkpointName(version);
     const bytes = await readWhole(store, name, MAX_CHECKPOINT_BYTES);
-    if (bytes === undefined) throw new RingtideError("DISK_NOT_FOUND", `${store.url} has no ${name} any more`);
+    if (bytes === undefined) throw new RingtideError("DISK_NOT_FOUND", `${store.url} no longer has ${name}`);
     const state = new TableState();
     for (const action of await decodeCheckpoint(bytes, name)) state.apply(action);
     this.#state = state;
@@ -140,7 +145,7 @@ function actionsOf(text: string, name: string): readonly Action[] {
       .filter((line) => line.trim() !== "")
       .map((line) => JSON.parse(line) as Action);
   } catch (error) {
-    throw new RingtideError("DISK_CORRUPT", `${name} is no commit of a table: ${String(error)}`, { cause: error });
+    throw new RingtideError("DISK_CORRUPT", `${name} is not a valid Delta commit: ${String(error)}`, { cause: error });
   }
 }
 

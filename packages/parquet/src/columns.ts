@@ -1,7 +1,7 @@
 import { type Precision, RingtideError } from "@ringtide/common";
 import type { ParquetWriter } from "hyparquet-writer";
 
-/** Describes a column in the words of the format. */
+/** A column in a Parquet schema. */
 export type ParquetColumn = ConstructorParameters<typeof ParquetWriter>[0]["schema"][number];
 
 const TIME_UNITS = {
@@ -10,7 +10,7 @@ const TIME_UNITS = {
   ns: { unit: "NANOS", converted: undefined },
 } as const;
 
-/** A column of timestamps, which all rows have. Its values are ticks of that precision. */
+/** Returns a required timestamp column whose values are ticks of that precision. */
 export function timeColumn(name: string, precision: Precision): ParquetColumn {
   return { name, type: "INT64", repetition_type: "REQUIRED", ...timestampOf(precision) };
 }
@@ -23,7 +23,10 @@ function timestampOf(precision: Precision): Pick<ParquetColumn, "converted_type"
   };
 }
 
-/** A column of values of a type that series have. A DATE is days since 1970, a TIMESTAMP microseconds, a BLOB its `blobText`. */
+/**
+ * Returns a nullable column for a series type. Pass a DATE as days since 1970, a TIMESTAMP as microseconds, and a BLOB
+ * as its `blobText`.
+ */
 export function valueColumn(name: string, type: string): ParquetColumn {
   return { name, repetition_type: "OPTIONAL", ...typeOf(type) };
 }
@@ -45,6 +48,6 @@ function typeOf(type: string): Pick<ParquetColumn, "type" | "converted_type" | "
     case "TIMESTAMP":
       return { type: "INT64", ...timestampOf("us") };
     default:
-      throw new RingtideError("UNSUPPORTED", `this version does not know how Parquet has values of type '${type}'`);
+      throw new RingtideError("UNSUPPORTED", `this version has no Parquet mapping for the type '${type}'`);
   }
 }

@@ -3,19 +3,19 @@ import { RingtideError } from "@ringtide/common";
 import { blobText, type Value } from "@ringtide/tsfile";
 import { type ParquetScan, parquetScan } from "hyparquet";
 
-/** The bytes of a file, wherever it is. */
+/** Random access to a local or remote file. */
 export interface FileBytes {
   readonly sizeBytes: number;
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
-/** Rows that were written together, and are read together. */
+/** The row range of one Parquet row group. */
 export interface RowGroup {
   readonly from: number;
   readonly to: number;
 }
 
-/** Times and days are read as numbers, as they were written. */
+/** Parsers that return timestamps and dates as the stored numbers. */
 const TICKS = {
   dateFromDays: (days: number) => days,
   timestampFromMilliseconds: (ticks: bigint) => ticks,
@@ -23,7 +23,7 @@ const TICKS = {
   timestampFromNanoseconds: (ticks: bigint) => ticks,
 };
 
-/** Other programs may store times in any unit: Spark's INT96 has nanoseconds. */
+/** Parsers that convert timestamps to microseconds. Other writers may use any unit: Spark's INT96 has nanoseconds. */
 const MICROS = {
   ...TICKS,
   timestampFromMilliseconds: (ms: bigint) => ms * 1000n,
@@ -63,13 +63,13 @@ export class RowReader {
         await parquetScan({ file: { byteLength: sizeBytes, slice }, compressors: COMPRESSORS, parsers, utf8: false }),
       );
     } catch (error) {
-      // The store has failed, and says nothing about the file.
+      // A failure of the store does not mean that the file is damaged.
       if (error instanceof RingtideError) throw error;
-      throw new RingtideError("DISK_CORRUPT", `${what} is no Parquet file: ${String(error)}`, { cause: error });
+      throw new RingtideError("DISK_CORRUPT", `${what} is not a Parquet file: ${String(error)}`, { cause: error });
     }
   }
 
-  /** The values of some rows. */
+  /** Reads one column for a range of rows. */
   async read(column: string, from: number, to: number): Promise<readonly (Value | null)[]> {
     const values = await this.#scan.readColumn({ column, rowStart: from, rowEnd: to });
     return Array.from(values, (value) => (value instanceof Uint8Array ? blobText(value) : (value ?? null)));

@@ -1,7 +1,7 @@
 import type { Value } from "@ringtide/tsfile";
 import type { ParquetColumn } from "./columns.ts";
 
-/** The values of some rows for one column. Numbers without gaps may be in a typed array, which saves an object for each. */
+/** One column's values for a batch of rows. Numbers without nulls may be in a typed array, which avoids boxing. */
 export type Values = readonly (Value | null)[] | Float64Array | Float32Array;
 
 interface Joined {
@@ -10,7 +10,7 @@ interface Joined {
   readonly hasMinusZero: boolean;
 }
 
-/** Makes one array of the pieces of a column. */
+/** Concatenates the pieces of a column. */
 export function joined(pieces: readonly Values[], rows: number, type: ParquetColumn["type"]): Joined {
   const isFloat = type === "DOUBLE" || type === "FLOAT";
   if (isFloat && pieces.every((piece) => ArrayBuffer.isView(piece) || !piece.includes(null)))

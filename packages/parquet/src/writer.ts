@@ -5,25 +5,25 @@ import { ByteWriter, ParquetWriter } from "hyparquet-writer";
 import type { ParquetColumn } from "./columns.ts";
 import { joined, textLengthOf, type Values } from "./values.ts";
 
-/** Rows that readers look at, or skip, as one. */
+/** The rows per row group, the unit that readers scan or skip. */
 const GROUP_ROWS = 120_000;
-/** What a group has at most in memory. Wide rows are fewer in each. */
+/** The limits on a buffered row group. Wide tables have fewer rows per group. */
 export const GROUP_VALUES = 2_000_000;
 const GROUP_TEXT_LENGTH = 32 * 1024 * 1024;
 
-/** Writes rows to a Parquet file, a group at a time. */
+/** Writes rows to a Parquet file, one row group at a time. */
 export class RowWriter {
   readonly #columns: readonly ParquetColumn[];
   readonly #bytes: GroupWriter;
   readonly #parquet: ParquetWriter;
   readonly #groupValues: number;
-  /** For each column, the pieces of the group that is not written yet. */
+  /** The buffered pieces of the current row group, per column. */
   #values: Values[][];
   #waitingRows = 0;
   #textLength = 0;
   rows = 0;
 
-  /** `write` gets the bytes of the file, one part after the other. A group ends when it has `groupValues`. */
+  /** `write` receives the file's bytes in order. A row group ends when it reaches `groupValues` values. */
   constructor(
     columns: readonly ParquetColumn[],
     write: (bytes: Uint8Array) => Promise<void>,
@@ -42,12 +42,12 @@ export class RowWriter {
     });
   }
 
-  /** Bytes of the groups that are written. */
+  /** The size of the row groups written so far. */
   get sizeBytes(): number {
     return this.#bytes.offset;
   }
 
-  /** Adds rows, which have values for each column. The caller does not change them afterwards. */
+  /** Adds rows, with values for every column. The caller must not modify them afterward. */
   async add(rows: number, columns: readonly Values[]): Promise<void> {
     for (const [i, values] of columns.entries()) {
       this.#values[i]?.push(values);
@@ -75,21 +75,21 @@ export class RowWriter {
       return {
         name,
         data: isBlob ? Array.from(data as (string | null)[], (text) => (text === null ? null : blobBytes(text))) : data,
-        // Least and greatest value leave NaN out, and readers would skip the group when they look for it.
+        // Min and max exclude NaN, so readers that search for NaN would skip the row group.
         statistics: !hasNaN,
-        // The library's dictionaries take −0 for 0.
+        // The library's dictionary encoding turns −0 into 0.
         ...(hasMinusZero && { encoding: "PLAIN" as const }),
       };
     });
     this.#waitingRows = 0;
     this.#values = this.#columns.map(() => []);
     this.#textLength = 0;
-    // One page for each column of a group: to find the ends of smaller ones, the library looks at each value.
+    // Write one page per column chunk. To split it into smaller pages, the library would inspect every value.
     await this.#parquet.write({ columnData, rowGroupSize, pageSize: 0 });
   }
 }
 
-/** Hands over the bytes of each group. */
+/** Passes the bytes of each row group to a callback. */
 class GroupWriter extends ByteWriter {
   readonly #write: (bytes: Uint8Array) => Promise<void>;
 

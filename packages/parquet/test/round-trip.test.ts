@@ -66,7 +66,7 @@ describe("a file that cannot be opened", () => {
     const file = await fileOf([valueColumn("v", "INT32")], [[[1]]]);
     await expect(readerOf(file.subarray(0, -1))).rejects.toMatchObject({
       code: "DISK_CORRUPT",
-      message: expect.stringContaining("rows.parquet is no Parquet file"),
+      message: expect.stringContaining("rows.parquet is not a Parquet file"),
     });
   });
 

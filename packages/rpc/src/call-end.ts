@@ -3,9 +3,8 @@ import { RingtideError } from "@ringtide/common";
 import { errorOf, foreignAnswer } from "./status.ts";
 
 /**
- * Watches a stream that this side opened, and reports once how it ended. It reports no error when the peer said that all
- * is well, else the peer's error, or NET_CLOSED when the connection was lost before. All messages have been read by
- * then.
+ * Watches a stream that this side opened, and reports its end once, after all messages have been read. It reports no
+ * error for an OK status, the peer's error for another status, or NET_CLOSED if the connection was lost first.
  */
 export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: Error) => void): void {
   let trailers: IncomingHttpHeaders | undefined;
@@ -15,14 +14,14 @@ export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: 
     if (error === undefined) return;
     isOver = true;
     ended(error);
-    call.removeAllListeners("data"); // the body is a page for people
+    call.removeAllListeners("data"); // the body is an error page
     call.resume();
     call.close(constants.NGHTTP2_CANCEL);
   });
   const note = (headers: IncomingHttpHeaders): void => {
     if (headers["grpc-status"] === undefined) return;
     trailers = headers;
-    if (call.readableFlowing === null) call.resume(); // if nobody reads messages, read on to the end
+    if (call.readableFlowing === null) call.resume(); // drain the stream if nothing reads it
   };
   call.on("response", note);
   call.on("trailers", note);
@@ -35,20 +34,20 @@ export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: 
   });
   call.on("close", () => {
     if (isOver) return;
-    // Even if the status says that all is well, messages were lost with the connection.
+    // Even with an OK status, unread messages were lost with the connection.
     ended((trailers && errorOf(trailers, peer)) ?? lost(call, peer));
   });
 }
 
 function lost({ rstCode }: ClientHttp2Stream, peer: string): RingtideError {
-  // The peer has not looked at this call.
+  // The peer has not started this call.
   if (rstCode === constants.NGHTTP2_REFUSED_STREAM)
-    return new RingtideError("NET_UNREACHABLE", `${peer} takes no more calls over this connection`);
+    return new RingtideError("NET_UNREACHABLE", `${peer} accepts no more calls on this connection`);
   const reason = rstCode === constants.NGHTTP2_NO_ERROR ? "the connection was lost" : `HTTP/2 code ${rstCode}`;
-  return new RingtideError("NET_CLOSED", `${peer} ended a call without an answer: ${reason}`);
+  return new RingtideError("NET_CLOSED", `${peer} ended a call without a response: ${reason}`);
 }
 
-/** Tells the peer that nobody waits any more. */
+/** Cancels a call that is still running. */
 export function cancel(call: ClientHttp2Stream): void {
   if (!call.closed && !call.readableEnded) call.close(constants.NGHTTP2_CANCEL);
 }

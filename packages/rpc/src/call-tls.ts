@@ -4,20 +4,20 @@ import { type Address, RingtideError } from "@ringtide/common";
 import type { Certificates } from "./certificates.ts";
 import { MIN_TLS } from "./key-material.ts";
 
-/** TLS of a client. */
+/** The TLS settings of a client. */
 export interface ClientTls {
-  /** Certificates in PEM, one of which has to have signed the node's. Default: those that the system trusts. */
+  /** The CA certificates in PEM, one of which must have signed the node's certificate. Default: the system's CAs. */
   readonly authorities?: string;
-  /** The name that the node's certificate has to have. Default: the host of the address. */
+  /** The name that the node's certificate must have. Default: the host of the address. */
   readonly serverName?: string;
-  /** Takes any certificate. So the connection is encrypted, but whoever is between can pose as the node. */
+  /** Accepts any certificate. The connection is encrypted, but an attacker on the network can impersonate the node. */
   readonly isUnverified?: boolean;
 }
 
-/** TLS of a node that calls another. Both show certificates. */
+/** The TLS settings of a node that calls another node. Both sides present certificates. */
 export interface NodeTls {
   readonly certificates: Certificates;
-  /** Nodes without TLS are called over plain connections. */
+  /** If true, nodes without TLS are called in plaintext. */
   readonly isOptional: boolean;
 }
 
@@ -37,7 +37,7 @@ export function tlsOptions(
     host,
     port,
     allowHalfOpen: true, // see OpenSession
-    // Names only: TLS has no way to ask for an address.
+    // SNI allows only host names, not IP addresses.
     ...(isIP(name) === 0 && { servername: name }),
     checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
     rejectUnauthorized: false, // so that the error can show the certificate
@@ -55,7 +55,7 @@ let systemAuthorities: string[] | undefined;
 
 function authoritiesOf({ authorities }: ClientTls): string | string[] {
   if (authorities !== undefined) return authorities;
-  // Early versions of Node 20 and 22 have only the authorities that come with Node.
+  // Early versions of Node 20 and 22 offer only Node's bundled CAs.
   systemAuthorities ??=
     tls.getCACertificates === undefined
       ? [...tls.rootCertificates]
@@ -63,7 +63,7 @@ function authoritiesOf({ authorities }: ClientTls): string | string[] {
   return systemAuthorities;
 }
 
-/** What is wrong with the certificate that the other side has shown. Undefined when it may be trusted. */
+/** Describes what is wrong with the peer's certificate, or returns undefined if it is trusted. */
 export function certificateProblem(call: CallTls, { host }: Address, socket: TLSSocket): string | undefined {
   if (socket.authorized || (!isNodeTls(call) && call.isUnverified === true)) return undefined;
   const certificate = socket.getPeerCertificate();
@@ -71,15 +71,15 @@ export function certificateProblem(call: CallTls, { host }: Address, socket: TLS
   const code = String(socket.authorizationError);
   switch (code) {
     case "CERT_HAS_EXPIRED":
-      return `its certificate has expired: ${about}. Renew it at the node`;
+      return `its certificate has expired: ${about}. Renew it on the node`;
     case "CERT_NOT_YET_VALID":
       return `its certificate is not valid yet: ${about}. Check the clocks`;
     case "ERR_TLS_CERT_ALTNAME_INVALID": {
       const names = certificate.subjectaltname ?? "no address";
-      return `its certificate is for ${names}, not for ${expectedName(call, host)}: ${about}. Use one of those addresses, or make a certificate for this one`;
+      return `its certificate is for ${names}, not for ${expectedName(call, host)}: ${about}. Use one of those addresses, or create a certificate for this one`;
     }
     default:
-      return `its certificate is signed by no authority that is trusted here (${code}): ${about}. Give the authority that signed it, the ca.crt of certs.sh`;
+      return `its certificate is not signed by a trusted authority (${code}): ${about}. Specify the CA that signed it, such as the ca.crt from certs.sh`;
   }
 }
 
@@ -92,7 +92,9 @@ function nameOf(name: PeerCertificate["subject"] | undefined): string {
   return parts.length === 0 ? "(none)" : parts.join(", ");
 }
 
-/** Nodes treat a node that they cannot verify as one that is down. A client has to be told what to change. */
+/**
+ * A node treats a peer that it cannot verify as down. A client gets TLS_FAILED, because the user must change something.
+ */
 export function tlsError(call: CallTls, text: string): RingtideError {
   return new RingtideError(isNodeTls(call) ? "NET_UNREACHABLE" : "TLS_FAILED", text);
 }

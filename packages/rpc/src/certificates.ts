@@ -2,28 +2,28 @@ import { stat } from "node:fs/promises";
 import { asRingtideError, type Clock, type Logger, type Timer } from "@ringtide/common";
 import { type CertificateFiles, type KeyMaterial, readKeyMaterial } from "./key-material.ts";
 
-/** How often the files are looked at. */
+/** How often the files are checked for changes. */
 const POLL_MS = 10_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
-/** From so long before its end on, the log warns of a certificate. */
+/** How long before a certificate expires the warnings start. */
 const WARN_BEFORE_MS = 14 * DAY_MS;
 
 export interface CertificatesOptions {
   readonly files: CertificateFiles;
-  /** How others reach this node. */
+  /** The host at which others reach this node. */
   readonly host: string;
-  /** Its timers must not hold the process. */
+  /** Its timers must not keep the process alive. */
   readonly clock: Clock;
   readonly logger: Logger;
   /** Default: 10 s. */
   readonly pollMs?: number;
 }
 
-/** The certificate of a node and its authorities. Follows the files while the node runs. */
+/** Holds a node's certificate, key and CAs, and reloads them when their files change. */
 export class Certificates {
   readonly #options: CertificatesOptions;
   #current: KeyMaterial;
-  /** State of the files that `#current` comes from. */
+  /** The state of the files that `#current` was loaded from. */
   #usedStamp: string;
   #lastStamp: string;
   #refusedStamp = "";
@@ -46,7 +46,7 @@ export class Certificates {
     return new Certificates(options, current, stamp);
   }
 
-  /** For new connections. Those that exist keep what they began with. */
+  /** The key material for new connections. Existing connections keep theirs. */
   get current(): KeyMaterial {
     return this.#current;
   }
@@ -58,7 +58,7 @@ export class Certificates {
   #wait(): void {
     const { clock, pollMs = POLL_MS } = this.#options;
     this.#timer = clock.setTimer(pollMs, () => {
-      // Never rejects: whatever is wrong with the files goes to the log.
+      // Never rejects: problems with the files are logged.
       void this.#look().then(() => this.#wait());
     });
   }
@@ -66,7 +66,7 @@ export class Certificates {
   async #look(): Promise<void> {
     const { files, host, clock, logger } = this.#options;
     const stamp = await stampOf(files);
-    // The three files do not change in one moment: wait until they stand still.
+    // The three files do not change atomically, so wait until they are the same in two consecutive checks.
     const isSettled = stamp === this.#lastStamp;
     this.#lastStamp = stamp;
     if (isSettled && stamp !== this.#usedStamp) {
@@ -74,10 +74,10 @@ export class Certificates {
         this.#current = await readKeyMaterial(files, host, clock.wallMs());
         this.#usedStamp = stamp;
         this.#warnAtMs = Number.NEGATIVE_INFINITY;
-        logger.info("new connections use the new certificate", { until: dateText(this.#current.endsAtMs) });
+        logger.info("certificate reloaded; new connections use it", { until: dateText(this.#current.endsAtMs) });
       } catch (error) {
         if (stamp !== this.#refusedStamp)
-          logger.error("the new certificate cannot be used: the old one stays", {
+          logger.error("certificate reload failed; keeping the old certificate", {
             reason: asRingtideError(error).message,
           });
         this.#refusedStamp = stamp;
@@ -86,7 +86,7 @@ export class Certificates {
     this.#warnOfEnd();
   }
 
-  /** Warns at the start and once a day, when the certificate ends soon. */
+  /** Warns at startup and once per day if the certificate expires soon. */
   #warnOfEnd(): void {
     const { clock, logger, files } = this.#options;
     const nowMs = clock.wallMs();
@@ -103,7 +103,7 @@ function dateText(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-/** Changes whenever one of the files does. */
+/** Returns a string that changes whenever one of the files does. */
 async function stampOf(files: CertificateFiles): Promise<string> {
   const stamps = Object.values(files).map((file: string) =>
     stat(file).then(

@@ -8,9 +8,9 @@ import { GOODBYE_MS, GUEST_BYTE, THRIFT_BYTES, TLS_HANDSHAKE } from "./settings.
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
-/** Browsers, curl and health checks speak HTTP/1. They get an answer. */
+/** Browsers, curl and health checks speak HTTP/1, and get an HTTP/1 response. */
 const HTTP_1 = /^[A-Z]+ /;
-/** GET and HEAD begin so. */
+/** The first bytes of GET and HEAD. */
 const PAGE_BYTES: readonly (number | undefined)[] = [0x47, 0x48];
 const WRONG_HTTP = [
   "HTTP/1.1 415 Unsupported Media Type",
@@ -20,13 +20,13 @@ const WRONG_HTTP = [
   "This port speaks gRPC, over HTTP/2 only.\n",
 ].join("\r\n");
 
-/** How often an ending connection looks whether everything is sent. */
+/** How often a closing connection checks whether everything has been sent. */
 const SENT_POLL_MS = 5;
 
-/** Called when a connection was no HTTP/2 connection, or ended in the middle of something. */
+/** Called when a connection does not speak HTTP/2, or ends unexpectedly. */
 export type Malformed = (problem: string) => void;
 
-/** Why no call of a connection is served. */
+/** The reason for rejecting all calls on a connection. */
 export interface Refusal {
   readonly error: RingtideError;
   /** Counts and logs the caller. */
@@ -36,9 +36,9 @@ export interface Refusal {
 /** One accepted connection, from its first byte to its end. */
 export class ConnectionWatch {
   readonly remote: string;
-  /** Undefined: calls are served. */
+  /** Undefined if the connection's calls are served. */
   readonly refusal: Refusal | undefined;
-  /** What is reported of a caller that speaks Thrift. Undefined: nothing of its own. */
+  /** The problem to report for a caller that speaks Thrift. If undefined, the generic one is reported. */
   thriftCallers: string | undefined;
   readonly #socket: Socket;
   readonly #malformed: Malformed;
@@ -46,7 +46,7 @@ export class ConnectionWatch {
   #calls = 0;
   readonly #open = new Map<ServerHttp2Stream, Reading>();
   /**
-   * The end of the connection needs no report any more: this side ended it, the peer said goodbye, or it was reported.
+   * True if the end of the connection needs no report: this side closed it, the peer sent GOAWAY, or it was reported.
    */
   #settled = false;
 
@@ -60,8 +60,8 @@ export class ConnectionWatch {
   }
 
   /**
-   * Waits for the HTTP/2 preface and calls `ready`. If the first byte is that of a guest, it calls `other`, if there is
-   * one, and for HTTP/1 `page`. What was read stays in the socket.
+   * Waits for the HTTP/2 preface and calls `ready`. If the first byte indicates Thrift or an HTTP/1 request, it calls
+   * `other` or `page` instead, if given. The bytes read are put back into the socket.
    */
   awaitPreface(ready: () => void, other?: () => void, page?: () => void): void {
     const socket = this.#socket;
@@ -87,7 +87,7 @@ export class ConnectionWatch {
       }
     };
     const onEnd = (): void => {
-      if (seen.length > 0) this.report("the connection ended inside of the HTTP/2 preface");
+      if (seen.length > 0) this.report("the connection ended inside the HTTP/2 preface");
       // Health checks of load balancers connect and send nothing.
       this.#settled = true;
       socket.destroy();
@@ -105,7 +105,7 @@ export class ConnectionWatch {
   #wrongPreface(first: number | undefined): string {
     if (first === TLS_HANDSHAKE) return "the caller uses TLS, and this port does not: tls=off";
     const isThrift = first === GUEST_BYTE || THRIFT_BYTES.includes(first);
-    return (isThrift ? this.thriftCallers : undefined) ?? "bytes that are no HTTP/2 preface";
+    return (isThrift ? this.thriftCallers : undefined) ?? "the first bytes are not an HTTP/2 preface";
   }
 
   attach(session: ServerHttp2Session): void {
@@ -119,7 +119,7 @@ export class ConnectionWatch {
     this.#socket.on("close", () => this.#atEnd());
   }
 
-  /** A call has begun. `reading` tells how far it has been read. */
+  /** Registers a new call. `reading` reports whether it is in the middle of a message. */
   watchCall(call: ServerHttp2Stream, reading: Reading): void {
     this.#calls++;
     this.#open.set(call, reading);
@@ -151,8 +151,8 @@ export class ConnectionWatch {
   }
 
   /**
-   * Ends the connection after everything that was answered. If a call is not answered yet, its time is over, and the
-   * connection ends at once.
+   * Closes the connection after all responses are sent. If a call is still unanswered, the grace period is over, and
+   * the connection closes immediately.
    */
   finish(): void {
     this.#settled = true;
@@ -161,13 +161,13 @@ export class ConnectionWatch {
       this.destroy();
       return;
     }
-    for (const call of calls) call.close(); // whatever the caller still sends
-    // The peer reads what is on its way, and then closes its side.
+    for (const call of calls) call.close(); // discards whatever the caller still sends
+    // The peer reads the data in flight and then closes its side.
     this.#socket.once("finish", () => setTimeout(() => this.destroy(), GOODBYE_MS).unref());
     this.#closeSession();
   }
 
-  /** Takes no more calls, and ends the connection after the running ones. */
+  /** Stops accepting calls, and closes the connection after the running ones. */
   #closeSession(): void {
     const session = this.#session;
     if (session === undefined || session.destroyed) return;
@@ -179,7 +179,9 @@ export class ConnectionWatch {
     this.#closeWhenSent(session);
   }
 
-  /** A session that closes waits for what TCP has to send, but Node's TLS would drop what it has not sent. */
+  /**
+   * Closes the session once its queue is empty. Over plain TCP, Node waits for queued data; over TLS it would drop it.
+   */
   #closeWhenSent(session: ServerHttp2Session): void {
     if (session.destroyed) return;
     if (this.#open.size === 0 && queuedBytes(this.#socket) === 0) session.close();

@@ -22,7 +22,7 @@ interface CallOptions {
 
 /** The time limit of a call. */
 class CallLimit {
-  /** Rejects with NET_TIMEOUT when the time is over, and with the signal's reason when the signal aborts. */
+  /** Rejects with NET_TIMEOUT when the limit expires, and with the signal's reason when the signal aborts. */
   readonly reached: Promise<never>;
   readonly #signal: AbortSignal | undefined;
   readonly #timer: NodeJS.Timeout;
@@ -42,14 +42,14 @@ class CallLimit {
     signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** The call is over. */
+  /** Releases the timer and the abort listener. */
   end(): void {
     clearTimeout(this.#timer);
     this.#signal?.removeEventListener("abort", this.#onAbort);
   }
 }
 
-/** Keeps the messages of a call until somebody takes them, in order. Reading pauses while too many bytes wait. */
+/** Buffers a call's messages until they are consumed, in order. Reading pauses while the buffer is full. */
 class Inbox implements CallEvents {
   readonly #stream: RequestStream;
   readonly #whenEnded: () => void;
@@ -84,7 +84,7 @@ class Inbox implements CallEvents {
     this.#whenEnded();
   }
 
-  /** All messages up to the end. Throws the error that the call ended with. */
+  /** Yields all messages. Throws the error that the call ended with, if any. */
   async *messages(): AsyncGenerator<Uint8Array> {
     for (;;) {
       const messages = this.#messages;
@@ -104,18 +104,18 @@ class Inbox implements CallEvents {
   }
 }
 
-/** How often a call is tried, if the peer ends one connection after the other. */
+/** The maximum attempts per call when the peer keeps closing connections. */
 const MAX_TRIES = 3;
 
 /**
- * True when the call may be made again on the next session, whatever it does: the peer has ended the session (GOAWAY)
- * and says that it never looked at the call.
+ * True if the call can safely be retried on the next session, even if it is not idempotent: the peer has closed the
+ * session (GOAWAY) and reported that it never started the call.
  */
 function mayMove(session: OpenSession, stream: RequestStream, tries: number): boolean {
   return tries < MAX_TRIES && !session.isUsable && stream.wasRefused;
 }
 
-/** Calls to one peer. Connects at the first call, and again after a loss. */
+/** Makes calls to one peer. It connects on the first call, and reconnects after a failure. */
 export class GrpcConnection implements Connection {
   readonly #link: Link;
   readonly #service: string;
@@ -179,7 +179,7 @@ export class GrpcConnection implements Connection {
       ended: (error) => {
         if (error !== undefined) reject(error);
         else if (answer !== undefined) resolve(answer);
-        else reject(new RingtideError("INTERNAL", `${this.#link.peer} gave neither an answer nor an error`));
+        else reject(new RingtideError("INTERNAL", `${this.#link.peer} returned neither a response nor an error`));
       },
     });
     return { answer: promise, leave };
@@ -192,7 +192,7 @@ export class GrpcConnection implements Connection {
         const session = this.#link.session ?? (await this.#connected(limit));
         const stream = this.#requestStream(session, method);
         const inbox = new Inbox(stream, () => {
-          // The messages may wait here for any time, so the time limit ends with the call.
+          // Buffered messages may wait indefinitely, so the time limit ends when the call does.
           if (!mayMove(session, stream, tries)) limit.end();
         });
         limit.reached.catch((error: Error) => inbox.ended(error));

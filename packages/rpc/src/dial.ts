@@ -13,13 +13,13 @@ import {
 import { announcedTls } from "./tls-announcement.ts";
 import { handshakeText } from "./tls-server.ts";
 
-/** Where to, and how. */
+/** The target and options of a connection attempt. */
 export interface Dialling {
   readonly address: Address;
   /** The address for messages. */
   readonly peer: string;
   readonly timeoutMs: number;
-  /** Undefined: plain. */
+  /** Undefined for a plaintext connection. */
   readonly tls: CallTls | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;
@@ -29,7 +29,7 @@ export interface Dialled {
   readonly session: ClientHttp2Session;
   /** Undefined for a plain connection. */
   readonly socket: TLSSocket | undefined;
-  /** What the peer said of itself. */
+  /** The peer's HTTP/2 settings. */
   readonly settings: Settings;
 }
 
@@ -51,7 +51,7 @@ export async function dial(how: Dialling): Promise<Dialled> {
   }
 }
 
-/** Uses TLS if the peer has it. Nothing but the settings of the connection is sent before that is known. */
+/** Uses TLS if the peer supports it. Only the HTTP/2 settings are sent before that is known. */
 async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
   const plain = await dialOnce(how, undefined);
   const announced = announcedTls(plain.settings);
@@ -63,19 +63,19 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
   } catch (error) {
     const reason = asRingtideError(error).message;
     if (how.logLimit.take())
-      how.logger.warn("no TLS to another node, although it has TLS", {
+      how.logger.warn("TLS connection to a peer that supports TLS failed", {
         peer: how.peer,
         reason,
         instead: announced === "required" ? "none" : "plain",
       });
-    // While the cluster changes to TLS, a wrong certificate must not cut off a node.
+    // While the cluster migrates to TLS, a bad certificate must not disconnect a node.
     if (announced === "optional" && !plain.session.destroyed) return plain;
     plain.session.close();
     throw error;
   }
 }
 
-/** A peer without TLS just closes the connection. If that is the reason, the error says so. */
+/** A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error. */
 async function explained(how: Dialling, tls: CallTls, error: RingtideError): Promise<RingtideError> {
   if (error.details["isCutOff"] !== true) return error;
   try {
@@ -83,9 +83,9 @@ async function explained(how: Dialling, tls: CallTls, error: RingtideError): Pro
     session.close();
     if (announcedTls(settings) !== "none") return error;
   } catch {
-    return error; // it takes no plain connection either, so the first error says more
+    return error; // plaintext fails too, so the first error is more useful
   }
-  return tlsError(tls, `${how.peer} does not use TLS: connect without it, or set tls at the node`);
+  return tlsError(tls, `${how.peer} does not use TLS: connect without it, or set tls on the node`);
 }
 
 /** One connection, plain or over TLS. */
@@ -116,7 +116,7 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
       // TLS sockets stay half-open, so the session does not close when the peer refuses our certificate.
       const onEnd = (): void => fail(CLOSED_AFTER_HANDSHAKE);
       socket?.once("end", onEnd);
-      // Nothing is sent until the peer has sent its settings: a process that hangs accepts connections too.
+      // Wait for the peer's settings before sending anything, because a hung process accepts connections too.
       session.once("remoteSettings", (settings) => {
         timer.cancel();
         socket?.off("end", onEnd);
@@ -140,8 +140,8 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
 const TIMER_STEPS = 10;
 
 /**
- * Fires when the time has passed in steps. While this process stands still, at most one step passes: the peer may have
- * answered meanwhile, and its answer is read next.
+ * A timer that counts its delay in steps. While this process is stalled, at most one step elapses, so a response that
+ * arrived meanwhile is read before the timer fires.
  */
 class PatientTimer {
   #handle: NodeJS.Timeout;
@@ -170,7 +170,7 @@ function openSession(peer: string, socket: TLSSocket | undefined): ClientHttp2Se
 }
 
 interface Handshake {
-  /** Gets what is wrong with the peer's certificate. */
+  /** Receives the problem with the peer's certificate, if any. */
   secured(problem: string | undefined): void;
   failed(error: NodeJS.ErrnoException): void;
 }
@@ -179,7 +179,7 @@ function openTls(tls: CallTls, address: Address, { secured, failed }: Handshake)
   const socket = connectTls(tlsOptions(tls, address));
   socket.setNoDelay(true);
   socket.setKeepAlive(true, TCP_PROBE_AFTER_MS);
-  // Also later: the peer looks at our certificate when the handshake is over for this side.
+  // Keep this handler after the handshake, because the peer verifies our certificate only once our side has finished.
   socket.on("error", failed);
   socket.once("secureConnect", () => secured(certificateProblem(tls, address, socket)));
   return socket;
@@ -187,7 +187,7 @@ function openTls(tls: CallTls, address: Address, { secured, failed }: Handshake)
 
 function handshakeError(tls: CallTls, peer: string, error: NodeJS.ErrnoException): RingtideError {
   const { code = "" } = error;
-  // What the peer says as an alert comes from its TLS, so it has TLS.
+  // Only a peer that speaks TLS sends an alert.
   if (code.includes("ALERT")) return tlsError(tls, `${peer} refuses the TLS connection: ${handshakeText(error)}`);
   // Ports without TLS close the connection, or answer in their own protocol.
   const isCutOff = ["ECONNRESET", "EPIPE", "ERR_SSL_WRONG_VERSION_NUMBER"].includes(code);

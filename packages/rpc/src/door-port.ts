@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import type { Port, PortOpener, PortProtocol } from "./port.ts";
 
-/** Has the server listen at the port of a door. Undefined when the door has no port. */
+/** Makes the server listen on an external port. Returns undefined if the port is disabled or cannot be opened. */
 export type OpenDoorPort = (server: Server, protocol: PortProtocol) => Promise<Port | undefined>;
 
 export function doorPort(config: Config, door: DoorName, ports: PortOpener, logger: Logger): OpenDoorPort {
@@ -18,8 +18,7 @@ export function doorPort(config: Config, door: DoorName, ports: PortOpener, logg
 }
 
 /**
- * Opens the port of a door without which a node can run. When that fails, for example because another program has the
- * port, the node warns and runs without it.
+ * Opens an optional port. If that fails, for example because it is in use, the node logs a warning and runs without it.
  */
 export async function openOptional<T>(
   config: Config,
@@ -34,7 +33,7 @@ export async function openOptional<T>(
   } catch (error) {
     const { port, callers } = DOORS[door];
     const fields = { ...address, reason: asRingtideError(error).message };
-    logger.warn(`no door for ${callers}: ${port} cannot be opened, choose another one`, fields);
+    logger.warn(`not listening for ${callers}: cannot open ${port}; choose another port`, fields);
     return undefined;
   }
 }

@@ -3,13 +3,13 @@ import { BLOCKED_SILENT_INTERVALS } from "./settings.ts";
 
 export interface KeepAlive {
   readonly intervalMs: number;
-  /** A peer from which nothing arrives for so many intervals has vanished. */
+  /** A peer that is silent for this many intervals is considered dead. */
   readonly silentIntervals: number;
 }
 
 /**
- * What Node counts for a socket. No documented property shows the queue, but Node's own time-outs use it too
- * (lib/net.js, `_onTimeout`).
+ * Node's byte counters for a socket. No documented property exposes the write queue, but Node's own timeouts use this
+ * one too (lib/net.js, `_onTimeout`).
  */
 interface CountingSocket {
   readonly bytesRead?: number;
@@ -17,12 +17,12 @@ interface CountingSocket {
   readonly _handle?: { readonly writeQueueSize?: number } | null;
 }
 
-/** What the socket has to send and the system has not taken yet. */
+/** Returns the bytes that the socket has queued and the kernel has not accepted yet. */
 export function queuedBytes({ _handle }: CountingSocket): number {
   return _handle?.writeQueueSize ?? 0;
 }
 
-/** Notices whether the peer has given a sign of life since the last look. */
+/** Detects whether the peer has been active since the last check. */
 class SignsOfLife {
   readonly #session: Http2Session;
   #readBytes = 0;
@@ -33,16 +33,17 @@ class SignsOfLife {
     this.#session = session;
   }
 
-  /** True while data waits to be written. Meanwhile nothing is read, and a slow link takes data only in large steps. */
+  /**
+   * True while data is queued for writing. Nothing is read meanwhile, and a slow network accepts data in large steps.
+   */
   get isBlocked(): boolean {
     return this.#queuedBytes > 0;
   }
 
   /**
-   * Returns true if there was a sign of life.
-   * Any byte that arrives is one, because the answer to a ping may wait behind megabytes on a slow link. If data was
-   * waiting to be written, it is also a sign of life when some of it has left: only the peer's machine can have taken
-   * it, and Node's HTTP/2 reads nothing while it cannot write.
+   * Returns true if the peer was active. Any received byte counts, because on a slow network the response to a ping may
+   * be queued behind megabytes. Progress on queued writes counts too: only the peer's machine can have accepted the
+   * data, and Node's HTTP/2 reads nothing while it cannot write.
    */
   look(): boolean {
     const socket: CountingSocket = this.#session.socket;
@@ -57,10 +58,10 @@ class SignsOfLife {
   }
 }
 
-/** Pings the other side regularly. Ends a connection without any sign of life: its peer has vanished silently. */
+/** Pings the peer regularly, and closes the connection if the peer stays silent. */
 export function keepAlive(session: Http2Session, { intervalMs, silentIntervals }: KeepAlive): void {
   const signs = new SignsOfLife(session);
-  /** Intervals since the last sign of life; −1 before the first ping. */
+  /** The intervals since the peer was last active, or −1 before the first ping. */
   let silent = -1;
   const endIfSilent = (): void => {
     if (session.destroyed) return;
@@ -71,7 +72,7 @@ export function keepAlive(session: Http2Session, { intervalMs, silentIntervals }
     if (session.destroyed) return;
     silent = signs.look() ? 0 : silent + 1;
     const limit = signs.isBlocked ? BLOCKED_SILENT_INTERVALS : silentIntervals;
-    // If this process was stopped for a while, data may have arrived that is not read yet. So look again after reading.
+    // If this process was stalled, data may have arrived that is still unread. So check again after reading.
     if (silent >= limit) setImmediate(endIfSilent);
     session.ping(() => undefined);
   }, intervalMs);

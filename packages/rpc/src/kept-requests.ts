@@ -7,7 +7,7 @@ import { errorTrailers, OK_TRAILERS } from "./status.ts";
 
 export type Answer = (call: ServedCall, request: Uint8Array) => void;
 
-/** Serves a stream that carries one call after the other, each with one request. */
+/** Serves a reused stream, which carries a sequence of single-request calls; see kept-stream.ts. */
 export class KeptRequests {
   readonly #first: ServedCall;
   readonly #host: CallHost;
@@ -31,7 +31,7 @@ export class KeptRequests {
     });
   }
 
-  /** True while an answer is on its way, the last status included. */
+  /** True while a response, including its final status, is still being sent. */
   get isAnswering(): boolean {
     // `writableFinished` would be too early: Node sends the last status after that.
     return this.#running !== undefined || (this.#isLast && this.#first.stream.state.localClose !== 1);
@@ -42,7 +42,7 @@ export class KeptRequests {
     return this.#reader.isInsideMessage;
   }
 
-  /** The listener closes. Requests that have not arrived yet are refused with the reason. */
+  /** Called when the listener closes. Later requests are rejected with `reason`. */
   stop(reason: Error): void {
     this.#end(errorTrailers(reason));
   }
@@ -51,8 +51,8 @@ export class KeptRequests {
     if (this.#isLast) return;
     const { stream, caller } = this.#first;
     if (this.#running !== undefined)
-      throw new RingtideError("FRAME_MALFORMED", "a request before the call before it has ended");
-    // The first request was admitted with the stream. Others come when that call has been answered.
+      throw new RingtideError("FRAME_MALFORMED", "a request arrived before the previous call had ended");
+    // The first request was admitted with the stream. Later ones arrive only after headers were sent.
     if (stream.headersSent) this.#host.admit(caller);
     const call = new ServedCall(stream, caller, this.#host, (trailers) => this.#ended(call, trailers));
     this.#running = call;
@@ -60,23 +60,23 @@ export class KeptRequests {
   }
 
   #ended(call: ServedCall, trailers: OutgoingHttpHeaders): void {
-    if (this.#running !== call || call.stream.closed) return; // nobody waits any more
+    if (this.#running !== call || call.stream.closed) return; // the caller no longer waits
     this.#running = undefined;
     if (this.#isLast) {
       endStream(call.stream, trailers);
       return;
     }
-    call.begin(); // a call that failed at once has no headers yet
+    call.begin(); // a call that failed immediately has no headers yet
     writeTrailers(call.stream, trailerLines(trailers));
   }
 
-  /** Ends the stream: at once when it is free, else with the running call. */
+  /** Ends the stream: immediately if it is idle, otherwise after the running call. */
   #end(trailers: OutgoingHttpHeaders): void {
     this.#isLast = true;
     if (this.#running === undefined) endStream(this.#first.stream, trailers);
   }
 
-  /** What follows cannot be read. */
+  /** Fails the stream when the rest of its data cannot be parsed. */
   #refuse(error: Error): void {
     this.#isLast = true;
     const call = this.#running ?? this.#first;

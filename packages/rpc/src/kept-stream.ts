@@ -2,10 +2,10 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders, Settings } from "node:ht
 import { PortSetting } from "./settings.ts";
 
 /*
- * Beginning and ending an HTTP/2 stream costs both sides several times as much as a message. So our callers keep the
- * stream of a call with one request, and send the next request for the same method over it. Each call then ends with a
- * message that carries its trailers, as in gRPC-Web. Ports announce in their settings that they can do this. Other gRPC
- * clients and servers see nothing unusual.
+ * Stream reuse. Opening and closing an HTTP/2 stream costs both sides several times as much as a message. So Ringtide's
+ * callers keep the stream of a single-request call open, and send the next request for the same method on it. Each call
+ * then ends with a message that carries its trailers, as in gRPC-Web. Servers announce support in their HTTP/2
+ * settings, so other gRPC clients and servers are unaffected.
  */
 
 export function keepsStreams({ customSettings }: Settings): boolean {

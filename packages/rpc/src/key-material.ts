@@ -11,12 +11,12 @@ export interface CertificateFiles {
   readonly tls_authorities: string;
 }
 
-/** What a node proves itself with, and whom it trusts. */
+/** A node's certificate and private key, and the CAs that it trusts. */
 export interface KeyMaterial {
   readonly certificate: Buffer;
   readonly key: Buffer;
   readonly authorities: Buffer;
-  /** For connections to other nodes. */
+  /** The TLS context for connections to other nodes. */
   readonly context: SecureContext;
   readonly endsAtMs: number;
 }
@@ -41,10 +41,10 @@ export async function readKeyMaterial(files: CertificateFiles, host: string, now
     throw refusal(files, "tls_key", "is not the key of tls_certificate");
   if (nowMs > Date.parse(own.validTo)) throw refuse(`expired on ${own.validTo}: renew it`);
   if (nowMs < Date.parse(own.validFrom)) throw refuse(`is not valid before ${own.validFrom}: check the clock`);
-  if (!isTrusted(chain, trusted)) throw refuse("is signed by none of tls_authorities");
+  if (!isTrusted(chain, trusted)) throw refuse("is not signed by any of tls_authorities");
   if ((isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) === undefined)
     throw refuse(
-      `is for ${own.subjectAltName ?? "no address"}, and others reach this node as ${host} (cluster_rpc_ip)`,
+      `is for ${own.subjectAltName ?? "no address"}, but others reach this node as ${host} (cluster_rpc_ip)`,
     );
   try {
     const context = createSecureContext({ cert: certificate, key, ca: authorities, minVersion: MIN_TLS });
@@ -84,7 +84,7 @@ function privateKeyIn(pem: Buffer, files: CertificateFiles): KeyObject {
   }
 }
 
-/** True when the first certificate leads to an authority, directly or through the others of its file. */
+/** True if the first certificate chains to a trusted CA, directly or through the other certificates in its file. */
 function isTrusted(chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
   let certificate: X509Certificate | undefined = chain[0];
   for (let steps = 0; steps < chain.length && certificate !== undefined; steps++) {

@@ -9,20 +9,20 @@ import { RequestStreams, type StreamSource } from "./request-stream.ts";
 import { GOODBYE_MS, MAX_CALLS_PER_CONNECTION, RECONNECT_PAUSE_MS, WINDOW_BYTES } from "./settings.ts";
 
 export interface LinkOptions {
-  /** Undefined: connections are plain. */
+  /** Undefined for plaintext connections. */
   readonly tls: CallTls | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;
   readonly keepAlive: KeepAlive;
-  /** Peers that do not announce themselves as Ringtide's ports get no pings. */
+  /** If true, only peers that identify themselves as Ringtide are pinged. */
   readonly callsStrangers: boolean;
-  /** After so many streams a new session is made, because their numbers run out. */
+  /** The session is replaced after this many streams, before its stream ids run out. */
   readonly maxStreamsInAll: number;
 }
 
 /** An HTTP/2 session that the peer has accepted. It keeps the process alive only while calls run. */
 export class OpenSession implements StreamSource {
-  /** For calls with one request. */
+  /** The streams for single-request calls. */
   readonly requests = new RequestStreams(this);
   readonly keepsStreams: boolean;
   readonly #session: ClientHttp2Session;
@@ -33,7 +33,7 @@ export class OpenSession implements StreamSource {
   constructor({ session, socket, settings }: Dialled, { keepAlive: pings, callsStrangers }: LinkOptions) {
     this.#session = session;
     this.keepsStreams = keepsStreams(settings);
-    // Over TLS, Node would end the session with the peer's side, and drop answers that are not read yet.
+    // Over TLS, Node would end the session when the peer closes its side, and drop unread responses.
     if (socket?.readableEnded) session.destroy();
     else socket?.on("end", () => this.#peerEnded());
     session.on("goaway", () => this.requests.close());
@@ -46,7 +46,7 @@ export class OpenSession implements StreamSource {
     return this.#streamsInAll;
   }
 
-  /** False after the session has ended, or when the peer takes no more calls on it (GOAWAY). */
+  /** False once the session has ended or the peer has sent GOAWAY. */
   get isUsable(): boolean {
     return !this.#session.closed && !this.#session.destroyed;
   }
@@ -55,7 +55,7 @@ export class OpenSession implements StreamSource {
     return this.#streams.size >= MAX_CALLS_PER_CONNECTION;
   }
 
-  /** A stream for a duplex call. */
+  /** Opens a stream for a duplex call. */
   duplex(headers: OutgoingHttpHeaders): ClientHttp2Stream {
     const call = this.open(headers);
     this.callBegan();
@@ -64,7 +64,7 @@ export class OpenSession implements StreamSource {
   }
 
   open(headers: OutgoingHttpHeaders): ClientHttp2Stream {
-    if (this.isFull) this.requests.close(); // free streams would hold up this one
+    if (this.isFull) this.requests.close(); // idle streams would block this one
     const stream = this.#session.request(headers);
     this.#streamsInAll++;
     this.#streams.add(stream);
@@ -80,13 +80,13 @@ export class OpenSession implements StreamSource {
     if (--this.#running === 0) this.#session.unref();
   }
 
-  /** What the peer has answered completely can still be read. The other calls are lost. */
+  /** Complete responses remain readable. All other calls fail. */
   #peerEnded(): void {
     for (const stream of this.#streams) if (!isAnswered(stream)) stream.destroy();
     this.#session.close();
   }
 
-  /** Takes no more calls. The session ends with its last running call. */
+  /** Stops accepting calls. The session ends with its last running call. */
   retire(ended: () => void): void {
     if (this.#session.destroyed) {
       ended();
@@ -110,7 +110,7 @@ function isAnswered(call: ClientHttp2Stream): boolean {
   return call.closed || call.state.state === constants.NGHTTP2_STREAM_STATE_HALF_CLOSED_REMOTE;
 }
 
-/** The connection to one peer: an HTTP/2 session that is made when it is first needed, and again after a loss. */
+/** The connection to one peer: an HTTP/2 session that is opened on demand, and reopened after a failure. */
 export class Link {
   readonly peer: string;
   readonly #dialling: Dialling;
@@ -129,7 +129,7 @@ export class Link {
     this.#dialling = { ...options, address, peer: this.peer, timeoutMs: connectTimeoutMs };
   }
 
-  /** The session if it exists. Then a call need not wait. */
+  /** The open session, if any, which lets a call start without waiting. */
   get session(): OpenSession | undefined {
     if (!this.#session?.isUsable) return undefined;
     // Calls continue on the old session until there is a new one.

@@ -30,14 +30,14 @@ import {
 } from "./settings.ts";
 import { announceTls } from "./tls-announcement.ts";
 
-/** A connection of another protocol that came to a port of ours. */
+/** A connection that speaks another protocol, such as Thrift or HTTP/1, on a gRPC port. */
 export interface Guest {
-  /** Why the port serves nobody on this connection. */
+  /** Set if the connection must be rejected with this error. */
   readonly refusal: RingtideError | undefined;
   readonly reports: PortReports;
 }
 
-/** Serves guests. They count as connections of the port, and whoever serves them also ends them. */
+/** Serves such connections, and is responsible for closing them. They count toward the port's connection limit. */
 export type Guests = (socket: Socket, guest: Guest) => void;
 
 export interface ListenerEnvironment {
@@ -67,8 +67,8 @@ export async function startListener(
 }
 
 /**
- * A port. It counts and checks connections, makes HTTP/2 sessions of the valid ones, and passes their calls to the
- * handlers. Above the limit, a few connections are accepted only to refuse their calls with TOO_MANY_CONNECTIONS.
+ * A gRPC port. It counts and checks connections, turns the valid ones into HTTP/2 sessions, and passes their calls to
+ * the handlers. Above the limit, a few connections are accepted only to reject their calls with TOO_MANY_CONNECTIONS.
  */
 class GrpcListener implements Listener, CallHost {
   readonly #options: ListenOptions;
@@ -120,7 +120,7 @@ class GrpcListener implements Listener, CallHost {
     return this.#port?.reports;
   }
 
-  /** `reportPlain` counts and logs the caller of a plain connection to a port that requires TLS. */
+  /** `reportPlain` is set for a plaintext connection to a port that requires TLS. It counts and logs the caller. */
   #accept(socket: Socket, reportPlain?: () => void): void {
     const isAbove = this.#accepted >= this.#options.maxConnections;
     const refusal = isAbove ? this.#tooMany() : reportPlain && { error: this.#needsTls(), report: reportPlain };
@@ -167,7 +167,7 @@ class GrpcListener implements Listener, CallHost {
   }
 
   #tooMany(): Refusal {
-    const text = `${this.#name} has its ${this.#options.maxConnections} connections; close some or raise the limit`;
+    const text = `${this.#name} has reached its limit of ${this.#options.maxConnections} connections; close some or raise the limit`;
     return { error: new RingtideError("TOO_MANY_CONNECTIONS", text) };
   }
 
@@ -190,7 +190,7 @@ class GrpcListener implements Listener, CallHost {
     );
   }
 
-  /** For the connection that was accepted last. */
+  /** The flow-control window for the most recently accepted connection. */
   get #windowBytes(): number {
     const { sharedWindowBytes = Number.POSITIVE_INFINITY } = this.#options;
     return Math.max(MIN_WINDOW_BYTES, Math.min(WINDOW_BYTES, Math.floor(sharedWindowBytes / this.#accepted)));

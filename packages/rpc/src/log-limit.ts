@@ -1,10 +1,10 @@
 import type { Clock } from "@ringtide/common";
 
-/** How many lines about the misbehaviour of peers a port may log in `WINDOW_MS`. Metrics count all cases. */
+/** The maximum lines about misbehaving peers that a port logs per `WINDOW_MS`. Metrics count every case. */
 const MAX_LINES = 20;
 const WINDOW_MS = 10_000;
 
-/** Limits the lines that others can cause, so that they cannot fill the log. */
+/** Rate-limits log lines that peers can trigger, so that they cannot flood the log. */
 export class LogLimit {
   readonly #clock: Clock;
   #windowStart = Number.NEGATIVE_INFINITY;
@@ -14,7 +14,7 @@ export class LogLimit {
     this.#clock = clock;
   }
 
-  /** True when there may be one more line now. */
+  /** Returns true if one more line may be logged now. */
   take(): boolean {
     const now = this.#clock.monotonicMs();
     if (now - this.#windowStart > WINDOW_MS) {

@@ -12,9 +12,9 @@ export interface CallEnd {
 }
 
 /**
- * A MessageStream over one side of a duplex call. The code of that side calls `begin` when it has the call, which a
- * caller may have to wait for. It calls `ended` when the call is over. Messages that are written before `begin` are
- * kept. So are messages and the end when they arrive before there is a handler.
+ * A MessageStream over one side of a duplex call. Its owner calls `begin` once the HTTP/2 stream exists, which may
+ * require connecting first, and `ended` when the call is over. Messages written before `begin` are buffered, as are
+ * incoming messages and the end of the stream until they have a handler.
  */
 export class CallStream implements MessageStream {
   readonly #maxMessageBytes: number;
@@ -59,7 +59,7 @@ export class CallStream implements MessageStream {
   }
 
   write(message: Uint8Array): boolean {
-    // A write after the end is lost, and so may be one just before it. `onClose` tells the user.
+    // A write after the end is lost, as one just before it may be. `onClose` reports the end.
     if (this.#finished || this.#ended) return true;
     this.#queuedBytes += message.length;
     if (this.#call === undefined) this.#early.push(message);

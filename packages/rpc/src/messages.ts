@@ -3,12 +3,12 @@ import { asRingtideError, RingtideError } from "@ringtide/common";
 import { TRAILERS_FLAG } from "./kept-stream.ts";
 
 /**
- * The length of the head before each gRPC message: a flag, which is 1 for a compressed message, and the length,
- * big-endian (gRPC over HTTP/2, "Length-Prefixed-Message").
+ * The length of a gRPC message header: a flag (1 if compressed) and the big-endian length (gRPC over HTTP/2,
+ * "Length-Prefixed-Message").
  */
 const HEAD_BYTES = 5;
 
-/** Up to this size, copying the message next to its head is cheaper than a second write. */
+/** Up to this size, copying the message next to its header is cheaper than a second write. */
 const COPIED_BYTES = 16 * 1024;
 
 /** Memory for longer messages grows with the data that arrives, because any peer can announce a long message. */
@@ -20,7 +20,7 @@ const MAX_TRAILERS_BYTES = 16 * 1024;
 /** Messages of at least this size get memory of their own. Smaller ones share memory, and are not kept for long. */
 const OWN_MEMORY_BYTES = 4096;
 
-/** Node's functions want Buffers. This Buffer shares the bytes. */
+/** Wraps the bytes in a Buffer without copying, for Node's APIs. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -32,7 +32,7 @@ function writeHead(into: Buffer, messageBytes: number, flag = 0): void {
   into.writeUInt32BE(messageBytes, 1);
 }
 
-/** A copy of the message behind its head. */
+/** Returns a copy of the message, prefixed with its header. */
 function withHead(message: Uint8Array, flag = 0): Buffer {
   const whole = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   writeHead(whole, message.length, flag);
@@ -40,12 +40,12 @@ function withHead(message: Uint8Array, flag = 0): Buffer {
   return whole;
 }
 
-/** Writes one message. Calls `sent` when it has left. Returns false when the peer reads too slowly. */
+/** Writes one message, and calls `sent` once it is flushed. Returns false if the peer reads too slowly. */
 export function writeMessage(call: Http2Stream, message: Uint8Array, sent?: () => void): boolean {
   if (message.length <= COPIED_BYTES) return call.write(withHead(message), sent);
   const head = Buffer.allocUnsafe(HEAD_BYTES);
   writeHead(head, message.length);
-  call.cork(); // so that both leave together
+  call.cork(); // sends header and message together
   call.write(head);
   const keepsUp = call.write(asBuffer(message), sent);
   call.uncork();
@@ -61,7 +61,7 @@ function memoryFor(sizeBytes: number): Buffer<ArrayBuffer> {
   return sizeBytes < OWN_MEMORY_BYTES ? Buffer.allocUnsafe(sizeBytes) : Buffer.allocUnsafeSlow(sizeBytes);
 }
 
-/** Assembles messages from the pieces that arrive. The pieces share their memory, so the messages are copies. */
+/** Reassembles messages from incoming chunks. Chunks share memory, so messages are copied out of them. */
 export class MessageReader {
   readonly #maxMessageBytes: number;
   readonly #onMessage: ((message: Uint8Array) => void) | undefined;
@@ -74,8 +74,8 @@ export class MessageReader {
   #messageBytes = 0;
 
   /**
-   * Without `onMessage`, the reader only follows where messages begin and end. `onTrailers` gets the messages that carry
-   * trailers. Without it, they are malformed.
+   * Without `onMessage`, the reader only tracks message boundaries. `onTrailers` receives the messages that carry
+   * trailers; without it, they count as malformed.
    */
   constructor(
     maxMessageBytes: number,
@@ -114,7 +114,10 @@ export class MessageReader {
   #begin(): void {
     const flag = this.#head.getUint8(0);
     if (flag === 1)
-      throw new RingtideError("UNSUPPORTED", "a compressed message: send it as it is (grpc-encoding identity)");
+      throw new RingtideError(
+        "UNSUPPORTED",
+        "compressed messages are not supported: send them uncompressed (grpc-encoding identity)",
+      );
     this.#isTrailers = flag === TRAILERS_FLAG && this.#onTrailers !== undefined;
     if (flag !== 0 && !this.#isTrailers)
       throw new RingtideError("FRAME_MALFORMED", `a message with the unknown flag ${flag}`);
@@ -123,7 +126,7 @@ export class MessageReader {
     if (this.#lengthBytes > maxBytes)
       throw new RingtideError(
         "TABLET_TOO_LARGE",
-        `a message of ${this.#lengthBytes} bytes, where ${maxBytes} are allowed: send less at a time`,
+        `a message of ${this.#lengthBytes} bytes exceeds the limit of ${maxBytes}: send less at a time`,
       );
     if (this.#onMessage !== undefined) this.#message = memoryFor(Math.min(this.#lengthBytes, TRUSTED_BYTES));
   }

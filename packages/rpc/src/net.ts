@@ -17,25 +17,25 @@ export interface NetOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly clock: Clock;
-  /** Which connections the port of a service takes. Default: plain ones, from everywhere. */
+  /** Which connections a service's port accepts. Default: plaintext, from any address. */
   readonly rulesOf?: (service: string) => PortRules;
-  /** Serves connections of another protocol on the port of a service. Default: they are malformed. */
+  /** Serves other protocols on a service's port. Default: such connections count as malformed. */
   readonly guestsOf?: (service: string) => Guests | undefined;
-  /** Serves connections that ask for a page by HTTP/1, on any port. Default: they are told that this is gRPC. */
+  /** Serves HTTP/1 page requests, on any port. Default: they get a response saying that the port speaks gRPC. */
   readonly pages?: Guests;
-  /** TLS of the connections that are made. If left out, they are plain. */
+  /** The TLS settings for outgoing connections. Default: plaintext. */
   readonly tls?: CallTls;
   /** How long a new connection may stay silent. Default: 10 s. */
   readonly prefaceTimeoutMs?: number;
   /** The interval of the keep-alive pings. Default: 5 s. */
   readonly keepAliveIntervalMs?: number;
   /**
-   * Peers may be proxies or servers of others. By gRPC's rules these end a connection with more than two pings in five
-   * minutes, so only ports that announce themselves as Ringtide's get some. Default: all peers are nodes, also old ones
-   * that announce nothing.
+   * Set this if peers may be proxies or third-party servers. Under gRPC's rules these close a connection after more
+   * than two pings in five minutes, so only peers that identify themselves as Ringtide are pinged. Default: all peers
+   * are pinged, including old nodes that do not identify themselves.
    */
   readonly callsStrangers?: boolean;
-  /** After so many streams, a connection is replaced by a new one. Default: 2^29. */
+  /** A connection is replaced after this many streams. Default: 2^29. */
   readonly maxStreamsInAll?: number;
 }
 

@@ -7,7 +7,7 @@ export interface PortEnvironment {
   readonly clock: Clock;
 }
 
-/** Counts and logs the callers of one port, mostly what they do wrong. They can cause a few lines at a time only. */
+/** Records the metrics and rate-limited log lines of one port, mostly about misbehaving callers. */
 export class PortReports {
   readonly #port: number;
   readonly #logger: Logger;
@@ -28,20 +28,20 @@ export class PortReports {
     for (const counter of Object.values(this.#counters)) counter.add(0, this.#label);
   }
 
-  /** How many connections are open now. */
+  /** Records the number of open connections. */
   connections(count: number): void {
     this.#connections.set(count, this.#label);
   }
 
-  /** A connection above the limit of the port. */
+  /** Records a connection above the port's limit. */
   aboveLimit(remote: string | undefined): void {
     this.#counters.refused.add(1, this.#label);
-    this.log("warn", "refused a connection: the port has as many as it takes", remote, {
+    this.log("warn", "refused a connection: the port has reached its connection limit", remote, {
       code: "TOO_MANY_CONNECTIONS",
     });
   }
 
-  /** Bytes that are no message of the port's protocol. */
+  /** Records input that is invalid in the port's protocol. */
   garbage(remote: string | undefined, fields: { readonly code: string; readonly problem: string }): void {
     this.#counters.garbage.add(1, this.#label);
     this.log("warn", "closed a connection: malformed input", remote, fields);
@@ -49,7 +49,7 @@ export class PortReports {
 
   denied(remote: string | undefined): void {
     this.#counters.denied.add(1, this.#label);
-    this.log("warn", "closed a connection: its address is not in the port's white list", remote);
+    this.log("warn", "closed a connection: its address is not in the port's allowlist", remote);
   }
 
   tlsFailed(remote: string | undefined, reason: string): void {
@@ -72,12 +72,12 @@ function countersIn(metrics: Metrics): Counters {
   const counter = (name: string, help: string) =>
     metrics.counter({ name: `ringtide_net_${name}_total`, help, labels: ["port"] });
   return {
-    denied: counter("denied", "Connections from addresses that are not in the white list of their port"),
-    garbage: counter("garbage", "Connections closed because of bytes that are no message"),
-    refused: counter("refused", "Connections above the limit of their port"),
+    denied: counter("denied", "Connections from addresses that are not in the port's allowlist"),
+    garbage: counter("garbage", "Connections closed because of malformed input"),
+    refused: counter("refused", "Connections refused because the port reached its limit"),
     tlsFailures: counter(
       "tls_failures",
-      "Connections that a port with TLS refused: their handshake failed, or they were plain",
+      "Connections refused because the TLS handshake failed or the caller did not use TLS",
     ),
   };
 }

@@ -5,30 +5,30 @@ import { type PortEnvironment, PortReports } from "./port-reports.ts";
 import { TLS_HANDSHAKE } from "./settings.ts";
 import { TlsServer } from "./tls-server.ts";
 
-/** Which connections a port takes. Without rules: plain ones, from everywhere. */
+/** Which connections a port accepts. Default: plaintext, from any address. */
 export interface PortRules {
-  /** Empty: from everywhere. */
+  /** The allowlist. An empty list allows all addresses. */
   readonly allowed?: readonly Network[];
   readonly tls?: PortTls;
 }
 
 export interface PortTls {
   readonly certificates: Certificates;
-  /** Plain connections are refused. Else the port takes both. */
+  /** If true, plaintext connections are rejected. Otherwise the port accepts both. */
   readonly isRequired: boolean;
-  /** Callers have to show a certificate of the authorities, as nodes do. */
+  /** If true, callers must present a certificate signed by a trusted CA, as nodes do. */
   readonly asksCertificate: boolean;
 }
 
-/** What the protocol of a port needs. */
+/** The settings that depend on a port's protocol. */
 export interface PortProtocol {
-  /** How long a new connection may stay silent before TLS is told from plain, and how long a handshake may take. */
+  /** How long a new connection may take to send its first byte, and how long a TLS handshake may take. */
   readonly silenceMs: number;
   /** Names of the protocol for TLS (ALPN). */
   readonly names: readonly string[];
   /**
-   * Gets a plain connection to a port that requires TLS: tells its caller so, and closes it. Calls `report` when the
-   * caller is to be counted and logged.
+   * Handles a plaintext connection to a port that requires TLS: sends an error and closes it. Calls `report` to count
+   * and log the caller.
    */
   readonly refusePlain: (socket: Socket, report: () => void) => void;
 }
@@ -36,18 +36,18 @@ export interface PortProtocol {
 /** An open port. */
 export interface Port {
   readonly address: Address;
-  /** Gets what the protocol finds out about callers. */
+  /** Where the protocol reports misbehaving callers. */
   readonly reports: PortReports;
-  /** Takes no more connections. Resolves when all that exist have ended. */
+  /** Stops accepting connections. Resolves when all existing ones have closed. */
   close(): Promise<void>;
 }
 
-/** What a caller of a port without plain connections reads. */
-export const TLS_ONLY = "this port takes only TLS connections: tls=required";
+/** The error text for a plaintext caller of a port that requires TLS. */
+export const TLS_ONLY = "this port accepts only TLS connections: tls=required";
 
 /**
- * Connections that may wait to be accepted. After an outage, all clients and edges come at once, and each one that finds no
- * room tries again only after 1, 2, 4, … seconds. The machine has a limit too (`net.core.somaxconn`).
+ * The listen backlog. After an outage, all clients and sync clients reconnect together, and those that overflow the
+ * backlog retry only after 1, 2, 4, … seconds. The kernel caps it at `net.core.somaxconn`.
  */
 const BACKLOG = 4096;
 
@@ -62,8 +62,9 @@ export class PortOpener {
   }
 
   /**
-   * Has the server listen. Its own `connection` listeners get the connections that pass, as plain or TLS sockets. When
-   * the port cannot be opened, the error names the address: ADDRESS_IN_USE, HOST_UNRESOLVED or CONFIG_INVALID_VALUE.
+   * Makes the server listen. Its `connection` listeners receive only the connections that pass the rules, as plaintext
+   * or TLS sockets. If the port cannot be opened, the error names the address: ADDRESS_IN_USE, HOST_UNRESOLVED or
+   * CONFIG_INVALID_VALUE.
    */
   open(server: Server, address: Address, protocol: PortProtocol): Promise<Port> {
     const { logger } = this.#environment;
@@ -82,7 +83,7 @@ export class PortOpener {
   }
 }
 
-/** Lets connections through to the server behind it. */
+/** Applies the allowlist and TLS rules to connections before the server sees them. */
 class GuardedPort implements Port {
   readonly address: Address;
   readonly reports: PortReports;
@@ -91,9 +92,9 @@ class GuardedPort implements Port {
   readonly #protocol: PortProtocol;
   readonly #allowed: BlockList | undefined;
   readonly #tls: TlsServer | undefined;
-  /** Gets the connections that pass. */
+  /** Receives the connections that pass the rules. */
   readonly #serve: (socket: Socket) => void;
-  /** Connections that nobody serves yet, by their remote end. The server's own limit bounds them. */
+  /** Connections not yet handed to the server, by remote address. The server's connection limit bounds this map. */
   readonly #waiting = new Map<string, Socket>();
 
   constructor(server: Server, address: Address, rules: PortRules, protocol: PortProtocol, reports: PortReports) {
@@ -110,7 +111,7 @@ class GuardedPort implements Port {
     };
     this.#tls = rules.tls && this.#tlsServer(rules.tls);
     server.on("connection", (socket) => this.#accept(socket));
-    // Node closes what is above the server's own limit, and only this event tells.
+    // Node closes connections above the server's limit, and reports them only through this event.
     server.on("drop", (dropped) => reports.aboveLimit(dropped?.remoteAddress));
   }
 
@@ -136,7 +137,7 @@ class GuardedPort implements Port {
     else this.#awaitFirstByte(socket, this.#tls);
   }
 
-  /** The first byte tells TLS from plain. It stays in the socket for whoever serves the connection. */
+  /** The first byte distinguishes TLS from plaintext. It is put back for the code that serves the connection. */
   #awaitFirstByte(socket: Socket, tls: TlsServer): void {
     const remote = remoteOf(socket);
     this.#waiting.set(remote, socket);
@@ -160,7 +161,7 @@ class GuardedPort implements Port {
     const onEnd = (): void => void socket.destroy();
     socket.on("readable", onReadable);
     socket.on("end", onEnd);
-    // A connection that breaks off closes, and there is nobody to tell.
+    // A broken connection also emits `close`, and needs no report.
     socket.on("error", () => undefined);
     socket.on("close", () => {
       clearTimeout(silence);
@@ -195,7 +196,7 @@ function listOf(networks: readonly Network[]): BlockList | undefined {
   return list;
 }
 
-/** An IPv4 address is found in both its forms, also in that which IPv6 sockets show (`::ffff:10.0.0.1`). */
+/** Matches an IPv4 address also in the mapped form that IPv6 sockets report (`::ffff:10.0.0.1`). */
 function isIn(list: BlockList, address: string | undefined): boolean {
   return address !== undefined && list.check(address, address.includes(":") ? "ipv6" : "ipv4");
 }

@@ -4,23 +4,23 @@ import { KEEP_KEY, trailersOf } from "./kept-stream.ts";
 import { MessageReader, readMessages, writeMessage } from "./messages.ts";
 import { errorOf } from "./status.ts";
 
-/** Gets what happens to a call. */
+/** Receives the events of a call. */
 export interface CallEvents {
   message(message: Uint8Array): void;
   /** Called when the call is over, and when a message cannot be read. */
   ended(error?: Error): void;
 }
 
-/** The most free streams of a method. */
+/** The maximum number of idle streams per method. */
 const MAX_FREE = 32;
 
-/** What a session provides to its calls with one request. */
+/** What a session provides to its single-request calls. */
 export interface StreamSource {
-  /** True when the peer takes one request after the other over a stream. */
+  /** True if the peer supports stream reuse; see kept-stream.ts. */
   readonly keepsStreams: boolean;
-  /** False when the session takes no more calls. */
+  /** False if the session accepts no more calls. */
   readonly isUsable: boolean;
-  /** True when the peer takes no more streams until others end. */
+  /** True if the session has reached its limit of concurrent streams. */
   readonly isFull: boolean;
   open(headers: OutgoingHttpHeaders): ClientHttp2Stream;
   callBegan(): void;
@@ -34,17 +34,17 @@ export interface CallTarget {
   readonly maxMessageBytes: number;
 }
 
-/** The streams of one session for calls with one request. */
+/** A session's pool of streams for single-request calls. */
 export class RequestStreams {
   readonly #source: StreamSource;
-  /** By the path of the method. */
+  /** The idle streams, by method path. */
   readonly #free = new Map<string, RequestStream[]>();
 
   constructor(source: StreamSource) {
     this.#source = source;
   }
 
-  /** A stream for a call: a free one, or a new one. */
+  /** Returns an idle stream, or opens a new one. */
   take(target: CallTarget): RequestStream {
     const free = this.#free.get(target.path) ?? [];
     while (free.length > 0) {
@@ -63,17 +63,17 @@ export class RequestStreams {
     else free.push(stream);
   }
 
-  /** Ends the free streams. */
+  /** Closes the idle streams. */
   close(): void {
     for (const free of this.#free.values()) for (const stream of free.splice(0)) stream.close();
   }
 }
 
-/** A stream that carries one call with one request, or one such call after the other. */
+/** A stream that carries one single-request call or, if it is reused, a sequence of them. */
 export class RequestStream {
   readonly #source: StreamSource;
   readonly #call: ClientHttp2Stream;
-  /** Undefined: the stream is for one call only. */
+  /** Undefined if the stream is not reused. */
   readonly #whenFree: ((stream: RequestStream) => void) | undefined;
   #running: CallEvents | undefined;
   #isOver = false;
@@ -93,7 +93,7 @@ export class RequestStream {
       (message) => this.#running?.message(message),
       whenFree && onTrailers,
     );
-    readMessages(call, reader, (error) => this.#running?.ended(error)); // the call still runs: its caller breaks it off
+    readMessages(call, reader, (error) => this.#running?.ended(error)); // the call still runs: its caller cancels it
     watchEnd(call, peer, (error) => {
       this.#isOver = true;
       this.#ended(error);
@@ -104,12 +104,12 @@ export class RequestStream {
     return this.#isOver;
   }
 
-  /** True when the peer said that it never looked at the call. */
+  /** True if the peer reported that it never started the call. */
   get wasRefused(): boolean {
     return this.#call.rstCode === constants.NGHTTP2_REFUSED_STREAM;
   }
 
-  /** Makes a call. Returns a function that breaks the call off if it still runs. */
+  /** Starts a call. Returns a function that cancels it if it is still running. */
   begin(request: Uint8Array, events: CallEvents): () => void {
     this.#running = events;
     this.#source.callBegan();
@@ -125,7 +125,7 @@ export class RequestStream {
     if (events === undefined) return;
     this.#running = undefined;
     this.#source.callEnded();
-    // A call that was broken off may still get its end, from data that had arrived before.
+    // A canceled call may still receive its end, from data that had already arrived.
     if (!this.#isOver && !this.#call.closed) {
       this.#call.resume(); // reading may be paused, because messages of this call wait for their reader
       this.#whenFree?.(this);
@@ -140,7 +140,7 @@ export class RequestStream {
     else this.#call.resume();
   }
 
-  /** Ends the free stream. It is not reset, because ports close a connection with too many resets. */
+  /** Closes an idle stream. It is not reset, because servers close a connection after too many resets. */
   close(): void {
     this.#call.end();
   }

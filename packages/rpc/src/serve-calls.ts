@@ -14,12 +14,12 @@ const CONTENT_TYPE = "application/grpc";
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** False for another kind of HTTP/2 client, which would take a gRPC error for a success. */
+/** False for a non-gRPC HTTP/2 client, which would mistake a gRPC error for a success. */
 function isGrpc(headers: IncomingHttpHeaders): boolean {
   return headers["content-type"]?.startsWith(CONTENT_TYPE) === true;
 }
 
-/** How long the caller waits. Undefined when it does not say. */
+/** Returns the caller's timeout, or undefined if it sent none. */
 function timeoutOf(headers: IncomingHttpHeaders): number | undefined {
   const text = headers["grpc-timeout"];
   if (text === undefined) return undefined;
@@ -28,7 +28,7 @@ function timeoutOf(headers: IncomingHttpHeaders): number | undefined {
   if (unitMs === undefined)
     throw new RingtideError(
       "VALUE_OUT_OF_RANGE",
-      `grpc-timeout '${text}' is not up to 8 digits and one of H M S m u n`,
+      `grpc-timeout '${text}' is invalid: expected up to 8 digits and one of H M S m u n`,
     );
   return Number(digits) * unitMs;
 }
@@ -41,8 +41,8 @@ function metadataOf(headers: IncomingHttpHeaders): Record<string, string> {
 }
 
 /**
- * The handler's side of a duplex call. When the caller has ended its side, the call goes on: answers may still be on
- * their way.
+ * The handler's side of a duplex call. The call continues after the caller has ended its side, because responses may
+ * still be pending.
  */
 class ServedCallStream extends CallStream implements ServedStream {
   #answered: (() => Promise<void>) | undefined;
@@ -52,7 +52,7 @@ class ServedCallStream extends CallStream implements ServedStream {
     this.#answered = answered;
   }
 
-  /** True when the handler still has answers to send after the end. A listener that closes waits for them. */
+  /** True if the handler responds asynchronously (`beforeEnd`). A closing listener waits for those responses. */
   get answersLater(): boolean {
     return this.#answered !== undefined;
   }
@@ -63,7 +63,7 @@ class ServedCallStream extends CallStream implements ServedStream {
     else this.#endAnswered();
   }
 
-  /** The listener closes. Messages that are not read yet stay unread, and the caller is told the reason. */
+  /** Called when the listener closes. Unread messages stay unread, and the caller receives `reason`. */
   stop(reason: Error): void {
     if (this.#answered === undefined) return;
     super.pause(true);
@@ -84,7 +84,7 @@ class ServedCallStream extends CallStream implements ServedStream {
   }
 }
 
-/** How far a call has been read. */
+/** The read state of a call. */
 export interface Reading {
   readonly isInsideMessage: boolean;
 }
@@ -123,7 +123,7 @@ export class CallServer {
       });
   }
 
-  /** How many calls still have answers to send. A listener that closes waits for them. */
+  /** The number of calls that still have responses to send. A closing listener waits for them. */
   get running(): number {
     let running = this.#singleRequests;
     for (const requests of this.#kept) if (requests.isAnswering) running++;
@@ -131,7 +131,7 @@ export class CallServer {
     return running;
   }
 
-  /** Ends the streams after they have answered what has arrived. */
+  /** Ends the streams once they have responded to the requests already received. */
   stop(reason: Error): void {
     for (const requests of this.#kept) requests.stop(reason);
     for (const stream of this.#duplex) stream.stop(reason);
@@ -145,6 +145,7 @@ export class CallServer {
     try {
       this.#host.admit(call.caller);
       const serve = this.#methods.get(path);
+      // Released sync clients and backup tools look for the method path in this message.
       if (serve === undefined) throw new RingtideError("UNSUPPORTED", `this port has no method ${path}`);
       const timeoutMs = timeoutOf(headers);
       const reading = serve(call, headers);
@@ -170,7 +171,7 @@ export class CallServer {
       call.fail(error);
     };
     const reader = new MessageReader(call.maxMessageBytes, (request) => {
-      if (isSettled) throw new RingtideError("FRAME_MALFORMED", "a second message in a call that takes one");
+      if (isSettled) throw new RingtideError("FRAME_MALFORMED", "a second message in a single-request call");
       isSettled = true;
       answer(call, request);
     });
@@ -178,8 +179,8 @@ export class CallServer {
     stream.on("end", () => {
       if (isSettled) return;
       isSettled = true;
-      // The connection stays, because a caller that cancels a call ends it first.
-      call.end(errorTrailers(new RingtideError("FRAME_MALFORMED", "a call without a whole message")));
+      // Keep the connection open, because a caller that cancels a call ends its side first.
+      call.end(errorTrailers(new RingtideError("FRAME_MALFORMED", "the call ended without a complete message")));
     });
     return reader;
   }
@@ -194,7 +195,7 @@ export class CallServer {
   #serveDuplex(handler: DuplexHandler, call: ServedCall): Reading {
     const stream = new ServedCallStream(call.maxMessageBytes);
     this.#duplex.add(stream);
-    const lost = (): void => stream.ended(new RingtideError("NET_CLOSED", `${call.caller.remote} went away`));
+    const lost = (): void => stream.ended(new RingtideError("NET_CLOSED", `${call.caller.remote} disconnected`));
     call.onCut = (reason) => stream.ended(reason);
     call.stream.on("aborted", lost); // the first event when the caller cancels a call
     call.stream.on("finish", () => {
@@ -224,7 +225,7 @@ export class CallServer {
   }
 }
 
-/** Tells an HTTP client that this port speaks gRPC. The connection stays. */
+/** Tells an HTTP client that this port speaks gRPC. The connection stays open. */
 function refuseForeign(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Reading {
   stream.resume();
   stream.respond({ ":status": 415, "content-type": "text/plain" });
@@ -244,7 +245,7 @@ async function answerOnce(handler: UnaryHandler, call: ServedCall, request: Uint
     const answer = await handler(request, call.caller);
     if (call.isOver) return;
     call.begin();
-    call.stream.cork(); // so that answer and status leave together
+    call.stream.cork(); // sends response and status together
     writeMessage(call.stream, answer);
     call.end();
     call.stream.uncork();
@@ -262,7 +263,7 @@ async function answerAll(handler: StreamHandler, call: ServedCall, request: Uint
     await sendAll(handler(request, call.caller, cut.signal), call.stream, cut.signal);
     if (!cut.signal.aborted) call.end();
   } catch (error) {
-    // If the call was cut, there is nobody to tell.
+    // An aborted call has no caller to report the error to.
     if (!cut.signal.aborted) call.fail(error);
   }
 }

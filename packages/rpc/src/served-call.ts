@@ -12,17 +12,14 @@ export interface CallHost {
   failed(caller: Caller, error: unknown): void;
 }
 
-/**
- * A call that a peer makes to this listener. It lasts until its trailers are sent, because only then it is over for the
- * caller.
- */
+/** An incoming call. It lasts until its trailers are sent, because only then is it over for the caller. */
 export class ServedCall {
   readonly stream: ServerHttp2Stream;
   readonly caller: Caller;
   readonly #host: CallHost;
   readonly #end: (trailers: OutgoingHttpHeaders) => void;
   #hasEnded = false;
-  /** Called when nobody waits for the rest of the answer, or when the call's time is over. */
+  /** Called when the caller disconnects or the call times out. */
   onCut: ((reason: Error) => void) | undefined;
 
   /** `end` sends the trailers. By default they end the stream. */
@@ -42,7 +39,7 @@ export class ServedCall {
     return this.#host.maxMessageBytes;
   }
 
-  /** True when no answer can be sent any more. */
+  /** True if no response can be sent anymore. */
   get isOver(): boolean {
     const { stream } = this;
     return this.#hasEnded || stream.closed || stream.destroyed || stream.writableEnded;
@@ -54,8 +51,8 @@ export class ServedCall {
   }
 
   /**
-   * Ends the call after everything that was answered. Only the first call of `end` counts. If nothing was answered, the
-   * trailers are the whole answer.
+   * Ends the call after all written messages. Only the first call of `end` counts. If nothing was written, the trailers
+   * are the whole response.
    */
   end(trailers: OutgoingHttpHeaders = OK_TRAILERS): void {
     if (this.#hasEnded) return;
@@ -68,9 +65,9 @@ export class ServedCall {
     this.end(errorTrailers(error));
   }
 
-  /** The caller went away. */
+  /** Called when the caller disconnects. */
   lost(): void {
-    if (!this.#hasEnded) this.onCut?.(new RingtideError("NET_CLOSED", `${this.caller.remote} went away`));
+    if (!this.#hasEnded) this.onCut?.(new RingtideError("NET_CLOSED", `${this.caller.remote} disconnected`));
   }
 
   /** Ends the call with DEADLINE_EXCEEDED if it is not over by then, and stops its handler. */
@@ -88,8 +85,8 @@ export class ServedCall {
 
   #expire(error: RingtideError): void {
     this.onCut?.(error);
-    // A status would have to wait behind data that the caller has not taken. So the call is cancelled, and the caller's
-    // own time-out has passed too.
+    // A status would be queued behind data that the caller has not read. Cancel the call instead; the caller's own
+    // timeout has expired too.
     if (this.stream.writableLength > 0) this.stream.close(constants.NGHTTP2_CANCEL);
     else this.fail(error);
   }
@@ -98,7 +95,7 @@ export class ServedCall {
 /** Ends a stream with a status. Data that still arrives is dropped. */
 export function endStream(stream: ServerHttp2Stream, trailers: OutgoingHttpHeaders): void {
   if (stream.closed || stream.destroyed) return;
-  stream.resume(); // reads on to the end
+  stream.resume(); // drains the rest
   if (!stream.headersSent) {
     stream.respond({ ...RESPONSE_HEAD, ...trailers }, { endStream: true });
     return;

@@ -9,20 +9,20 @@ import {
 } from "@ringtide/common";
 
 /**
- * Clients take 8 KiB of headers in an answer, trailers included, and many take no more (gRPC over HTTP/2, "Responses").
- * These two values may take most of that. The rest is for the other headers, and for headers that proxies add.
+ * Many clients accept only 8 KiB of response headers, including trailers (gRPC over HTTP/2, "Responses"). These two
+ * values may use most of that. The rest is for the other headers, including those that proxies add.
  */
 const MAX_MESSAGE_BYTES = 4096;
 const MAX_DETAILS_BYTES = 3072;
 
-/** A message that is too long loses its middle. Its end keeps this many bytes, because it often says what to do. */
+/** A long message is shortened in the middle. This much of its end is kept, because that often says what to do. */
 const MESSAGE_END_BYTES = 1024;
-/** Room for the note "… (1234567 characters are left out) …". */
+/** The space for the note "… (1234567 characters omitted) …". */
 const NOTE_BYTES = 64;
 
 /**
- * When details are too long, their arrays are cut to this many items, and their texts in proportion. The number is
- * halved until the details fit.
+ * If details are too long, their arrays are truncated to this many items, and their strings in proportion. The number
+ * is halved until the details fit.
  */
 const MAX_DETAIL_ITEMS = 128;
 const CHARACTERS_PER_ITEM = 16;
@@ -45,7 +45,7 @@ function messageValue(message: string): string {
   const back = fitting([...text.slice(-MAX_MESSAGE_BYTES)].reverse(), MESSAGE_END_BYTES).reverse();
   const start = front.join("");
   const end = back.join("");
-  return percentEncoded(`${start} ... (${text.length - start.length - end.length} characters are left out) ... ${end}`);
+  return percentEncoded(`${start} ... (${text.length - start.length - end.length} characters omitted) ... ${end}`);
 }
 
 /** The first characters that fit into `roomBytes` when they are encoded. */
@@ -59,8 +59,8 @@ function fitting(characters: readonly string[], roomBytes: number): string[] {
 }
 
 /**
- * The details of an error as JSON in printable ASCII. Undefined when there are none. Details that were cut also have
- * `"cut": true`.
+ * Encodes an error's details as JSON in printable ASCII, or returns undefined if there are none. Truncated details
+ * include `"cut": true`.
  */
 function detailsValue(error: RingtideError): string | undefined {
   const json = detailsJson(error);
@@ -106,8 +106,8 @@ const CODE_KEY = "ringtide-code";
 const DETAILS_KEY = "ringtide-details";
 
 /**
- * The gRPC status for an HTTP status, when an answer has no `grpc-status`. Proxies give such answers (gRPC's "HTTP to
- * gRPC Status Code Mapping").
+ * Maps the HTTP status of a response without `grpc-status`, as proxies send them (gRPC's "HTTP to gRPC Status Code
+ * Mapping").
  */
 const STATUS_OF_HTTP: Readonly<Record<number, number>> = {
   400: Status.internal,
@@ -164,8 +164,7 @@ export function errorTrailers(thrown: unknown): OutgoingHttpHeaders {
 }
 
 /**
- * The error for an answer that does not come from a gRPC server, for example from a proxy. Undefined for an answer of
- * gRPC.
+ * Returns the error for a response that is not from a gRPC server, such as a proxy's, or undefined for a gRPC response.
  */
 export function foreignAnswer(headers: IncomingHttpHeaders, peer: string): RingtideError | undefined {
   const httpStatus = Number(headers[":status"]);

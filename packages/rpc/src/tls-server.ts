@@ -5,16 +5,16 @@ import { type KeyMaterial, MIN_TLS } from "./key-material.ts";
 
 export interface TlsServerOptions {
   readonly certificates: Certificates;
-  /** Callers have to show a certificate of the authorities. */
+  /** If true, callers must present a certificate signed by a trusted CA. */
   readonly asksCertificate: boolean;
-  /** Protocols above TLS that are offered to callers (ALPN). Empty: this is not negotiated. */
+  /** The ALPN protocols to offer. If empty, ALPN is not negotiated. */
   readonly protocols: readonly string[];
   readonly handshakeTimeoutMs: number;
   readonly secured: (socket: TLSSocket) => void;
   readonly failed: (socket: Socket, why: string) => void;
 }
 
-/** What OpenSSL says of a handshake that failed, without its places in the source. */
+/** Returns OpenSSL's reason for a failed handshake, without its source locations. */
 export function handshakeText(error: Error & { readonly reason?: string }): string {
   return error.reason ?? error.message;
 }
@@ -55,10 +55,9 @@ function contextOf({ certificate, key, authorities }: KeyMaterial) {
 }
 
 function reasonOf(error: NodeJS.ErrnoException, { authorizationError }: TLSSocket): string {
-  // Node has a code here, and declares an error.
+  // Node's types declare an Error, but the value is a code.
   const refused = authorizationError as unknown;
-  if (refused) return `the caller has no certificate of tls_authorities (${String(refused)})`;
-  if (error.code === "ECONNRESET")
-    return "the caller broke off the handshake: it may not trust this node's certificate";
+  if (refused) return `the caller has no certificate signed by tls_authorities (${String(refused)})`;
+  if (error.code === "ECONNRESET") return "the caller aborted the handshake: it may not trust this node's certificate";
   return handshakeText(error);
 }

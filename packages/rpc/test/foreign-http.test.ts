@@ -143,7 +143,7 @@ describe("a request on a port", () => {
     expect(await garbage()).toBe(before);
   });
 
-  it("is told by the status who may not do something, and who did not say who he is", async () => {
+  it("gets distinct statuses for a missing permission and missing credentials", async () => {
     const refuse = (code: "NO_PERMISSION" | "UNAUTHENTICATED") => async () => {
       throw new RingtideError(code, "no");
     };

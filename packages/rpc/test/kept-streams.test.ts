@@ -42,7 +42,7 @@ function connectTo({ address }: Listener): Connection {
 }
 
 describe("a caller", () => {
-  /** Echoes, and notes the caller of each stream: calls over one stream have the same. */
+  /** Echoes requests, and records the caller objects. Calls on one stream share one. */
   async function open() {
     const streams = new Set<Caller>();
     const listener = await listen({
@@ -77,7 +77,7 @@ describe("a caller", () => {
     expect(streams.size).toBeLessThan(200);
   });
 
-  it("goes on after a result that was not read to its end", async () => {
+  it("continues after a result that was not read to its end", async () => {
     const { connection } = await open();
     for (let i = 0; i < 10; i++) {
       for await (const letter of connection.serverStream("Letters", utf8Bytes("abc"), TIMEOUT)) {
@@ -91,7 +91,7 @@ describe("a caller", () => {
     expect(letters).toEqual(["a", "b", "c"]);
   });
 
-  it("makes thousands of calls at once", async () => {
+  it("makes thousands of concurrent calls", async () => {
     const { connection } = await open();
     await echo(connection, "first");
     const texts = Array.from({ length: 3000 }, (_, i) => String(i));

@@ -112,7 +112,7 @@ describe("malformed input on a port", () => {
     expect(await door.garbage()).toBe(1);
   });
 
-  it("counts and logs a message that is cut in the middle", async () => {
+  it("counts and logs a message that is truncated", async () => {
     const port = await door.open();
     const socket = connect(port, "127.0.0.1");
     const session = connectHttp2(`http://127.0.0.1:${port}`, { createConnection: () => socket });

@@ -17,7 +17,7 @@ import { createNet } from "../src/index.ts";
 const SERVICE = "test.Echo";
 const HOST = "127.0.0.1";
 
-/** The end of the certificate that the port shows to a new connection. */
+/** The expiry time of the certificate that the port presents to a new connection. */
 async function shownEnd(port: number): Promise<number> {
   const socket = connect({ host: HOST, port, rejectUnauthorized: false });
   await new Promise((resolve) => socket.once("secureConnect", resolve));
@@ -73,7 +73,7 @@ it("new certificates are used without a failed call, and broken ones are not", a
   await working;
 });
 
-it("a certificate that ends soon causes a warning, once a day", async () => {
+it("a certificate that expires soon causes a warning, once a day", async () => {
   const directory = new CertificateDirectory();
   const { logger, lines } = keepLines();
   await certificatesOf({ logger }, directory);
@@ -81,7 +81,7 @@ it("a certificate that ends soon causes a warning, once a day", async () => {
   await eventually("the warning is logged", () => lines.some(({ level }) => level === "warn"));
   await letTimePass(100); // further checks of the files must not repeat the line
   expect(lines.map(({ message }) => message)).toEqual([
-    "new connections use the new certificate",
+    "certificate reloaded; new connections use it",
     "the certificate expires soon: renew it",
   ]);
 });

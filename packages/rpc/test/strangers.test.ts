@@ -16,7 +16,7 @@ const net = createNet({
   callsStrangers: true,
 });
 
-/** A server as the gRPC project's: after two pings without data it ends the connection (doc/keepalive.md). */
+/** A server that behaves like the gRPC project's: after two pings without data it ends the connection (doc/keepalive.md). */
 async function strangerWith(answerAfterMs: number) {
   const server = createServer();
   const sessions: ServerHttp2Session[] = [];
@@ -53,7 +53,7 @@ async function strangerWith(answerAfterMs: number) {
   return { connection, sessions };
 }
 
-it("a long call to another program's server, or through a proxy, is not ended because of pings", async () => {
+it("a long call to a third-party server, or through a proxy, is not ended because of pings", async () => {
   const { connection } = await strangerWith(10 * INTERVAL_MS);
   expect([...(await connection.unary("Wait", new Uint8Array(0), { timeoutMs: HANG_LIMIT_MS }))]).toEqual([7]);
 });

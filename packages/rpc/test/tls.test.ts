@@ -68,7 +68,7 @@ describe("a port for clients", () => {
     ["off", CLIENT, /^TLS_FAILED: .*does not use TLS: connect without it/],
     ["optional", undefined, "ok"],
     ["optional", CLIENT, "ok"],
-    ["required", undefined, /^TLS_FAILED: .*takes only TLS connections/],
+    ["required", undefined, /^TLS_FAILED: .*accepts only TLS connections/],
     ["required", CLIENT, "ok"],
   ])("with tls=%s answers a caller with TLS %o: %s", async (mode, tls, expected) => {
     const certificates = await certificatesOf();
@@ -97,8 +97,7 @@ describe("a port for clients", () => {
     const door = await open({ tls: { certificates, isRequired: true, asksCertificate: false } });
     expect(await outcome(connect(door, CLIENT))).toMatch(/^TLS_FAILED: .*for DNS:db1.example.org, not for 127.0.0.1/);
     expect(await outcome(connect(door, { ...CLIENT, serverName: "db1.example.org" }))).toBe("ok");
-    const unknown =
-      /^TLS_FAILED: .*signed by no authority that is trusted here.*subject CN=db1.example.org.*valid from/;
+    const unknown = /^TLS_FAILED: .*not signed by a trusted authority.*subject CN=db1.example.org.*valid from/;
     expect(await outcome(connect(door, {}))).toMatch(unknown);
     expect(await outcome(connect(door, { authorities: foreignAuthority.certificate }))).toMatch(unknown);
     expect(await outcome(connect(door, { isUnverified: true }))).toBe("ok");
@@ -133,12 +132,12 @@ describe("a port for nodes", () => {
     );
     expect(door.lines.map(({ fields }) => fields["reason"])).toEqual([
       "peer did not return a certificate",
-      expect.stringContaining("no certificate of tls_authorities"),
+      expect.stringContaining("no certificate signed by tls_authorities"),
     ]);
   });
 });
 
-describe("a link between nodes", () => {
+describe("a connection between nodes", () => {
   it.each([
     ["off", "off", "ok"],
     ["off", "optional", "ok"],
@@ -188,7 +187,7 @@ describe("the certificate of a node", () => {
     directory.write(good, "no certificate");
     expect(await refusal()).toContain("tls_authorities");
     directory.write(good, foreignAuthority.certificate);
-    expect(await refusal()).toContain("is signed by none of tls_authorities");
+    expect(await refusal()).toContain("is not signed by any of tls_authorities");
     directory.write({ ...good, key: authority.key });
     expect(await refusal()).toContain(`tls_key: ${keyFile} is not the key of tls_certificate`);
     directory.write({ ...good, key: "no key" });
@@ -198,7 +197,7 @@ describe("the certificate of a node", () => {
     directory.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() + DAY_MS, days: 1 }));
     expect(await refusal()).toContain("is not valid before");
     directory.write(await createCertificate(authority, ["db1"], { fromMs: Date.now() - DAY_MS, days: 30 }));
-    expect(await refusal()).toContain("is for DNS:db1, and others reach this node as localhost");
+    expect(await refusal()).toContain("is for DNS:db1, but others reach this node as localhost");
   });
 
   async function certificatesFrom(directory: CertificateDirectory) {

@@ -74,16 +74,16 @@ it.each([
   ["ASCII, behind an answer", "plant", true],
   ["three bytes a character", "工厂设备温度", true],
   ["four bytes a character", "🌡️🏭", false],
-])("keeps headers and trailers below 8 KiB, and says that it cut: %s", async (_, name, isBegun) => {
+])("keeps headers and trailers below 8 KiB, and marks what it truncated: %s", async (_, name, isBegun) => {
   const all = paths(name, 5000);
   const message = `no series ${all.join(", ")}: create them first`;
   const error = new RingtideError("PATH_NOT_FOUND", message, { details: { paths: all, first: all[0] } });
   const { headerBytes, received } = await fail(error, isBegun);
   expect(headerBytes).toBeLessThan(MAX_HEADER_BYTES);
   expect(received.code).toBe("PATH_NOT_FOUND");
-  expect(received.message).toMatch(/^no series root\..* \(\d+ characters are left out\) .*: create them first$/u);
+  expect(received.message).toMatch(/^no series root\..* \(\d+ characters omitted\) .*: create them first$/u);
   expect(received.message).not.toContain("\uFFFD");
-  const [start = "", end = ""] = received.message.split(/ \.\.\. \(\d+ characters are left out\) \.\.\. /);
+  const [start = "", end = ""] = received.message.split(/ \.\.\. \(\d+ characters omitted\) \.\.\. /);
   expect(message.startsWith(start) && message.endsWith(end)).toBe(true);
   const { cut, paths: some, first } = received.details as { cut: boolean; paths: string[]; first: string };
   expect(cut).toBe(true);

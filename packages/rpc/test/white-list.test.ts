@@ -52,8 +52,8 @@ it.each([
 });
 
 it.each(["10.0.0.0/33", "10.0.0", "10.0.0.256", "fd00::/129", "fd00:::1", "db1.example.org", "10.0.0.1,", "/8"])(
-  "'%s' is no white list",
+  "'%s' is not a valid allowlist",
   (text) => {
-    expect(() => networks(text)).toThrow(/http_allow=.*allowed is comma-separated networks/);
+    expect(() => networks(text)).toThrow(/http_allow=.*expected comma-separated networks/);
   },
 );

@@ -2,7 +2,7 @@ import type { Sink } from "./sink.ts";
 import type { Source } from "./source.ts";
 import { type Reader, Wire, type Writer } from "./wire.ts";
 
-/** The least bytes of a value of each type. Undefined for numbers that are no type. */
+/** The minimum encoded size of each type. Unknown type codes are absent. */
 const MIN_BYTES: Readonly<Record<number, number>> = {
   [Wire.BOOL]: 1,
   [Wire.BYTE]: 1,
@@ -17,7 +17,7 @@ const MIN_BYTES: Readonly<Record<number, number>> = {
   [Wire.LIST]: 5,
 };
 
-/** The binary encoding: numbers of fixed width, most significant byte first. */
+/** Reads the binary encoding, which has fixed-width big-endian numbers. */
 export class BinaryReader implements Reader {
   readonly #from: Source;
   fieldId = 0;

@@ -3,7 +3,7 @@ import { BinaryReader, BinaryWriter } from "./binary.ts";
 import { ApplicationException, BINARY_HEAD, finishFrame, frameSink, Kind, type Method } from "./calls.ts";
 import { Source } from "./source.ts";
 
-/** A call as a client sends it, in the binary encoding. */
+/** Encodes a client's call in the binary encoding. */
 export function encodeCall<T>(name: string, { arguments: type }: Method<T, unknown>, args: T): Uint8Array {
   const sink = frameSink();
   const to = new BinaryWriter(sink);
@@ -14,7 +14,7 @@ export function encodeCall<T>(name: string, { arguments: type }: Method<T, unkno
   return finishFrame(sink);
 }
 
-/** The result in an answer. Throws FRAME_MALFORMED with the server's message when that refuses the call itself. */
+/** Decodes a response. Throws FRAME_MALFORMED with the server's message if the server rejected the call itself. */
 export function decodeAnswer<T>(message: Uint8Array, { answer }: Method<never, T>): T {
   const from = new BinaryReader(new Source(message, Number.POSITIVE_INFINITY));
   const head = from.i32();

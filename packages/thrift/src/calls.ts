@@ -14,7 +14,7 @@ const VERSION = 1;
 export const BINARY_HEAD = (BINARY << 8) | VERSION;
 export const Kind = { CALL: 1, REPLY: 2, EXCEPTION: 3 } as const;
 
-/** A method, with what it takes and gives. */
+/** The argument and result types of a method. */
 export interface Method<Arguments, Result> {
   readonly arguments: Type<Arguments>;
   readonly result: Type<Result>;
@@ -29,7 +29,7 @@ export function method<Arguments extends object, Result>(
   return { arguments: args, result, answer };
 }
 
-/** Why a call was not answered with a result. */
+/** The types of Thrift's application exception that the server returns. */
 export const Fault = { UNKNOWN_METHOD: 1, INTERNAL_ERROR: 6, PROTOCOL_ERROR: 7 } as const;
 type Fault = (typeof Fault)[keyof typeof Fault];
 
@@ -38,17 +38,17 @@ export const ApplicationException = struct<{ readonly message: string; readonly 
   field(2, "type", i32, "required"),
 ]);
 
-/** A received call. Its answer has the same encoding. */
+/** A received call. Its response uses the same encoding. */
 export interface Call {
   readonly name: string;
-  /** FRAME_MALFORMED when the arguments are no such struct. */
+  /** Reads the arguments. Throws FRAME_MALFORMED if they do not match the type. */
   read<T>(type: Type<T>): T;
-  /** The frames of the answer. */
+  /** Encodes the response as a frame. */
   reply<T>(type: Type<T>, value: T): Uint8Array;
   refuse(fault: Fault, message: string): Uint8Array;
 }
 
-/** Reads the head of a call. FRAME_MALFORMED when the bytes are none. */
+/** Reads the header of a call. Throws FRAME_MALFORMED if the frame is not a call. */
 export function openCall(frame: Uint8Array, maxMemoryBytes: number): Call {
   const source = new Source(frame, maxMemoryBytes);
   switch (frame[0]) {
@@ -57,14 +57,14 @@ export function openCall(frame: Uint8Array, maxMemoryBytes: number): Call {
     case COMPACT:
       return openCompact(source);
     default:
-      throw new RingtideError("FRAME_MALFORMED", `a message that begins with byte ${frame[0]} is no Thrift call`);
+      throw new RingtideError("FRAME_MALFORMED", `a message that begins with byte ${frame[0]} is not a Thrift call`);
   }
 }
 
 function openBinary(source: Source): Call {
   const from = new BinaryReader(source);
   const head = from.i32();
-  if (head >>> 16 !== BINARY_HEAD || (head & 0xff) !== Kind.CALL) from.fail("no call of this version");
+  if (head >>> 16 !== BINARY_HEAD || (head & 0xff) !== Kind.CALL) from.fail("not a call of a supported Thrift version");
   const name = utf8Text(from.bytes());
   const sequence = from.i32();
   return callOf(name, from, (kind) => {
@@ -80,7 +80,7 @@ function openBinary(source: Source): Call {
 function openCompact(source: Source): Call {
   const from = new CompactReader(source);
   const [, head = 0] = source.raw(2);
-  if ((head & 0x1f) !== VERSION || head >>> 5 !== Kind.CALL) from.fail("no call of this version");
+  if ((head & 0x1f) !== VERSION || head >>> 5 !== Kind.CALL) from.fail("not a call of a supported Thrift version");
   const sequence = from.unsigned();
   const name = utf8Text(from.bytes());
   return callOf(name, from, (kind) => {
@@ -112,7 +112,7 @@ function callOf(
   };
 }
 
-/** Each message has its length before it, as a number of 32 bits. */
+/** Each message is prefixed with its 32-bit length. */
 export const FRAME_HEAD_BYTES = 4;
 
 export function frameSink(): Sink {

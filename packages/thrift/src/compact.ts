@@ -2,7 +2,7 @@ import type { Sink } from "./sink.ts";
 import type { Source } from "./source.ts";
 import { type Reader, Wire, type Writer } from "./wire.ts";
 
-/** The numbers of types in this encoding. A field of type BOOL has its value there: 1 is true, 2 is false. */
+/** The type codes of this encoding. A BOOL field's value is its type code: 1 is true, 2 is false. */
 const TRUE = 1;
 const FALSE = 2;
 const CODES: Readonly<Record<Exclude<Wire, 0>, number>> = {
@@ -23,18 +23,18 @@ const TYPES = new Map<number, Wire>([
   ...Object.entries(CODES).map(([type, code]): [number, Wire] => [code, Number(type) as Wire]),
 ]);
 
-/** A field up to this far behind the one before has its distance in the type's byte. */
+/** A field id at most this far above the previous one is stored as a delta in the type byte. */
 const MAX_DISTANCE = 15;
-/** A list that is shorter has its length in the type's byte. */
+/** Shorter lists store their length in the type byte. */
 const LONG_LIST = 15;
-/** The most bytes of a number of 32 and of 64 bits, with 7 bits in each. */
+/** The maximum length of a 32-bit and a 64-bit varint. */
 const MAX_BYTES_32 = 5;
 const MAX_BYTES_64 = 10;
 
-/** The compact encoding: whole numbers have as many bytes as they need. */
+/** Reads the compact encoding, which stores integers as varints. */
 export class CompactReader implements Reader {
   readonly #from: Source;
-  /** The value of the BOOL field whose head was just read. */
+  /** The value of the BOOL field whose header was just read. */
   #bool: boolean | undefined;
   fieldId = 0;
   keyType: Wire = Wire.STOP;
@@ -103,7 +103,7 @@ export class CompactReader implements Reader {
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** A number of 32 bits, unsigned, 7 bits a byte, the lowest first. */
+  /** Reads an unsigned 32-bit varint: 7 bits per byte, lowest first. */
   unsigned(): number {
     let value = 0;
     for (let i = 0; i < MAX_BYTES_32; i++) {
@@ -134,7 +134,7 @@ export class CompactReader implements Reader {
 
 export class CompactWriter implements Writer {
   readonly #to: Sink;
-  /** The place of a BOOL field whose value follows. */
+  /** A BOOL field whose header is deferred until its value is known. */
   #boolField: { readonly id: number; readonly before: number } | undefined;
 
   constructor(to: Sink) {

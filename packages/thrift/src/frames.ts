@@ -1,12 +1,12 @@
 import { RingtideError } from "@ringtide/common";
 import { FRAME_HEAD_BYTES } from "./calls.ts";
 
-/** Puts the messages of a connection together from the pieces in which they arrive. */
+/** Reassembles a connection's messages from the chunks in which they arrive. */
 export class Frames {
   readonly #maxBytes: number;
   #pieces: Uint8Array[] = [];
   #heldBytes = 0;
-  /** Length of the message that arrives, without its head. Undefined while the head is missing. */
+  /** The length of the current message without its header, or undefined until the header has arrived. */
   #wanted: number | undefined;
 
   constructor(maxBytes: number) {
@@ -18,19 +18,19 @@ export class Frames {
     this.#heldBytes += piece.length;
   }
 
-  /** Bytes that have arrived and are in no message yet. */
+  /** The bytes received but not yet returned as a message. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** The next whole message; undefined while it is not there. FRAME_MALFORMED when it is longer than allowed. */
+  /** Returns the next message, or undefined if it is incomplete. Throws FRAME_MALFORMED if it is too long. */
   next(maxBytes = this.#maxBytes): Uint8Array | undefined {
     if (this.#wanted === undefined) {
       const head = this.#take(FRAME_HEAD_BYTES);
       if (head === undefined) return undefined;
       const wanted = new DataView(head.buffer, head.byteOffset, FRAME_HEAD_BYTES).getUint32(0);
       if (wanted > maxBytes)
-        throw new RingtideError("FRAME_MALFORMED", `a message of ${wanted} bytes, at most ${maxBytes} are taken`);
+        throw new RingtideError("FRAME_MALFORMED", `a message of ${wanted} bytes exceeds the limit of ${maxBytes}`);
       this.#wanted = wanted;
     }
     const message = this.#take(this.#wanted);

@@ -1,12 +1,12 @@
 const FIRST_BYTES = 512;
 
-/** The bytes of a message that is being written. */
+/** A growing buffer for a message that is being written. */
 export class Sink {
   #bytes = new Uint8Array(FIRST_BYTES);
   view = new DataView(this.#bytes.buffer);
   #length = 0;
 
-  /** Makes room for `count` bytes and returns where they begin. Read `view` only after this call. */
+  /** Reserves `count` bytes and returns their offset. Read `view` only after this call. */
   reserve(count: number): number {
     const at = this.#length;
     const needed = at + count;
@@ -30,7 +30,7 @@ export class Sink {
     this.#bytes.set(bytes, at);
   }
 
-  /** What was written, without a copy. */
+  /** Returns the written bytes, without copying. */
   written(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }

@@ -1,13 +1,13 @@
 import { RingtideError } from "@ringtide/common";
 
-/** The bytes of one message, and how far they are read. */
+/** The bytes of one message, with a read position. */
 export class Source {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   #at: number;
   #memoryLeft: number;
 
-  /** `maxMemoryBytes` limits what the decoded values may take: small bytes can describe large values. */
+  /** `maxMemoryBytes` limits the memory of the decoded values, because a few bytes can describe large values. */
   constructor(bytes: Uint8Array, maxMemoryBytes: number) {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -24,7 +24,7 @@ export class Source {
     if (this.#memoryLeft < 0) this.fail("the values take too much memory");
   }
 
-  /** Returns where the next `count` bytes begin, and goes on behind them. */
+  /** Consumes the next `count` bytes and returns their offset. */
   take(count: number): number {
     const at = this.#at;
     if (count < 0 || count > this.bytes.length - at) this.fail(`${count} bytes expected`);
@@ -38,9 +38,9 @@ export class Source {
     return this.bytes.subarray(at, at + count);
   }
 
-  /** Checks that `count` items of at least `minBytes` each can follow, so that nothing is allocated for them in vain. */
+  /** Checks that `count` items of at least `minBytes` each can follow, so that a bad count causes no allocation. */
   checkCount(count: number, minBytes: number): number {
-    if (count < 0 || count * minBytes > this.bytes.length - this.#at) this.fail(`a count of ${count} items`);
+    if (count < 0 || count * minBytes > this.bytes.length - this.#at) this.fail(`impossible count of ${count} items`);
     return count;
   }
 }

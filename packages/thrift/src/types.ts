@@ -23,7 +23,7 @@ export const string: Type<string> = {
   write: (to, it) => to.bytes(utf8Bytes(it)),
 };
 
-/** Rough memory of an array or object, and of a place in it. */
+/** The approximate memory of an array or object, and of one element in it. */
 const OBJECT_BYTES = 64;
 const PLACE_BYTES = 16;
 
@@ -83,7 +83,7 @@ interface Field {
   readonly isRequired: boolean;
 }
 
-/** A field of a struct. Its value may have any type, so the generated interfaces say which. */
+/** Defines a struct field. Its value type is erased here and declared by the generated interfaces. */
 export function field<T>(id: number, name: string, type: Type<T>, presence: "required" | "optional"): Field {
   return { id, name, type: type as Type<unknown>, isRequired: presence === "required" };
 }
@@ -117,7 +117,7 @@ function readStruct(
   for (let type = from.field(before); type !== Wire.STOP; type = from.field(before)) {
     before = from.fieldId;
     const found = byId.get(before);
-    // A field of another type is one that another release uses for something else.
+    // A known id with another type means that another IoTDB release uses the id for something else.
     if (found === undefined || found.type.wire !== type) skip(from, type, 0);
     else value[found.name] = found.type.read(from);
   }
@@ -146,12 +146,11 @@ function writeStruct(
   to.stop();
 }
 
-/** Values may lie in each other this deep. */
+/** The maximum nesting depth of skipped values. */
 const MAX_DEPTH = 32;
 
-/** Reads over a value of a type. */
 function skip(from: Reader, type: Wire, depth: number): void {
-  if (depth > MAX_DEPTH) from.fail("values that lie too deep in each other");
+  if (depth > MAX_DEPTH) from.fail("values are nested too deeply");
   switch (type) {
     case Wire.STOP:
       break;

@@ -17,16 +17,19 @@ export type Wire = (typeof Wire)[keyof typeof Wire];
 
 /** Reads the values of one message, in either encoding. Malformed bytes throw FRAME_MALFORMED. */
 export interface Reader {
-  /** The field whose head was read last. */
+  /** The id of the field whose header was read last. */
   readonly fieldId: number;
-  /** The types in the list, set or map whose head was read last. Any value when that is empty. */
+  /** The types in the list, set or map whose header was read last. They are arbitrary if it is empty. */
   readonly keyType: Wire;
   readonly elementType: Wire;
-  /** Reads the head of the next field, and returns its type; STOP behind the last one. `before` is the field before. */
+  /**
+   * Reads the next field header and returns its type, or STOP after the last field. `before` is the previous field's
+   * id.
+   */
   field(before: number): Wire;
-  /** Reads the head of a list or set, and returns how many elements follow. */
+  /** Reads a list or set header and returns the number of elements. */
   list(): number;
-  /** Reads the head of a map, and returns how many entries follow. */
+  /** Reads a map header and returns the number of entries. */
   map(): number;
   bool(): boolean;
   byte(): number;
@@ -34,16 +37,16 @@ export interface Reader {
   i32(): number;
   i64(): bigint;
   double(): number;
-  /** A view of the message. */
+  /** Returns a view into the message. */
   bytes(): Uint8Array;
-  /** Counts memory that a value takes besides its bytes. Throws when the values of the message take too much. */
+  /** Accounts for a value's memory overhead. Throws if the message exceeds its memory limit. */
   spend(bytes: number): void;
   fail(problem: string): never;
 }
 
 /** Writes the values of one message, in either encoding. */
 export interface Writer {
-  /** The head of a field; its value follows. `before` is the field before. */
+  /** Writes a field header, which the value follows. `before` is the previous field's id. */
   field(type: Wire, id: number, before: number): void;
   /** The end of a struct. */
   stop(): void;

@@ -49,7 +49,7 @@ const Sample: Type<Sample> = struct("Sample", () => [
   field(10, "inner", Sample, "optional"),
   field(300, "last", i32, "required"),
 ]);
-/** What another release knows of it. */
+/** The same struct as another release defines it. */
 const Other = struct<{ readonly text: string }>("Other", () => [field(5, "text", string, "required")]);
 
 const CODECS = {
@@ -111,7 +111,7 @@ function clean(value: Sample): object {
   return Object.fromEntries(entries.map(([key, each]) => [key, key === "inner" ? clean(each as Sample) : each]));
 }
 
-it("values that lie too deep in each other, or take too much memory, are refused", () => {
+it("values that are nested too deeply or take too much memory are rejected", () => {
   const deep = Uint8Array.from([...Array.from({ length: 2000 }, () => [12, 0, 99]).flat(), 0]);
   expect(() => Other.read(new BinaryReader(new Source(deep, 1e9)))).toThrow(/too deep/);
   const many = new Sink();
@@ -156,6 +156,6 @@ describe("a call", () => {
     }
     const frames = new Frames(1000);
     frames.add(Buffer.from("GET / HTTP/1.1"));
-    expect(() => frames.next()).toThrow(/at most 1000 are taken/);
+    expect(() => frames.next()).toThrow(/exceeds the limit of 1000/);
   });
 });

@@ -1,10 +1,7 @@
 import { RingtideError } from "../errors.ts";
 import type { Address } from "../ports/index.ts";
 
-/**
- * A seed node, as `seed_nodes` names it. The port after the meta port and the port after the data port are for
- * heartbeats.
- */
+/** An entry of `seed_nodes`. Heartbeats use `metaPort + 1` and `dataPort + 1`. */
 export interface Seed {
   readonly host: string;
   readonly metaPort: number;
@@ -13,7 +10,7 @@ export interface Seed {
 }
 
 const HOST_NAME = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,252}[A-Za-z0-9_.])?$/;
-/** With two colons at least: `10.0.0.1:80` is none. */
+/** Requires at least two colons, so that `10.0.0.1:80` does not match. */
 const IPV6 = /^[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*$/;
 
 /** True for a host name, an IPv4 address, or an IPv6 address without brackets. */
@@ -36,13 +33,13 @@ export function seedText(seed: Seed): string {
   return `${hostText(seed.host)}:${seed.metaPort}:${seed.dataPort}:${seed.clientPort}`;
 }
 
-/** Reads `host:port`. An IPv6 host is in brackets. CONFIG_INVALID_VALUE when the text is no address. */
+/** Parses `host:port`, with an IPv6 host in brackets. Throws CONFIG_INVALID_VALUE for anything else. */
 export function parseAddress(text: string): Address {
   const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);
   const host = match?.[1] ?? match?.[2];
   if (host === undefined || !(port >= 1 && port <= 65535))
-    throw new RingtideError("CONFIG_INVALID_VALUE", `'${text}' is no address: expected HOST:PORT`);
+    throw new RingtideError("CONFIG_INVALID_VALUE", `'${text}' is not an address: expected HOST:PORT`);
   return { host, port };
 }
 

@@ -2,8 +2,9 @@ import { seedText } from "./addresses.ts";
 import { type Config, fieldName, KEYS } from "./schema.ts";
 
 /**
- * The keys on which all nodes must agree, as texts that can be compared. `moment` tells whether a cluster forms or a
- * node joins a running one. The seed list matters only when a cluster forms.
+ * Returns the keys that must match on all nodes, with their values as strings. `moment` says whether a cluster is
+ * forming or a node is joining; the seed list matters only for the former. Nodes of different releases compare these
+ * names and strings, so they must not change.
  */
 export function agreementKeys(config: Config, moment: "form" | "join" = "form"): Record<string, string> {
   const agreed: Record<string, string> = {};

@@ -5,26 +5,26 @@ import type { Config } from "./schema.ts";
 export interface StartChecks {
   /** `seed`: the node forms the cluster with the other seeds. `add`: it joins a running cluster. */
   readonly mode: "seed" | "add";
-  /** The data directory has no identity yet. A directory with an identity starts again, whatever the seed list says. */
+  /** True if the data directory has no identity yet. A node with an identity restarts regardless of the seed list. */
   readonly firstFormation: boolean;
   readonly resolves: (host: string) => Promise<boolean>;
 }
 
 /**
- * Refuses a start that cannot succeed. CONFIG_CONFLICT or HOST_UNRESOLVED name the values. The names of the node and
- * its seeds may come later: the node waits for them.
+ * Rejects a start that cannot succeed, with CONFIG_CONFLICT or HOST_UNRESOLVED. The host names of the node and its
+ * seeds need not resolve yet: the node waits for them.
  */
 export async function checkStart(config: Config, checks: StartChecks): Promise<void> {
   if (isUnspecified(config.clusterRpcIp))
     throw conflict(
-      `cluster_rpc_ip ${config.clusterRpcIp} is no address that others can reach: set the node's own, and bind_address=${config.clusterRpcIp}`,
+      `cluster_rpc_ip ${config.clusterRpcIp} is not reachable by others: set it to the node's own address, and set bind_address=${config.clusterRpcIp}`,
     );
   if (checks.firstFormation) checkSeeds(config, checks.mode);
   const host = config.bindAddress;
   if (host !== "" && host !== config.clusterRpcIp && !(await checks.resolves(host)))
     throw new RingtideError(
       "HOST_UNRESOLVED",
-      `host name '${host}' of bind_address does not resolve: name an address of this machine`,
+      `host name '${host}' of bind_address does not resolve: use an address of this machine`,
       { details: { host } },
     );
 }
@@ -48,7 +48,7 @@ export function checkSeeds(config: Config, mode: "seed" | "add"): void {
   };
   if (!seeds.some((seed) => seedText(seed).toLowerCase() === seedText(self).toLowerCase()))
     throw conflict(
-      `this node ${seedText(self)} is not among seed_nodes ${seeds.map(seedText).join(",")}: list it, or add the node to a running cluster with add-node.sh`,
+      `this node ${seedText(self)} is not among seed_nodes ${seeds.map(seedText).join(",")}: add it to the list, or add the node to a running cluster with add-node.sh`,
     );
 }
 
@@ -60,7 +60,7 @@ function checkRepeated(seeds: readonly Seed[]): void {
       const endpoint = `${seed.host.toLowerCase()}:${port}`;
       const owner = owners.get(endpoint);
       if (owner !== undefined && seedText(owner) === seedText(seed) && owner !== seed)
-        throw conflict(`seed_nodes names ${seedText(seed)} twice`);
+        throw conflict(`seed_nodes lists ${seedText(seed)} twice`);
       if (owner !== undefined)
         throw conflict(
           owner === seed
@@ -76,7 +76,7 @@ function checkLoopback(self: string, seeds: readonly Seed[]): void {
   const other = seeds.find((seed) => isLoopback(seed.host) !== isLoopback(self));
   if (other !== undefined)
     throw conflict(
-      `cluster_rpc_ip ${self} and seed ${seedText(other)} mix loopback and real addresses: nodes of other machines could not reach the loopback one`,
+      `cluster_rpc_ip ${self} and seed ${seedText(other)} mix loopback and external addresses: nodes on other machines cannot reach a loopback address`,
     );
 }
 

@@ -3,7 +3,7 @@ import { doorSettings } from "./door-settings.ts";
 import { DOOR_NAMES, DOORS } from "./doors.ts";
 import type { Config } from "./schema.ts";
 
-/** Throws CONFIG_CONFLICT when allowed values contradict each other. The error names the keys and values. */
+/** Throws CONFIG_CONFLICT if individually valid values contradict each other. The error names the keys and values. */
 export function checkConsistent(config: Config): void {
   atMost("min_num_of_logs_in_mem", config.minNumOfLogsInMem, "max_num_of_logs_in_mem", config.maxNumOfLogsInMem);
   atMost("tick_ms", config.tickMs, "heartbeat_interval_ms", config.heartbeatIntervalMs);
@@ -46,7 +46,7 @@ function checkTlsFiles({ tls, tlsCertificate, tlsKey, tlsAuthorities }: Config):
   if (missing.length > 0)
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `tls=${tls} needs ${missing.map(([key]) => key).join(", ")}: certs.sh makes the files`,
+      `tls=${tls} needs ${missing.map(([key]) => key).join(", ")}: create the files with certs.sh`,
     );
 }
 
@@ -67,7 +67,7 @@ function checkPorts(config: Config): void {
     if (port === 0) continue;
     const other = taken.get(port);
     if (other !== undefined)
-      throw new RingtideError("CONFIG_CONFLICT", `${other} and ${name} are both ${port}: a port serves one of them`);
+      throw new RingtideError("CONFIG_CONFLICT", `${other} and ${name} are both ${port}: each needs its own port`);
     taken.set(port, name);
   }
 }

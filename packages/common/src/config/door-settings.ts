@@ -3,11 +3,11 @@ import { DOORS, type DoorName } from "./doors.ts";
 import type { Network } from "./networks.ts";
 import { type Config, fieldName } from "./schema.ts";
 
-/** What a node's configuration says of one of its doors. */
+/** The configured address and allowlist of one external port. */
 export interface DoorSettings {
-  /** Where the port is opened. Port 0: the node has none. */
+  /** The listen address. Port 0 means that the port is disabled. */
   readonly address: Address;
-  /** The white list. Empty: everybody may connect. */
+  /** The allowlist. An empty list allows all addresses. */
   readonly allowed: readonly Network[];
 }
 
@@ -20,7 +20,7 @@ export function doorSettings(config: Config, door: DoorName): DoorSettings {
   };
 }
 
-/** The host on which ports are opened that have no address of their own. */
+/** Returns the listen host for ports that have no address key of their own. */
 export function bindHostOf({ bindAddress, clusterRpcIp }: Config): string {
   return bindAddress === "" ? clusterRpcIp : bindAddress;
 }

@@ -3,28 +3,28 @@ import { isPort, parseHost } from "./addresses.ts";
 import { integer, type Key, PORT, special } from "./key.ts";
 import { type Network, parseNetworks } from "./networks.ts";
 
-/** A port at which a node speaks with programs that are no nodes. */
+/** An external port of a node: one that serves clients, monitoring or other clusters rather than peer nodes. */
 interface DoorEntry {
-  /** The key of its port, by which log lines name the door. */
+  /** The key that sets the port number. Log lines use it as the port's name. */
   readonly port: string;
   readonly portKey: Key<number>;
-  /** The key of the address on which the port is opened. Where that is empty: bind_address. */
+  /** The key that sets the listen address. If its value is empty, bind_address applies. */
   readonly address: string;
-  /** The key without which the port stays closed. Undefined: it is always open. */
+  /** The key that enables the port, or undefined if it is always enabled. */
   readonly enable: string | undefined;
-  /** The key of its white list. */
+  /** The key that sets the allowlist. */
   readonly allow: string;
-  /** How the white list names everybody by default. */
+  /** The default value of the allowlist, which allows all addresses. */
   readonly everybody: string;
-  /** Who comes to it, for people. */
+  /** Describes the port's callers in messages. */
   readonly callers: string;
-  /** Its callers always name a user, also while the cluster asks nobody for a password. */
+  /** True if callers always send a user name, even when the cluster requires no passwords. */
   readonly namesUser: boolean;
 }
 
 /**
- * All doors for programs that are no nodes. Configuration, log-in, audit, white lists and what nodes tell each other
- * follow from this table.
+ * All external ports. Configuration keys, login, audit, allowlists and the addresses that nodes exchange are derived
+ * from this table.
  */
 export const DOORS = {
   client: {
@@ -39,12 +39,12 @@ export const DOORS = {
   },
   iotdb: {
     port: "rpc_port",
-    portKey: optionalPort(6667, "Port for clients made for Apache IoTDB (docs/iotdb-compatibility.md)."),
+    portKey: optionalPort(6667, "Port for Apache IoTDB clients (docs/iotdb-compatibility.md)."),
     address: "rpc_address",
     enable: undefined,
     allow: "rpc_allow",
     everybody: "",
-    callers: "clients of IoTDB",
+    callers: "IoTDB clients",
     namesUser: true,
   },
   http: {
@@ -64,7 +64,7 @@ export const DOORS = {
     port: "sync_server_port",
     portKey: optionalPort(
       5555,
-      "Port at which other clusters send their rows, if is_sync_enable is true (docs/sync.md).",
+      "Port that receives rows from other clusters if is_sync_enable is true (docs/sync.md).",
     ),
     address: "bind_address",
     enable: "is_sync_enable",
@@ -79,13 +79,13 @@ export type DoorName = keyof typeof DOORS;
 
 export const DOOR_NAMES = Object.keys(DOORS) as readonly DoorName[];
 
-/** A port that a node can do without. 0: it has none. */
+/** Defines the key of a port that can be disabled with 0. */
 function optionalPort(initial: number, what: string): Key<number> {
   return integer(
     initial,
     { min: 0, max: PORT.max },
     {
-      help: `${what} 0: none. If another program uses the port, the node logs a warning and runs without it. Nodes on one machine need different ports.`,
+      help: `${what} 0: disabled. If the port is in use, the node logs a warning and runs without it. Nodes on one machine need different ports.`,
     },
   );
 }
@@ -100,26 +100,26 @@ export const PORT_KEYS = Object.fromEntries(Object.values(DOORS).map(({ port, po
   number
 >;
 
-/** The keys of all white lists. */
+/** The keys of all allowlists. */
 export const ALLOW_KEYS = Object.fromEntries(
-  Object.values(DOORS).map(({ allow, port, everybody }) => [allow, whiteList(`${port} takes connections`, everybody)]),
+  Object.values(DOORS).map(({ allow, port, everybody }) => [allow, whiteList(port, everybody)]),
 ) as KeysOf<"allow", readonly Network[]>;
 
-export function whiteList(who: string, everybody = ""): Key<readonly Network[]> {
+export function whiteList(ports: string, everybody = ""): Key<readonly Network[]> {
   return special(
     everybody,
     "networks",
-    "comma-separated networks and addresses, such as 10.0.0.0/8, 192.168.1.7 or fd00::/8, or nothing",
+    "comma-separated networks and addresses, such as 10.0.0.0/8, 192.168.1.7 or fd00::/8, or empty",
     parseNetworks,
-    { help: `Networks from which ${who}. Connections from elsewhere are closed at once. Empty: from everywhere.` },
+    { help: `Allowlist for ${ports}. Connections from other addresses are closed immediately. Empty: allow all.` },
   );
 }
 
-/** The ports for which a node may advertise another address than it binds: the internal ones, and all doors. */
+/** The ports for which a node may advertise an address other than its listen address. */
 export const ADVERTISED = ["meta", "data", ...DOOR_NAMES] as const;
 type Advertised = (typeof ADVERTISED)[number];
 
-/** Reads `door=host:port,…`. With an empty text, the node advertises the addresses that it binds. */
+/** Parses `NAME=host:port,…`. An empty string means that the node advertises its listen addresses. */
 export function parseAdvertised(text: string): ReadonlyMap<Advertised, Address> | undefined {
   const advertised = new Map<Advertised, Address>();
   if (text === "") return advertised;

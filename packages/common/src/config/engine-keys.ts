@@ -26,25 +26,25 @@ function isTimeZone(given: string): boolean {
   }
 }
 
-/** The port for clients is in the other file, because the nodes of a cluster know it of each other. */
+/** The client port is in the cluster file, because nodes need to know each other's client ports. */
 const { cluster_rpc_port: _, sync_server_port, ...OPTIONAL_PORT_KEYS } = PORT_KEYS;
 
 const FILES = {
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {
-    help: "Directories of the data files, relative to the start directory. The first one also has the node's identity, schema and manifest.",
+    help: "Directory for the node's data files, identity, schema and manifest, relative to the start directory. This version accepts only one.",
   }),
-  log_dir: text("", "a directory, or nothing", () => true, {
-    help: "Directory of the node's Raft log. Empty: `log` in the first data directory. With a disk of its own, write times vary less.",
+  log_dir: text("", "a directory, or empty", () => true, {
+    help: "Directory of the node's Raft log. A dedicated disk makes write latency steadier. Empty: `log` in the data directory.",
   }),
-  schema_export_dir: text("", "a directory, or nothing", () => true, {
-    help: "`EXPORT SCHEMA` writes only at or below this directory. Empty: `schema-exports` in the first data directory.",
+  schema_export_dir: text("", "a directory, or empty", () => true, {
+    help: "`EXPORT SCHEMA` writes only in or below this directory. Empty: `schema-exports` in the data directory.",
   }),
   timestamp_precision: choice("ms", ["ms", "us", "ns"], {
     agree: "always",
-    help: "Unit of all timestamps. It is fixed when the cluster forms.",
+    help: "Unit of all timestamps. Cannot be changed after the cluster forms.",
   }),
   allow_times_after_9999: boolean(false, {
-    help: "Accepts rows with times after the year 9999. By default they are refused, because such times are usually in a finer unit than the cluster's. Use the same value on all nodes.",
+    help: "Accepts timestamps after the year 9999. They are rejected by default, because they usually indicate a finer unit than the cluster's. Use the same value on all nodes.",
   }),
   partition_interval: integer(
     604800,
@@ -52,28 +52,28 @@ const FILES = {
     {
       unit: "s",
       agree: "always",
-      help: "Length of a time partition. Nodes check that they agree on it. It has no other effect yet.",
+      help: "Length of the time partitions that nodetool partition lists. It does not affect storage.",
     },
   ),
   default_ttl: special(
     "-1",
     "duration",
-    "a duration such as 7d or 1h30m, a whole number of milliseconds, or -1",
+    "a duration such as 7d or 1h30m, a number of milliseconds, or -1",
     defaultTtlMs,
     {
-      help: "Points of a new storage group expire at this age. -1, 0 or INF: the storage group gets no TTL. SET TTL changes it for a storage group.",
+      help: "TTL of new storage groups; change it later with SET TTL. -1, 0 or INF: no TTL.",
     },
   ),
   expiry_interval_ms: integer(3_600_000, ANY_DELAY, {
     unit: "ms",
-    help: "How often expired points are deleted from the disk, if they expired at least this long ago. Reads ignore expired points at once.",
+    help: "Interval at which points that expired at least this long ago are deleted from disk. Reads ignore expired points immediately.",
   }),
   scrub_days: integer(
     14,
     { min: 0, max: 3650 },
     {
       unit: "days",
-      help: "A node reads each of its data files once in this time, and repairs those that its disk has damaged. It pauses while it has much other work. 0: never.",
+      help: "A node reads each data file once per this period and repairs damaged ones. The scrub pauses while the node is busy. 0: never.",
     },
   ),
   backup_max_age_hours: integer(
@@ -81,16 +81,16 @@ const FILES = {
     { min: 0, max: 87_600 },
     {
       unit: "hours",
-      help: "nodetool doctor and an alert tell when the last good backup is older than this. Nothing is said before the first backup. 0: never.",
+      help: "nodetool doctor and an alert warn if the last successful backup is older than this, but not before the first backup. 0: never.",
     },
   ),
   disk_low_water_bytes: integer(GIB, ANY_SIZE, {
     unit: "bytes",
-    help: "With less free space than this for data or log, a node refuses inserts and hands leadership to nodes with more space. Reads, deletes and flushes still work.",
+    help: "Below this much free space for data or log, a node rejects inserts and transfers leadership to nodes with more space. Reads, deletes and flushes still work.",
   }),
   disk_reserve_bytes: integer(256 * MIB, ANY_SIZE, {
     unit: "bytes",
-    help: "With less free space than this for data or log, a node refuses all writes. The rest is for flushes, elections and changes of members. Reads still work.",
+    help: "Below this much free space for data or log, a node rejects all writes. The reserve is for flushes, elections and membership changes. Reads still work.",
   }),
 } as const;
 
@@ -100,70 +100,70 @@ const MEMORY = {
     { min: 64 * MIB, max: Number.MAX_SAFE_INTEGER },
     {
       unit: "bytes",
-      help: "Memory for data, which memtables, caches and queries share. The program itself needs about 200 MiB more.",
+      help: "Memory shared by memtables, caches and queries. The process needs about 200 MiB more.",
     },
   ),
   memtable_memory_percent: integer(50, PERCENT, {
     unit: "%",
-    help: "Share of the budget for rows that are not in files yet.",
+    help: "Share of the budget for memtables (unflushed rows).",
   }),
   cache_memory_percent: integer(20, PERCENT, {
     unit: "%",
-    help: "Share of the budget for cached indexes and columns of data files, which reads then need not load from the disk.",
+    help: "Share of the budget for caching the indexes and columns of data files.",
   }),
   query_memory_percent: integer(30, PERCENT, {
     unit: "%",
-    help: "Share of the budget for all queries. As many run at once as fit into it at query_memory_bytes each. Queries that wait for their clients use a part of it.",
+    help: "Share of the budget for all queries. Divided by query_memory_bytes, it limits query concurrency. Queries waiting for their clients use part of it.",
   }),
   memtable_close_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "A memtable of this size is closed: it becomes a file.",
+    help: "Size at which a memtable is flushed to a data file.",
   }),
   log_close_bytes: integer(512 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "Memtables are also closed when the log has grown by this much after the last close. Then the log can be cut, and a restart stays short.",
+    help: "A memtable is also flushed when the log has grown by this much since the last flush. This lets the log be truncated and keeps restarts short.",
   }),
   compaction_files: integer(
     8,
     { min: 2, max: 1000 },
     {
-      help: "This many data files of similar size are merged into one. A lower number makes reads faster, and causes more writing in the background.",
+      help: "Number of similarly sized data files that are compacted into one. Lower values speed up reads but increase background writes.",
     },
   ),
   compaction_max_bytes: integer(GIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "The largest file that merging may produce.",
+    help: "Maximum size of a file that compaction produces.",
   }),
   compaction_bytes_per_second: integer(32 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes/s",
-    help: "The most that a node writes while it merges data files.",
+    help: "Rate limit for compaction writes, per node.",
   }),
   query_memory_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "The most memory of one query. A query that needs more fails with QUERY_TOO_LARGE.",
+    help: "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE.",
   }),
 } as const;
 
 const SERVING = {
-  bind_address: text("", "a host name or IP address, or nothing", optionalHost, {
-    help: "Address on which the ports are opened. Empty: cluster_rpc_ip. 0.0.0.0: every interface.",
+  bind_address: text("", "a host name or IP address, or empty", optionalHost, {
+    help: "Address on which the node listens. Empty: cluster_rpc_ip. 0.0.0.0: all interfaces.",
   }),
   advertised_addresses: special(
     "",
     "addresses",
-    `door=host:port, comma-separated, of the doors ${ADVERTISED.join(", ")}, or nothing`,
+    `comma-separated NAME=host:port (NAME: ${ADVERTISED.join(", ")}), or empty`,
     parseAdvertised,
     {
-      later: "nodes advertise what they bind",
-      help: "Addresses by which others reach this node, if they differ from those that it binds (address translation).",
+      later: "nodes advertise their listen addresses",
+      help: "Addresses at which others reach this node, if they differ from those that it listens on (NAT).",
     },
   ),
-  rpc_address: text("", "a host name or IP address, or nothing", optionalHost, {
-    help: `Address on which ${DOORS.iotdb.port} is opened. Empty: bind_address.`,
+  rpc_address: text("", "a host name or IP address, or empty", optionalHost, {
+    help: `Listen address for ${DOORS.iotdb.port}. Empty: bind_address.`,
   }),
   ...OPTIONAL_PORT_KEYS,
   is_sync_enable: boolean(false, {
-    help: "Takes rows that other clusters send to sync_server_port.",
+    help: "Accepts rows from other clusters on sync_server_port.",
   }),
   sync_server_port,
   ip_white_list: ALLOW_KEYS.ip_white_list,
@@ -172,81 +172,81 @@ const SERVING = {
     { min: 1, max: 65_536 },
     {
       unit: "requests",
-      help: "The most inserts that a session may have under way. Above 1024, single rows cost more.",
+      help: "Maximum in-flight inserts per session. Above 1024, single-row inserts are slower.",
     },
   ),
   insert_window_bytes: integer(32 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "The most bytes of inserts that a session may have under way.",
+    help: "Maximum size of in-flight inserts per session.",
   }),
   session_timeout_ms: integer(600000, ANY_DELAY, {
     unit: "ms",
-    help: "A session without a call for this long is closed. A result that its client does not read for this long is dropped.",
+    help: "Sessions that are idle for this long are closed, and results that go unread for this long are dropped.",
   }),
   query_timeout_ms: integer(60000, ANY_DELAY, {
     unit: "ms",
-    help: "A query that runs for longer is cancelled. Waiting for its turn and for its client does not count. (If a statement sets its own time, waiting for its turn counts too.)",
+    help: "Queries that run longer are canceled. Time spent queued or waiting for the client does not count. If a statement sets its own timeout, time spent queued does count.",
   }),
   slow_query_ms: integer(10000, ANY_DELAY, {
     unit: "ms",
-    help: "A query that works for this long is logged, with what it read. Waiting for its turn and for its client does not count.",
+    help: "Queries that run this long are logged with their read statistics. Time spent queued or waiting for the client does not count.",
   }),
   max_query_concurrency: integer(
     16,
     { min: 1, max: 10_000 },
     {
-      help: "The most queries that run at the same time; query_memory_percent may allow fewer. Others wait, and sessions take turns. Queries that wait for their clients do not count.",
+      help: "Maximum concurrent queries; query_memory_percent may allow fewer. Others queue, and sessions take turns. Queries waiting for their clients do not count.",
     },
   ),
-  time_zone: text("UTC", "a name of the IANA time zone database, or an offset such as +08:00", isTimeZone, {
-    help: "Time zone of date literals that have none, if the session does not set one.",
+  time_zone: text("UTC", "an IANA time zone name, or an offset such as +08:00", isTimeZone, {
+    help: "Time zone for date literals without one, unless the session sets its own.",
   }),
-  internal_secret: text("", "letters, digits and signs of ASCII, or nothing", (secret) => /^[!-~]*$/.test(secret), {
-    help: "Secret that nodes send with calls to each other. Empty: none. Set it if others can reach the internal ports.",
+  internal_secret: text("", "ASCII letters, digits and punctuation, or empty", (secret) => /^[!-~]*$/.test(secret), {
+    help: "Shared secret that authenticates calls between nodes. Set it if others can reach the internal ports. Empty: none.",
   }),
 } as const;
 
-const PACE = {
-  tick_ms: integer(50, { min: 1, max: 10_000 }, { unit: "ms", help: "Length of one tick of the Raft groups." }),
+const TIMING = {
+  tick_ms: integer(50, { min: 1, max: 10_000 }, { unit: "ms", help: "Length of one Raft tick." }),
   heartbeat_interval_ms: integer(
     150,
     { min: 1, max: 60_000 },
-    { unit: "ms", help: "Time between a leader's heartbeats." },
+    { unit: "ms", help: "Interval between a leader's heartbeats." },
   ),
   election_timeout_min_ms: integer(1000, ANY_DELAY, {
     unit: "ms",
-    help: "A follower waits at least this long for a silent leader before it calls an election.",
+    help: "Minimum time that a follower waits for a silent leader before it starts an election.",
   }),
   election_timeout_max_ms: integer(2000, ANY_DELAY, {
     unit: "ms",
-    help: "The longest such wait. Each follower waits for a random time between the two.",
+    help: "Maximum of that time. Each follower picks a random timeout between the two.",
   }),
   disk_stall_limit_ms: integer(3000, ANY_DELAY, {
     unit: "ms",
-    help: "A leader steps down when its oldest pending sync is older than this: its disk hangs, although it still sends heartbeats. While the other nodes wait for their disks too, it has to be three times as old as on the quickest of them. Use a value well above the sync times of a busy disk.",
+    help: "A leader steps down if an fsync is pending for longer than this. If the other nodes' disks are slow too, it must also take 3x as long as on the fastest of them. Set it well above the fsync latency of a busy disk.",
   }),
   loop_stall_limit_ms: integer(4000, ANY_DELAY, {
     unit: "ms",
-    help: "A leader steps down when its main loop was blocked for longer than this. The default is twice election_timeout_max_ms.",
+    help: "A leader steps down if its event loop was blocked for longer than this. The default is twice that of election_timeout_max_ms.",
   }),
   quiesce_after_ms: integer(5000, ANY_DELAY_OR_NEVER, {
     unit: "ms",
-    help: "A group that was idle for this long goes quiet: it costs nothing until it is used again. 0: never.",
+    help: "A group that is idle for this long stops its ticks and heartbeats until it is used again. 0: never.",
   }),
   lease_reads: boolean(false, {
     agree: "always",
-    help: "A leader with a lease serves strong reads without asking the others. Reads may be stale if a clock is more than 10 % too fast or too slow, or stops while its machine is suspended.",
+    help: "A leader that holds a lease serves strong reads without contacting followers. Reads may be stale if a clock runs more than 10% fast or slow, or stops while its machine is suspended.",
   }),
   snapshot_bytes_per_second: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes/s",
-    help: "The most that a node sends to all replicas that catch up by snapshots, and the most that it gives to backups. It leaves disk and network to other work.",
+    help: "Per-node rate limit for sending snapshots, and separately for backups. It leaves disk and network capacity for other work.",
   }),
   formation_timeout_ms: integer(
     0,
     { min: 0, max: ANY_DELAY.max },
     {
       unit: "ms",
-      help: "A starting node gives up when it has waited this long for the other seeds, or for a host name to resolve. 0: it waits without limit.",
+      help: "How long a starting node waits for the other seeds, or for a host name to resolve. 0: no limit.",
     },
   ),
   shutdown_grace_ms: integer(10000, ANY_DELAY, {
@@ -254,7 +254,7 @@ const PACE = {
     help: "Time for running calls to finish when the node stops.",
   }),
   log_level: choice("info", ["debug", "info", "warn", "error"], {
-    help: "The lowest level of lines that the node's log has.",
+    help: "Minimum level of log messages.",
   }),
 } as const;
 
@@ -262,14 +262,14 @@ const SLOTS = {
   slot_count: integer(
     10000,
     { min: 1, max: 65_536 },
-    { agree: "always", help: "Number of slots, over which the devices are spread." },
+    { agree: "always", help: "Number of slots across which devices are distributed." },
   ),
   slot_salt: integer(2333, { min: 0, max: 4_294_967_295 }, { agree: "always", help: "Seed of the slot hash." }),
   slot_strategy: choice("device-hash", ["device-hash"], {
     agree: "always",
-    help: "How the slot of a row is chosen: by the hash of its device.",
+    help: "How rows are assigned to slots: by a hash of the device path.",
   }),
 } as const;
 
 /** The keys of conf/ringtide-engine.properties. */
-export const ENGINE_KEYS = { ...FILES, ...MEMORY, ...SERVING, ...PACE, ...SLOTS } as const;
+export const ENGINE_KEYS = { ...FILES, ...MEMORY, ...SERVING, ...TIMING, ...SLOTS } as const;

@@ -1,31 +1,28 @@
-/**
- * A configuration key: its possible values, and its description for the manual. `T` is the type of its value in the
- * program.
- */
+/** A configuration key: its valid values and its description for the manual. `T` is the type of the parsed value. */
 export interface Key<T> {
   /** The type as the manual shows it: `integer`, `list of paths`. */
   readonly type: string;
-  /** Completes the sentence "allowed is …". */
+  /** Completes the sentence "expected …". */
   readonly allowed: string;
   readonly unit?: string;
   /** The default as it is written in a file. */
   readonly defaultText: string;
-  /** The description, in one sentence. */
+  /** The description in the manual and in the shipped file. */
   readonly help: string;
   /**
    * The key must be the same on every node. `form`: this is checked when a cluster forms. `always`: also when a node
    * joins.
    */
   readonly agree?: "form" | "always";
-  /** Only the default is accepted in this version, because the function is not built yet. The text says why. */
+  /** If set, only the default is accepted, because the feature is not implemented yet. The text says why. */
   readonly later?: string;
-  /** The key has no effect in this version. The text says why. Another value than the default causes a warning. */
+  /** If set, the key has no effect in this version, and a non-default value causes a warning. The text says why. */
   readonly reserved?: string;
-  /** The value of the text. Undefined when the text is not allowed. */
+  /** Returns the parsed value, or undefined if the text is invalid. */
   parse(text: string): T | undefined;
 }
 
-/** What the constructors below share. */
+/** The options that all key constructors accept. */
 interface Common {
   readonly help: string;
   readonly unit?: string;
@@ -34,14 +31,14 @@ interface Common {
   readonly reserved?: string;
 }
 
-/** For a port that uses the next port too, for heartbeats. */
+/** The range for a port that also uses the next port, for heartbeats. */
 export const PORT_PAIR = { min: 1, max: 65534 } as const;
 export const PORT = { min: 1, max: 65535 } as const;
-/** The largest size and the largest delay that a key accepts. */
+/** The widest ranges for sizes and delays. */
 export const ANY_SIZE = { min: 0, max: Number.MAX_SAFE_INTEGER } as const;
 export const ANY_DELAY = { min: 1, max: 2 ** 31 - 1 } as const;
 
-/** A whole number in [min, max]. */
+/** An integer in [min, max]. */
 export function integer(
   initial: number,
   range: { readonly min: number; readonly max: number },
@@ -51,7 +48,7 @@ export function integer(
   const upTo = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
   return {
     type: "integer",
-    allowed: `a whole number ${upTo}`,
+    allowed: `an integer ${upTo}`,
     defaultText: String(initial),
     ...common,
     parse(text) {
@@ -125,7 +122,7 @@ export function list<T>(
   };
 }
 
-/** A key with a `parse` function of its own. */
+/** A key with a custom `parse` function. */
 export function special<T>(
   initial: string,
   type: string,

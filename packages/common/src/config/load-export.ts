@@ -9,15 +9,15 @@ export type SyncToolConfig = ValuesOf<typeof SYNCTOOL_KEYS>;
 
 type Flags = Readonly<Record<string, string>>;
 
-/** Keys of OpenMLDB's files, and what is here in their place. */
+/** OpenMLDB keys that Ringtide ignores, each with the reason. */
 const NOT_NEEDED: readonly (readonly [RegExp, string])[] = [
-  [/^(zk_|zookeeper\.)/, "the cluster itself knows tasks and programs"],
-  [/^sync_task\.progress_path$/, "each table says how far it is"],
+  [/^(zk_|zookeeper\.)/, "the cluster itself tracks tasks, collectors and SyncTools"],
+  [/^sync_task\.progress_path$/, "each table records its own progress"],
   [/^sync_task\.check_period$/, "see commit_interval_ms"],
   [/^data\.cache_path$/, "see work_dir"],
   [/^(openmldb_log_dir|log_file_\w+)$/, "the log goes to standard output"],
-  [/^(request\.timeout|request_max_retry|request_sleep_time)$/, "what fails is tried again for ever"],
-  [/^(server\.(worker|io)_threads|flink\.slots|thread_pool_size|num_threads|role)$/, "there is nothing to choose"],
+  [/^(request\.timeout|request_max_retry|request_sleep_time)$/, "failed requests are retried indefinitely"],
+  [/^(server\.(worker|io)_threads|flink\.slots|thread_pool_size|num_threads|role)$/, "it is not configurable"],
 ];
 
 /** `path` is only for messages. */

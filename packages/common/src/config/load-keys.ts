@@ -4,7 +4,7 @@ import { fieldName, type ValuesOf } from "./schema.ts";
 import { invalidValue, nearest, type Setting, withoutRepeats } from "./settings.ts";
 
 /**
- * The configuration of a program beside the nodes: the lines of its file, flags over them, and defaults. Throws
+ * Loads the configuration of a sync or export program. Flags override the file, which overrides the defaults. Throws
  * CONFIG_UNKNOWN_KEY or CONFIG_INVALID_VALUE.
  */
 export function loadKeys<Keys extends Readonly<Record<string, Key<unknown>>>>(
@@ -19,7 +19,7 @@ export function loadKeys<Keys extends Readonly<Record<string, Key<unknown>>>>(
   for (const [name, key] of Object.entries(keys)) {
     const setting = settings.get(name) ?? { key: name, value: key.defaultText, where: "default" };
     const value = key.parse(setting.value);
-    if (value === undefined) throw invalidValue(setting, `allowed is ${key.allowed}`);
+    if (value === undefined) throw invalidValue(setting, `expected ${key.allowed}`);
     fields[fieldName(name)] = value;
   }
   // The loop above has filled exactly these fields.
@@ -29,7 +29,7 @@ export function loadKeys<Keys extends Readonly<Record<string, Key<unknown>>>>(
 function requireKnown({ key, where }: Setting, names: readonly string[]): void {
   if (names.includes(key)) return;
   const known = nearest(key, names);
-  throw new RingtideError("CONFIG_UNKNOWN_KEY", `${where}: there is no key '${key}'; the nearest is ${known}`, {
+  throw new RingtideError("CONFIG_UNKNOWN_KEY", `${where}: unknown key '${key}'; the closest match is ${known}`, {
     details: { key, nearest: known },
   });
 }

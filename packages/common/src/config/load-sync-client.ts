@@ -8,7 +8,6 @@ export const SYNC_CLIENT_SWITCHES: ReadonlySet<string> = new Set(
   Object.entries(SYNC_CLIENT_KEYS).flatMap(([name, { type }]) => (type === "boolean" ? [name] : [])),
 );
 
-/** The configuration of the program that sends rows to another cluster. */
 export type SyncClientConfig = ValuesOf<typeof SYNC_CLIENT_KEYS>;
 
 /** Reads the configuration from the file and the flags. `path` is only for messages. */

@@ -19,7 +19,7 @@ export interface ConfigSources {
 export interface LoadedConfig {
   readonly config: Config;
   readonly warnings: string[];
-  /** The value of each key as it was written, and where. `where` is `default` for a key that was not set. */
+  /** Each key's value as written, and its origin. `where` is `default` for a key that was not set. */
   readonly settings: readonly Setting[];
 }
 
@@ -31,7 +31,7 @@ export interface LoadedConfig {
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const inCluster = readProperties(sources.clusterText, sources.clusterFile, "cluster");
   const others = [...readProperties(sources.engineText, sources.engineFile, "engine"), ...readFlags(sources.flags)];
-  // heartbeat_interval_ms is IoTDB's in the first file, and ours elsewhere.
+  // heartbeat_interval_ms is IoTDB's ignored key in the cluster file, but a Ringtide key in the engine file and flags.
   const idle = [...inCluster, ...others.filter(({ key }) => !KEYS.has(key))].filter(({ key }) =>
     Object.hasOwn(IDLE_KEYS, key),
   );
@@ -44,7 +44,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   for (const [name, key] of KEYS) {
     const setting = settings.get(name) ?? { key: name, value: key.defaultText, where: "default" };
     const value = key.parse(setting.value);
-    if (value === undefined) throw invalidValue(setting, `allowed is ${key.allowed}`);
+    if (value === undefined) throw invalidValue(setting, `expected ${key.allowed}`);
     if (key.later !== undefined && setting.value !== key.defaultText) throw notYet(setting, key);
     fields[fieldName(name)] = value;
     effective.push(setting);
@@ -56,7 +56,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   return { config, warnings, settings: effective };
 }
 
-/** Completes seeds that name their meta port only, and says so. */
+/** Completes seeds that give only their meta port, and returns a warning if there were any. */
 function readSeeds(settings: Map<string, Setting>): readonly string[] {
   const setting = settings.get("seed_nodes");
   if (setting === undefined) return [];
@@ -88,16 +88,16 @@ function idleWarnings(settings: readonly Setting[]): string[] {
     const { refused, instead, defaultText } = IDLE_KEYS[setting.key] as IdleKey;
     if (refused === undefined) warnings.push(`${setting.where}: ${setting.key} has no effect here: ${instead}`);
     else if (setting.value.toLowerCase() !== defaultText)
-      throw invalidValue(setting, `allowed is only ${defaultText}: ${instead}`);
+      throw invalidValue(setting, `expected ${defaultText}: ${instead}`);
   }
   return warnings;
 }
 
-/** The error for a value that this version could read but would not follow. */
+/** Returns the error for a valid value that this version does not implement. */
 function notYet({ key, value, where }: Setting, { defaultText, later }: Key<unknown>): RingtideError {
   return new RingtideError(
     "UNSUPPORTED",
-    `${where}: ${key}='${value}' is not built yet, leave it at '${defaultText}': ${later}`,
+    `${where}: ${key}='${value}' is not supported yet; leave it at '${defaultText}': ${later}`,
     {
       details: { key, value },
     },

@@ -1,4 +1,4 @@
-/** A range of addresses: the `10.0.0.0/8` of a white list. */
+/** An address range in an allowlist, such as `10.0.0.0/8`. */
 export interface Network {
   readonly address: string;
   readonly prefixBits: number;
@@ -7,7 +7,10 @@ export interface Network {
 
 const BITS = { ipv4: 32, ipv6: 128 } as const;
 
-/** Reads comma-separated networks and addresses. The list is empty when that is everybody, or when there are none. */
+/**
+ * Parses comma-separated networks and addresses. Returns an empty list if there are none, or if they cover all
+ * addresses.
+ */
 export function parseNetworks(text: string): readonly Network[] | undefined {
   if (text === "") return [];
   const networks = text.split(",").map((part) => parseNetwork(part.trim()));
@@ -30,6 +33,6 @@ function familyOf(address: string): Network["family"] | undefined {
   const parts = address.split(".");
   if (parts.length === 4 && parts.every((part) => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) <= 255))
     return "ipv4";
-  // The parser of URLs knows every form of an IPv6 address.
+  // The URL parser recognizes every form of IPv6 address.
   return /^[0-9a-f:.]+$/i.test(address) && URL.canParse(`http://[${address}]/`) ? "ipv6" : undefined;
 }

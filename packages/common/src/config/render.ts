@@ -7,15 +7,16 @@ import type { Key } from "./key.ts";
 import { type ConfigFile, LIVE_KEYS } from "./schema.ts";
 import { SYNC_CLIENT_KEYS } from "./sync-client-keys.ts";
 
-/** The files that are shipped. The first two are a node's. */
+/** The shipped configuration files. `ConfigFile` covers the two that a node reads. */
 type ShippedFile = ConfigFile | "sync-client" | "collector" | "synctool";
 
 const TITLES: Readonly<Record<ShippedFile, string>> = {
-  cluster: "What the nodes of a cluster know of each other, and how they replicate.",
-  engine: "What one node does with its disks, its memory and its doors.",
-  "sync-client": "What start-sync-client.sh sends to another cluster (docs/sync.md).",
-  collector: "Where start-data-collector.sh gives the rows of this machine's nodes to exports (docs/export.md).",
-  synctool: "Where and how often start-synctool.sh writes the tables of exports (docs/export.md).",
+  cluster: "Cluster membership, replication and access control.",
+  engine: "Storage, memory, ports and timeouts of one node.",
+  "sync-client": "Settings of start-sync-client.sh, which sends rows to another cluster (docs/sync.md).",
+  collector:
+    "Settings of start-data-collector.sh, which serves the rows of this machine's nodes to exports (docs/export.md).",
+  synctool: "Settings of start-synctool.sh, which writes exported tables (docs/export.md).",
 };
 
 const KEYS_OF: Readonly<Record<ShippedFile, Readonly<Record<string, Key<unknown>>>>> = {
@@ -26,13 +27,13 @@ const KEYS_OF: Readonly<Record<ShippedFile, Readonly<Record<string, Key<unknown>
   synctool: SYNCTOOL_KEYS,
 };
 
-/** The shipped properties file. It has every key with its description and default. */
+/** Renders a shipped configuration file: every key with its description and default. */
 export function renderProperties(file: ShippedFile): string {
   const dashes = file === "collector" ? "--" : "";
   const parts = [
     `# ${TITLES[file]}`,
-    `# Lines are ${dashes}key=value. All values here are the defaults: a key that is left out has them too.`,
-    "# A flag of the same name overrides it: --key value. The keys are explained in docs/configuration.md.",
+    `# Lines are ${dashes}key=value. The values shown are the defaults, which also apply to omitted keys.`,
+    "# A flag of the same name overrides a line: --key value. See docs/configuration.md.",
   ].join("\n");
   const keys = Object.entries(KEYS_OF[file]).map(([name, key]) => {
     const facts = [key.unit, key.allowed, agreeText(key)].filter((fact) => fact !== undefined && fact !== "");
@@ -42,30 +43,29 @@ export function renderProperties(file: ShippedFile): string {
 }
 
 function laterText({ later, reserved }: Key<unknown>): string {
-  if (later !== undefined) return ` Only the default in this version: ${later}.`;
+  if (later !== undefined) return ` This version accepts only the default: ${later}.`;
   return reserved === undefined ? "" : ` No effect in this version: ${reserved}.`;
 }
 
 function agreeText({ agree }: Key<unknown>): string {
   if (agree === undefined) return "";
-  return agree === "always" ? "the same on every node" : "the same on every seed";
+  return agree === "always" ? "must match on all nodes" : "must match on all seeds";
 }
 
-/** The manual page of the configuration, in Markdown. */
+/** Renders docs/configuration.md. */
 export function renderConfigDocs(): string {
   return `# Configuration
 
-A node reads two files in its configuration directory, \`conf/ringtide-cluster.properties\` and \`conf/ringtide-engine.properties\`. Lines
-are \`key=value\`; lines that begin with \`#\` and empty lines are skipped. A flag of the same name overrides a file: \`--key value\`,
-\`--key=value\` or \`-key value\`. A key that does not exist, stands twice, stands in the wrong file or has a value that is not allowed
-keeps the node from starting, with a message that names file and line.
+A node reads \`conf/ringtide-cluster.properties\` and \`conf/ringtide-engine.properties\`. Each line is \`key=value\`; empty lines and
+lines that start with \`#\` are ignored. A flag of the same name overrides the file: \`--key value\`, \`--key=value\` or \`-key value\`.
+The node does not start if a key is unknown, repeated or in the wrong file, or has an invalid value. The error names the file and line.
 
-The statement \`LOAD CONFIGURATION\` has the node that is asked read files and flags again while it runs. These keys change at once:
-${Array.from(LIVE_KEYS, (name) => `\`${name}\``).join(", ")}. It answers with the keys whose values differ from those with
-which the node runs, and says which of them need a restart. A mistake in a file is refused, and nothing changes.
+[\`LOAD CONFIGURATION\`](sql.md#load-configuration) reloads the files and flags on the node that receives it. These keys take effect immediately:
+${Array.from(LIVE_KEYS, (name) => `\`${name}\``).join(", ")}. The result lists the changed keys and which of them need a restart.
+If a file has an error, nothing changes.
 
-Keys marked _all nodes_ must have the same value on every node: this is checked when the cluster forms and when a node joins, and
-the key that differs is named. _Seeds_ must agree when the cluster forms only.
+The column _must match_ marks keys that need the same value on _all nodes_ (checked when the cluster forms and when a node joins) or on
+the _seeds_ (checked only when the cluster forms). A mismatch fails with an error that names the key.
 
 ## conf/ringtide-cluster.properties
 
@@ -81,32 +81,30 @@ ${table(ENGINE_KEYS)}
 
 ## conf/ringtide-sync-client.properties
 
-The program that sends rows to another cluster ([sync.md](sync.md)) reads this file alone, in the same form. It needs a restart
-after a change.
+The [sync client](sync.md) reads only this file, which has the same format. Restart the client after a change.
 
 ${table(SYNC_CLIENT_KEYS)}
 
 ## conf/data_collector.flags
 
-The collector of [exports](export.md) reads this file alone. Its lines are \`--key=value\`.
+The [export](export.md) collector reads only this file. Its lines are \`--key=value\`.
 
 ${table(COLLECTOR_KEYS)}
 
 ## conf/synctool.properties
 
-The SyncTool of [exports](export.md) reads this file alone.
+The [export](export.md) SyncTool reads only this file.
 
 ${table(SYNCTOOL_KEYS)}
 
-In both files, the other keys that OpenMLDB has there cause one warning each, and change nothing.
+OpenMLDB's other keys are ignored in both files, with one warning each.
 
 ## Keys without effect
 
-An \`iotdb-cluster.properties\` of Apache IoTDB 0.11 to 0.13 has these keys. They are accepted in
-\`ringtide-cluster.properties\`, with one warning each, and change nothing here.
-[Moving from IoTDB's cluster](iotdb-compatibility.md#moving-from-iotdbs-cluster) has the rest.
+These keys from the \`iotdb-cluster.properties\` of Apache IoTDB 0.11 to 0.13 are accepted in \`ringtide-cluster.properties\` but
+ignored, with one warning each. See [Moving from IoTDB's cluster](iotdb-compatibility.md#moving-from-iotdbs-cluster).
 
-${markdownTable(["key", "default there", "here"], Object.entries(IDLE_KEYS).map(idleRow))}
+${markdownTable(["key", "IoTDB default", "in Ringtide"], Object.entries(IDLE_KEYS).map(idleRow))}
 `;
 }
 
@@ -116,10 +114,10 @@ function table(keys: Readonly<Record<string, Key<unknown>>>): string {
     const agree = key.agree === undefined ? "" : key.agree === "always" ? "all nodes" : "seeds";
     return [`\`${name}\``, initial, key.unit ?? "", key.allowed, agree, `${key.help}${laterText(key)}`];
   });
-  return markdownTable(["key", "default", "unit", "allowed", "agree", "meaning"], rows);
+  return markdownTable(["key", "default", "unit", "allowed", "must match", "meaning"], rows);
 }
 
 function idleRow([name, key]: readonly [string, (typeof IDLE_KEYS)[string]]): string[] {
-  const refused = key.refused === undefined ? "" : ` (\`${key.refused}\` is refused)`;
+  const refused = key.refused === undefined ? "" : ` (\`${key.refused}\` is rejected)`;
   return [`\`${name}\``, `\`${key.defaultText}\``, `${key.instead}${refused}`];
 }

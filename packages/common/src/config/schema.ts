@@ -3,7 +3,7 @@ import { ENGINE_KEYS } from "./engine-keys.ts";
 import { IDLE_KEYS } from "./iotdb-keys.ts";
 import type { Key } from "./key.ts";
 
-/** The two files of a configuration. */
+/** The two configuration files of a node. */
 export type ConfigFile = "cluster" | "engine";
 
 const ALL_KEYS = { ...CLUSTER_KEYS, ...ENGINE_KEYS } as const;
@@ -14,7 +14,7 @@ type CamelCase<S extends string> = S extends `${infer Head}_${infer Tail}`
   : S;
 type ValueOf<K> = K extends Key<infer T> ? T : never;
 
-/** The values of some keys. Each has a field in camel case. */
+/** The parsed values of a set of keys, as fields in camel case. */
 export type ValuesOf<Keys> = {
   readonly [Name in keyof Keys as CamelCase<Name & string>]: ValueOf<Keys[Name]>;
 };
@@ -22,7 +22,7 @@ export type ValuesOf<Keys> = {
 /** The configuration of a node. */
 export type Config = ValuesOf<AllKeys>;
 
-/** The keys that have a meaning, by name, in the order of the manual. */
+/** All of a node's keys except the ignored IoTDB keys, in the order of the manual. */
 export const KEYS: ReadonlyMap<string, Key<unknown>> = new Map<string, Key<unknown>>(Object.entries(ALL_KEYS));
 
 /** The file that a key belongs to. Undefined when the key does not exist. */
@@ -31,10 +31,10 @@ export function fileOfKey(name: string): ConfigFile | undefined {
   return Object.hasOwn(CLUSTER_KEYS, name) || Object.hasOwn(IDLE_KEYS, name) ? "cluster" : undefined;
 }
 
-/** Keys whose values are shown to nobody. */
+/** Keys whose values must never be displayed or logged. */
 export const SECRET_KEYS: ReadonlySet<string> = new Set(["internal_secret"] satisfies (keyof AllKeys)[]);
 
-/** Keys that LOAD CONFIGURATION reads again. A change of the others needs a restart. */
+/** Keys that LOAD CONFIGURATION applies. Changing any other key requires a restart. */
 export const LIVE_KEYS: ReadonlySet<string> = new Set([
   "max_sessions_per_user",
   "max_statements_per_user",

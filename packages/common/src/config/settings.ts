@@ -2,7 +2,10 @@ import { RingtideError } from "../errors.ts";
 import { IDLE_KEYS, isOfIotdbEngine, OTHER_NAMES, ownNameOf } from "./iotdb-keys.ts";
 import { type ConfigFile, fileOfKey, KEYS, SECRET_KEYS } from "./schema.ts";
 
-/** The candidate with the smallest edit distance from `text`; the first of several. Those that have all of it come first. */
+/**
+ * Returns the candidate with the smallest edit distance from `text`, preferring those that contain `text`. The first
+ * wins a tie.
+ */
 export function nearest(text: string, candidates: readonly string[]): string {
   const longer = candidates.filter((candidate) => text !== "" && candidate.includes(text));
   let best = candidates[0] ?? "";
@@ -15,8 +18,8 @@ export function nearest(text: string, candidates: readonly string[]): string {
 }
 
 /**
- * The number of letters to add, drop, change or swap with a neighbour. Only the first 100 letters of `text` count, so
- * that a text of a megabyte costs nothing.
+ * Counts the insertions, deletions, substitutions and adjacent swaps between two strings. Only the first 100 characters
+ * of `text` count, which bounds the cost for huge inputs.
  */
 export function editDistance(text: string, to: string): number {
   const from = text.slice(0, 100);
@@ -55,9 +58,9 @@ const FILE_NAMES: Readonly<Record<ConfigFile, string>> = {
 };
 
 /**
- * Reads the settings of a properties file. It has `key=value` lines, empty lines, and lines that begin with `#`. Throws
- * CONFIG_INVALID_VALUE for any other line and for a repeated key. Throws CONFIG_UNKNOWN_KEY for a key that does not
- * belong into this file.
+ * Reads the settings of a properties file, which consists of `key=value` lines, empty lines and `#` comments. Throws
+ * CONFIG_INVALID_VALUE for any other line or a repeated key, and CONFIG_UNKNOWN_KEY for a key that does not belong in
+ * this file.
  */
 export function readProperties(content: string, path: string, file: ConfigFile): Setting[] {
   const lines = readLines(content, path);
@@ -68,7 +71,7 @@ export function readProperties(content: string, path: string, file: ConfigFile):
   return withoutRepeats(lines);
 }
 
-/** CONFIG_INVALID_VALUE when a key is there twice. */
+/** Throws CONFIG_INVALID_VALUE if a key is repeated. */
 export function withoutRepeats(lines: readonly Setting[]): Setting[] {
   const settings = new Map<string, Setting>();
   for (const setting of lines) {
@@ -76,7 +79,7 @@ export function withoutRepeats(lines: readonly Setting[]): Setting[] {
     if (earlier !== undefined)
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `${setting.where}: ${setting.key} is set already at ${earlier.where}`,
+        `${setting.where}: ${setting.key} is already set at ${earlier.where}`,
       );
     settings.set(setting.key, setting);
   }
@@ -91,7 +94,10 @@ export function invalidValue({ key, value, where }: Setting, allowed: string): R
   });
 }
 
-/** The lines of a properties file, as people save it. CONFIG_INVALID_VALUE when one is no setting. */
+/**
+ * Parses a properties file, accepting a byte order mark and any line ending. Throws CONFIG_INVALID_VALUE for a
+ * malformed line.
+ */
 export function readLines(content: string, path: string): Setting[] {
   const settings: Setting[] = [];
   for (const [i, raw] of content
@@ -104,7 +110,7 @@ export function readLines(content: string, path: string): Setting[] {
     const equals = line.indexOf("=");
     if (equals <= 0) {
       const shown = Array.from(SECRET_KEYS).find((key) => line.startsWith(key)) ?? line;
-      throw new RingtideError("CONFIG_INVALID_VALUE", `${where}: '${shown}' is no key=value line`);
+      throw new RingtideError("CONFIG_INVALID_VALUE", `${where}: '${shown}' is not a key=value line`);
     }
     const key = line.slice(0, equals).trim();
     settings.push({
@@ -116,7 +122,10 @@ export function readLines(content: string, path: string): Setting[] {
   return settings;
 }
 
-/** A copied iotdb-engine.properties has many keys that mean nothing here. Names the lines that are worth keeping. */
+/**
+ * Rejects a copied iotdb-engine.properties, most of whose keys do not apply. The error lists the settings worth
+ * keeping.
+ */
 function refuseFileOfIotdb({ key, where }: Setting, lines: readonly Setting[]): void {
   if (fileOfKey(key) === "engine" || !isOfIotdbEngine(key)) return;
   const kept = lines.flatMap((line) => {
@@ -126,7 +135,7 @@ function refuseFileOfIotdb({ key, where }: Setting, lines: readonly Setting[]): 
   const advice = kept.length === 0 ? "" : `, and set there: ${kept.join(", ")}`;
   throw new RingtideError(
     "CONFIG_UNKNOWN_KEY",
-    `${where}: '${key}' is a key of Apache IoTDB's engine. Take the ringtide-engine.properties that comes with Ringtide${advice}`,
+    `${where}: '${key}' is a key of Apache IoTDB's engine. Use the ringtide-engine.properties that ships with Ringtide${advice}`,
     { details: { key, kept } },
   );
 }
@@ -147,12 +156,12 @@ function checkKnown({ key, where }: Setting, file?: ConfigFile): void {
     const known = nearest(key, [...KEYS.keys(), ...Object.keys(IDLE_KEYS)]);
     throw new RingtideError(
       "CONFIG_UNKNOWN_KEY",
-      `${where}: there is no key '${key}'; the nearest is ${known}. See docs/configuration.md`,
+      `${where}: unknown key '${key}'; the closest match is ${known}. See docs/configuration.md`,
       { details: { key, nearest: known } },
     );
   }
   if (file !== undefined && home !== file)
-    throw new RingtideError("CONFIG_UNKNOWN_KEY", `${where}: key '${key}' belongs into ${FILE_NAMES[home]}`, {
+    throw new RingtideError("CONFIG_UNKNOWN_KEY", `${where}: key '${key}' belongs in ${FILE_NAMES[home]}`, {
       details: { key },
     });
 }
@@ -168,7 +177,7 @@ export function parseFlags(args: readonly string[]): Record<string, string> {
     const match = /^--?([A-Za-z][\w.-]*)(?:=([\s\S]*))?$/.exec(args[i] ?? "");
     const key = match?.[1];
     if (key === undefined)
-      throw new RingtideError("CONFIG_INVALID_VALUE", `command line: '${args[i]}' is no flag; flags are --key value`);
+      throw new RingtideError("CONFIG_INVALID_VALUE", `command line: '${args[i]}' is not a flag; expected --key value`);
     const value = match?.[2] ?? args[++i];
     if (value === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `command line: --${key} needs a value`);
     if (Object.hasOwn(flags, key))

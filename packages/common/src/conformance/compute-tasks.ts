@@ -17,7 +17,7 @@ export function spoil(values: Float64Array): number {
   return values.length;
 }
 
-/** Uses both ports of its thread. */
+/** Uses both the disk and the clock of its thread. */
 export async function isThere(path: string, { disk, clock }: TaskPorts): Promise<boolean> {
   const beganMs = clock.monotonicMs();
   const stat = await disk.stat(path);

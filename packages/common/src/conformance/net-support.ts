@@ -2,7 +2,7 @@ import { utf8Bytes, utf8Text } from "../bytes.ts";
 import type { Clock, Connection, Listener, ListenOptions, Net, ServiceHandlers } from "../ports/index.ts";
 import { type Disposable, HANG_LIMIT_MS } from "./support.ts";
 
-/** The network under test. Time must pass by itself while a test waits. */
+/** The network under test. Time must advance automatically while a test waits. */
 export interface NetFixture extends Disposable {
   readonly net: Net;
   readonly clock: Clock;

@@ -2,13 +2,13 @@ import { afterEach, beforeEach, expect } from "vitest";
 import { type ErrorCode, hasCode } from "../errors.ts";
 import { type Clock, sleep } from "../ports/index.ts";
 
-/** Only ends a hang. It equals the limit of the test kit, which this package cannot import. */
+/** A limit that only hanging tests reach. It equals that of the test kit, which this package cannot import. */
 export const HANG_LIMIT_MS = 120_000;
 
 /** Longer than any test runs. Simulated time can still reach it, so a test can show that nothing waited for it. */
 export const DAY_MS = 86_400_000;
 
-/** What every fixture provides besides the port under test. */
+/** What every fixture provides besides the implementation under test. */
 export interface Disposable {
   dispose(): Promise<void>;
 }

@@ -3,12 +3,11 @@ import { Writable } from "node:stream";
 import { RingtideError } from "../errors.ts";
 import { printable } from "../printable.ts";
 
-/** False when nobody can be asked. */
+/** False if there is no terminal to prompt on. */
 export const hasTerminal = (): boolean => process.stdin.isTTY === true;
 
 /**
- * Asks for a secret at the terminal, which does not show what is typed. The question goes to standard error, because
- * standard output may be a file.
+ * Prompts for a secret without echoing it. The prompt goes to standard error, because standard output may be a file.
  */
 export async function askSecret(question: string): Promise<string> {
   const unseen = new Writable({ write: (_piece, _encoding, done) => done() });

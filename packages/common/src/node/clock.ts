@@ -1,13 +1,13 @@
 import type { Clock, Timer } from "../ports/index.ts";
 
-/** The longest delay of Node's timers. Node fires longer timers at once. */
+/** The maximum delay of Node's timers. Longer timers fire immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
-/** The longest time for which interruptible work may hold the main loop. */
+/** How long interruptible work may block the event loop. */
 const LONGEST_WORK_MS = 5;
 
 /**
- * A timer that sets itself again when it fires too early. That is needed for delays above Node's limit, and because
- * Node may fire a timer up to 1 ms early.
+ * A timer that rearms itself if it fires early. That happens for delays above Node's limit, and because Node may fire a
+ * timer up to 1 ms early.
  */
 class SystemTimer implements Timer {
   readonly #dueMs: number;
@@ -50,8 +50,8 @@ function clockOf(holdsProcess: boolean): Clock {
     monotonicMs: () => performance.now(),
     wallMs: () => Date.now(),
     setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback, holdsProcess),
-    // Two immediates are needed. The first one may run right after the sockets that are being read now, before timers
-    // and before sockets that have become readable since. The second one runs a whole turn later.
+    // Two immediates are needed. The first may run right after the sockets being read now, before timers and before
+    // sockets that have become readable since. The second runs a full event loop iteration later.
     nextTurn(callback) {
       setImmediate(() => setImmediate(callback));
     },
@@ -66,7 +66,6 @@ function clockOf(holdsProcess: boolean): Clock {
 export const systemClock: Clock = clockOf(false);
 
 /**
- * The same, but a pending timer keeps the process running. For a library whose caller waits for what happens after the
- * timer.
+ * Like `systemClock`, but a pending timer keeps the process running. Use it when a caller awaits the timer's result.
  */
 export const holdingClock: Clock = clockOf(true);

@@ -22,12 +22,12 @@ export type WorkerAnswer =
 
 const ports = { disk: createDisk(), clock: systemClock };
 const port = parentPort;
-assert(port !== null, "this module is the body of a worker thread");
+assert(port !== null, "this module runs in a worker thread");
 
 /**
- * Lowers the priority of this thread. Clients wait for the main loop, and nobody waits for this thread, unless its tasks
- * are urgent. Other processes benefit only if they share this process's session or control group, because Linux divides
- * the processor evenly between those.
+ * Lowers this thread's priority, because clients wait for the event loop but not for non-urgent tasks. Other processes
+ * benefit only if they share this process's session or control group, because Linux divides CPU time evenly between
+ * those.
  */
 function lowerPriority(): void {
   // Only on Linux does each thread have its own priority. On other systems this would change the whole process.
@@ -35,7 +35,7 @@ function lowerPriority(): void {
   try {
     setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   } catch {
-    // A sandbox may forbid this, for example systemd's SystemCallFilter. The work then only disturbs others more.
+    // A sandbox such as systemd's SystemCallFilter may forbid this. The thread then runs at normal priority.
   }
 }
 

@@ -7,9 +7,9 @@ import type { WorkerAnswer, WorkerRequest } from "./compute-worker.ts";
 export interface ComputeOptions {
   /** The number of worker threads. They are started on first use. */
   readonly threads: number;
-  /** The most tasks that wait for a thread. Further tasks are refused with OVERLOADED. */
+  /** The maximum number of queued tasks. Further tasks are rejected with OVERLOADED. */
   readonly maxQueued?: number;
-  /** Somebody waits for the tasks. Otherwise they leave the processor to the main loop. */
+  /** True if a client waits for the tasks. Otherwise the threads run at a lower priority than the event loop. */
   readonly isUrgent?: boolean;
 }
 
@@ -48,7 +48,7 @@ class WorkerPool implements Compute {
       signal?.throwIfAborted();
       if (this.#closed !== undefined) throw new RingtideError("SHUTTING_DOWN", "the worker threads are stopping");
       if (this.#queue.length >= this.#maxQueued)
-        throw new RingtideError("OVERLOADED", `${this.#maxQueued} tasks wait for a worker thread`);
+        throw new RingtideError("OVERLOADED", `${this.#maxQueued} tasks are already waiting for a worker thread`);
       const request: WorkerRequest = { module: task.module, name: task.name, input };
       const job = { request, transfer, resolve: (output: unknown) => resolve(output as Out), reject };
       this.#queue.push(job);
@@ -106,7 +106,7 @@ class WorkerPool implements Compute {
   }
 }
 
-/** A worker thread and its present job. */
+/** A worker thread and its current job. */
 class Thread {
   readonly #worker: Worker;
   readonly #events: { readonly free: () => void; readonly gone: () => void };

@@ -12,13 +12,13 @@ import { asDiskError } from "./disk-errors.ts";
 
 export { type CollectorConfig, SYNC_CLIENT_SWITCHES, type SyncClientConfig, type SyncToolConfig };
 
-/** What a node was started with. Its files may have changed later. */
+/** The configuration directory and flags that a node was started with. The files may have changed since. */
 export interface ConfigPlace {
   readonly directory: string;
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/** Reads both configuration files. A directory may have those of Apache IoTDB instead. */
+/** Reads both configuration files, falling back to Apache IoTDB's file names. */
 export function readConfigFiles({ directory, flags }: ConfigPlace): LoadedConfig {
   const cluster = chooseFile(directory, "cluster");
   const engine = chooseFile(directory, "engine");
@@ -32,10 +32,7 @@ export function readConfigFiles({ directory, flags }: ConfigPlace): LoadedConfig
   return { ...loaded, warnings: [...cluster.warnings, ...engine.warnings, ...warnings] };
 }
 
-/**
- * Reads the configuration of the program that sends rows to another cluster. Without a directory, that is `conf`, and what
- * is not there has its default.
- */
+/** Reads the sync client's configuration. The default directory is `conf`, where the file may be missing. */
 export function readSyncClientFile({
   directory,
   flags,
@@ -45,7 +42,7 @@ export function readSyncClientFile({
   return loadSyncClientConfig(content, path, flags);
 }
 
-/** A file of a program. Without a `path` it is the shipped one, and has the defaults if it is not there. */
+/** Locates a program's configuration. Without `path`, the shipped file is used, or the defaults if that is missing. */
 interface ProgramPlace extends Pick<ConfigPlace, "flags"> {
   readonly path: string | undefined;
 }
@@ -77,7 +74,7 @@ function readText(path: string): string {
   } catch (error) {
     const known = asDiskError(error);
     if (known.code === "DISK_DENIED") throw known;
-    throw new RingtideError("DISK_NOT_FOUND", `cannot read ${path}: name the configuration directory with -c`, {
+    throw new RingtideError("DISK_NOT_FOUND", `cannot read ${path}: specify the configuration directory with -c`, {
       cause: error,
     });
   }

@@ -3,22 +3,21 @@ import { hasCode, RingtideError } from "../errors.ts";
 import { askSecret, hasTerminal } from "./ask-secret.ts";
 import { diskError } from "./disk-errors.ts";
 
-/** Who calls a node. */
 export interface Credentials {
   readonly user: string;
   readonly password: string;
 }
 
-/** The flags of all tools that call a node, as yargs reads them. `withPasswordFlag` prepares the command line. */
+/** The yargs flags for credentials, shared by all tools. Pass the command line through `withPasswordFlag` first. */
 export const CREDENTIAL_FLAGS = {
-  user: { alias: "u", type: "string", describe: "name of the user; also RINGTIDE_USER" },
+  user: { alias: "u", type: "string", describe: "user name (or RINGTIDE_USER)" },
   password: {
     type: "string",
-    describe: "also -pw, RINGTIDE_PASSWORD; asked for when left out. As a flag it shows in the list of processes",
+    describe: "password (or -pw, RINGTIDE_PASSWORD); prompted for if omitted. The flag is visible in the process list",
   },
   "password-file": {
     type: "string",
-    describe: "a file with the password in its first line, which only you may read",
+    describe: "file with the password on its first line, readable only by you",
   },
 } as const;
 
@@ -28,7 +27,7 @@ interface CredentialValues {
   readonly passwordFile?: string | undefined;
 }
 
-/** The user of a caller who gives a password alone, as in IoTDB's tools. */
+/** The user when only a password is given, as in IoTDB's tools. */
 const DEFAULT_USER = "root";
 
 /** Turns IoTDB's flag -pw into --password: yargs would read it as -p w. */
@@ -42,8 +41,8 @@ export function withPasswordFlag(argv: readonly string[]): string[] {
 }
 
 /**
- * Finds out who calls, from flags and the environment. Asks for a missing password at the terminal. Without one it stays
- * empty: a cluster that asks for no passwords takes that. Undefined when nobody is named.
+ * Reads credentials from flags and the environment, or returns undefined if none are given. Prompts for a missing
+ * password. Without a terminal the password stays empty, which a cluster without passwords accepts.
  */
 export async function readCredentials(
   flags: CredentialValues,
@@ -51,7 +50,7 @@ export async function readCredentials(
 ): Promise<Credentials | undefined> {
   const { RINGTIDE_USER: usualUser = "", RINGTIDE_PASSWORD: usualPassword = "" } = environment;
   const named = flags.user || usualUser;
-  // The password of the environment belongs to the user that is named there.
+  // RINGTIDE_PASSWORD applies only to RINGTIDE_USER, if that is set.
   const isUsual = usualPassword !== "" && (usualUser === "" || usualUser === named);
   const given = passwordOf(flags) ?? (isUsual ? usualPassword : undefined);
   if (given !== undefined) return { user: named || DEFAULT_USER, password: given };
@@ -62,13 +61,13 @@ export async function readCredentials(
 function passwordOf({ password, passwordFile }: CredentialValues): string | undefined {
   if (passwordFile === undefined) return password;
   if (password === undefined) return readPasswordFile(passwordFile);
-  throw new RingtideError("CONFIG_CONFLICT", "--password and --password-file both give a password: leave one out");
+  throw new RingtideError("CONFIG_CONFLICT", "--password and --password-file both give a password: use only one");
 }
 
-/** Permissions of a file for its group and for all others. */
+/** The permission bits for group and others. */
 const OTHERS = 0o077;
 
-/** The first line of a file. Refuses a file of this user that others may read, as ssh does with keys. */
+/** Returns the file's first line. Like ssh with keys, it rejects a file that this user owns and others can access. */
 export function readPasswordFile(path: string): string {
   let file: number | undefined;
   try {
@@ -77,9 +76,9 @@ export function readPasswordFile(path: string): string {
     if (uid === process.getuid?.() && (mode & OTHERS) !== 0)
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `others may use the password file ${path}: chmod 600 makes it yours alone`,
+        `the password file ${path} is accessible to other users: restrict it with chmod 600`,
       );
-    // Editors of Windows begin a file with a mark.
+    // Windows editors may add a byte order mark.
     return (
       readFileSync(file, "utf8")
         .replace(/^\ufeff/, "")
@@ -92,7 +91,10 @@ export function readPasswordFile(path: string): string {
   }
 }
 
-/** Tells a caller without a user or a password why the node refuses, and how to give them. Other errors stay as they are. */
+/**
+ * If the user or password is missing, replaces UNAUTHENTICATED with a message on how to supply it. Returns other errors
+ * unchanged.
+ */
 export function explainRefusal(error: unknown, credentials: Credentials | undefined): unknown {
   if (!hasCode(error, "UNAUTHENTICATED")) return error;
   if (credentials?.password === "")
@@ -104,14 +106,14 @@ export function explainRefusal(error: unknown, credentials: Credentials | undefi
   if (credentials !== undefined) return error;
   return new RingtideError(
     "UNAUTHENTICATED",
-    "this cluster has passwords: name a user with -u NAME, or with RINGTIDE_USER and RINGTIDE_PASSWORD",
+    "this cluster requires a login: specify a user with -u NAME, or with RINGTIDE_USER and RINGTIDE_PASSWORD",
     { cause: error },
   );
 }
 
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
 
-/** Who asks for a page, by the header of HTTP's basic authentication. Undefined when nobody is named. */
+/** Parses an HTTP basic authentication header. Returns undefined if there is none. */
 export function basicCredentials(authorization: string | undefined): Credentials | undefined {
   const encoded = BASIC.exec(authorization ?? "")?.[1];
   if (encoded === undefined) return undefined;

@@ -15,7 +15,7 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   EROFS: "DISK_DENIED",
 };
 
-/** Converts the error of a failed file operation to one of the Disk port: `open of /data/x failed: ENOENT`. */
+/** Converts a failed file operation's error to a `Disk` error, such as `open of /data/x failed: ENOENT`. */
 export function diskError(operation: string, path: string, error: unknown): RingtideError {
   if (error instanceof RingtideError) return error;
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return asRingtideError(error);
@@ -29,13 +29,13 @@ export function diskError(operation: string, path: string, error: unknown): Ring
   );
 }
 
-/** The system's name for the error. If users can do something about it, also what it means. */
+/** Returns the errno name, with an explanation if users can act on it. */
 function reasonOf(operation: string, errno: string): string {
   if (operation === "link" && /^(?:ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(errno))
-    return `the file system has no hard links (${errno})`;
+    return `the file system does not support hard links (${errno})`;
   // Linux gives the same error for both causes.
   if (operation === "link" && errno === "EPERM")
-    return `the file system has no hard links (as with exFAT or FAT), or ${processUser()} does not own the file (EPERM)`;
+    return `the file system does not support hard links (as with exFAT or FAT), or ${processUser()} does not own the file (EPERM)`;
   if (errno === "EROFS") return "the file system is mounted read-only (EROFS)";
   if (errno === "ENOTDIR") return "a part of that path is a file, not a directory (ENOTDIR)";
   return CODES[errno] === "DISK_DENIED" ? `${processUser()} has no permission (${errno})` : errno;
@@ -50,7 +50,7 @@ function processUser(): string {
   }
 }
 
-/** Converts anything that was thrown. A failed system call on a file becomes an error of the Disk port. */
+/** Converts any thrown value to a RingtideError. A failed system call on a file becomes a `Disk` error. */
 export function asDiskError(error: unknown): RingtideError {
   const { syscall, path } = error instanceof Error ? (error as NodeJS.ErrnoException) : {};
   return syscall === undefined || path === undefined ? asRingtideError(error) : diskError(syscall, path, error);
@@ -76,9 +76,9 @@ const ASK_MS = 5000;
 export interface FileSystemCounts {
   readonly blocks: number;
   readonly bavail: number;
-  /** The best size for a transfer. On network and shared file systems it is much larger than a block. */
+  /** The optimal transfer size. On network and shared file systems it is much larger than a block. */
   readonly bsize: number;
-  /** The size of the blocks that are counted. */
+  /** The unit of `blocks` and `bavail`. */
   readonly frsize?: number;
 }
 
@@ -91,7 +91,7 @@ export async function spaceFrom(path: string, counts: FileSystemCounts) {
   return { freeBytes: counts.bavail * blockBytes, totalBytes: counts.blocks * blockBytes };
 }
 
-/** Asks the system's `stat` tool, if there is one. Only Linux distinguishes the two sizes. */
+/** Gets the block size from the `stat` tool, if it is installed. Only Linux distinguishes the two sizes. */
 async function askBlockBytes(path: string): Promise<number | undefined> {
   if (process.platform !== "linux") return undefined;
   try {

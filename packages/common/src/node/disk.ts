@@ -28,11 +28,11 @@ class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #path: string;
   readonly #observer: FsyncObserver | undefined;
-  /** A second handle of the file. Writes through it are on the disk when they return. */
+  /** A second handle, opened with O_DSYNC: writes through it are durable when they return. */
   #durable: Promise<FileHandle> | undefined;
   /** That handle, once it is open. */
   #durableFile: FileHandle | undefined;
-  /** The descriptors must stay open while writes use them, or the writes could go to another file. */
+  /** Writes in flight. The descriptors must stay open meanwhile, or a write could go to another file. */
   #writes = 0;
   #onWritten: (() => void) | undefined;
   #syncFailure: RingtideError | undefined;
@@ -97,7 +97,7 @@ class NodeFile implements DiskFile {
     ended?.();
   }
 
-  /** Each commit of the log comes here. So it uses Node's callbacks, which cost less than its promises. */
+  /** Every log commit calls this, so it uses Node's callback API, which is cheaper than the promise API. */
   writeDurably(parts: readonly Uint8Array[], position: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#checkUsable("write");
@@ -117,8 +117,8 @@ class NodeFile implements DiskFile {
     const ended = this.#observer?.(this.#path);
     this.#writeTo(file, parts, position, (error) => {
       const failure = error && diskError("durable write", this.#path, error);
-      // After DISK_FULL, a durable write may be repeated: it writes all of its bytes again, so their pages count as
-      // changed again.
+      // A durable write may be retried after DISK_FULL: it rewrites all of its bytes, which marks their pages dirty
+      // again.
       if (failure !== undefined && failure.code !== "DISK_FULL") this.#syncFailure = failure;
       ended?.(failure);
       done(failure);
@@ -149,7 +149,7 @@ class NodeFile implements DiskFile {
 
 type Written = (error?: Error) => void;
 
-/** Goes on after short writes. Never throws. */
+/** Writes all bytes, continuing after short writes. Never throws. */
 function writeAll(fd: number, parts: readonly Uint8Array[], position: number, done: Written): void {
   try {
     writev(fd, parts, position, (error, bytesWritten) => {
@@ -211,8 +211,8 @@ class NodeDisk implements Disk {
   }
 
   async replaceFile(path: string, content: Uint8Array): Promise<void> {
-    // The numbers begin at 0 in each process. Calls at the same time use different files, and later calls overwrite
-    // files that a crash has left.
+    // The counter restarts at 0 in each process, so concurrent calls use different files, and temporary files left by a
+    // crash are eventually overwritten.
     const temporary = `${path}.${this.#replacements++}.tmp`;
     try {
       const file = await this.#openWith(temporary, constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC);
@@ -289,8 +289,8 @@ class NodeDisk implements Disk {
 }
 
 /**
- * Makes a directory and its parents. With `recursive`, Node reports ENOENT for many other problems with a parent, such
- * as a read-only file system. So the parents are then made one by one, which gives the real error.
+ * Creates a directory and its parents. With `recursive`, Node reports ENOENT for many other problems with a parent,
+ * such as a read-only file system. Creating the parents one at a time then yields the real error.
  */
 async function makeDirectories(path: string): Promise<void> {
   try {

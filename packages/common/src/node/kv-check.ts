@@ -22,7 +22,8 @@ interface LiveTables {
 }
 
 /**
- * The tables that exist after all edits of a MANIFEST, or where it is damaged. Throws RangeError for an invalid edit.
+ * Returns the tables that are live after all edits of a MANIFEST, or the offset of damage. Throws RangeError for an
+ * invalid edit.
  */
 function readManifest(bytes: Uint8Array): LiveTables | { readonly damagedAt: number } {
   const { batches, damagedAt } = readLog(bytes);
@@ -65,14 +66,14 @@ function applyEdit(edit: VarintReader, sizes: Map<string, number>): void {
   }
 }
 
-// The format of LevelDB's tables (table/format.h). They have data blocks, the filter block, the meta index, the index
-// and the footer, without gaps. After each block follow its compression (1 byte) and a masked CRC32C over both (4). The
-// footer has the places of meta index and index, zeros, and a magic number.
+// LevelDB's table format (table/format.h): data blocks, filter block, meta index, index and footer, without gaps. Each
+// block is followed by its compression type (1 byte) and a masked CRC32C over both (4 bytes). The footer holds the
+// positions of the meta index and index, zeros, and a magic number.
 const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
 const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const COMPRESSED = 1;
-/** The most bytes of one read, unless a single block is larger. */
+/** The maximum size of one read, unless a single block is larger. */
 const PIECE_BYTES = 256 * 1024;
 
 interface Block {
@@ -82,8 +83,8 @@ interface Block {
 }
 
 /**
- * Where a table of this size is damaged. Undefined when all checksums hold. LevelDB compares them only when told to,
- * and its binding cannot do that.
+ * Returns the offset of damage in a table, or undefined if all checksums match. LevelDB verifies them only on request,
+ * and its binding does not expose that option.
  */
 async function damageInTable(file: FileHandle, sizeBytes: number): Promise<number | undefined> {
   const footerAt = sizeBytes - FOOTER_BYTES;
@@ -124,8 +125,8 @@ function endOf(block: Block | undefined): number {
 }
 
 /**
- * The data blocks that an index names. An entry of the index has the shared and the own length of the key, the length
- * of the value, the rest of the key, and the value. After the entries come the restarts.
+ * Returns the data blocks listed in an index. An index entry holds the shared and unshared key lengths, the value
+ * length, the rest of the key, and the value. The restart points follow the entries.
  */
 function indexedBlocks(stored: Uint8Array): Block[] {
   const body = stored.subarray(0, stored.length - TRAILER_BYTES);
@@ -186,23 +187,25 @@ async function read(file: FileHandle, position: number, length: number): Promise
 }
 
 /**
- * Checks all files of a store that is not open. DISK_CORRUPT names the damaged file and the position.
- * LevelDB does not recognise much damage, and its binding cannot ask for the strict mode. It skips damaged records of
- * its log and continues with the next intact one. It may read only a part of a damaged MANIFEST. It reads tables
- * without comparing checksums, so that ranges are incomplete or the process crashes.
- * A damaged end of a log without a whole write after it is accepted: a crash leaves that of unsynced writes.
+ * Checks all files of a closed store. Throws DISK_CORRUPT with the damaged file and offset.
+ *
+ * LevelDB misses much damage, and its binding does not expose the strict mode. It skips damaged log records and
+ * continues with the next intact one. It may read only part of a damaged MANIFEST. It reads tables without verifying
+ * checksums, which yields incomplete ranges or crashes the process.
+ *
+ * A damaged log tail with no complete write after it is accepted, because a crash during unsynced writes leaves one.
  */
 export async function checkStore(directory: string): Promise<void> {
   const names = new Set(await namesIn(directory));
   const current = join(directory, "CURRENT");
   if (!names.has("CURRENT")) {
-    // LevelDB would begin a new store here. A store that was never made has no such files either.
+    // LevelDB would create a new store here. That is correct only if there are no tables or logs either.
     if (Array.from(names).some((name) => /^\d+\.(ldb|sst|log)$/.test(name))) throw damaged(current, "is missing");
     return;
   }
   const text = await guarded("read", current, () => readFile(current, "latin1"));
   const manifest = /^(MANIFEST-\d+)\n$/.exec(text)?.[1];
-  if (manifest === undefined || !names.has(manifest)) throw damaged(current, "does not name a MANIFEST that is there");
+  if (manifest === undefined || !names.has(manifest)) throw damaged(current, "does not name an existing MANIFEST");
   const tables = await liveTables(join(directory, manifest));
   for (const [number, sizeBytes] of tables) await checkTable(directory, names, number, sizeBytes);
   for (const name of names) if (/^\d+\.log$/.test(name)) await checkLog(join(directory, name));
@@ -225,7 +228,7 @@ async function liveTables(path: string): Promise<ReadonlyMap<number, number>> {
     if ("tables" in live) return live.tables;
     throw damagedAt(path, live.damagedAt);
   } catch (error) {
-    if (error instanceof RangeError) throw damaged(path, `is no MANIFEST: ${error.message}`);
+    if (error instanceof RangeError) throw damaged(path, `is not a valid MANIFEST: ${error.message}`);
     throw error;
   }
 }

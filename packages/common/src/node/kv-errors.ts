@@ -1,6 +1,6 @@
 import { asRingtideError, type ErrorCode, RingtideError } from "../errors.ts";
 
-/** Converts an error of LevelDB. The code may be on its cause, because opening wraps the first error. */
+/** Converts a LevelDB error. The code may be on its cause, because opening wraps the original error. */
 export function kvError(directory: string, operation: string, error: unknown): RingtideError {
   if (error instanceof RingtideError) return error;
   for (let at: unknown = error; at instanceof Error; at = at.cause) {
@@ -15,7 +15,7 @@ export function kvError(directory: string, operation: string, error: unknown): R
   return asRingtideError(error);
 }
 
-/** LevelDB passes on only the text of the system's error. */
+/** Classifies an I/O error by its message, because LevelDB does not pass on the errno. */
 function codeOf({ message }: Error): ErrorCode {
   if (/no space left on device|disk quota exceeded/i.test(message)) return "DISK_FULL";
   return /permission denied|not permitted|read-only file system/i.test(message) ? "DISK_DENIED" : "DISK_IO";

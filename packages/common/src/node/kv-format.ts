@@ -1,6 +1,6 @@
 import { crc32c } from "../bytes.ts";
 
-/** Reads numbers and texts as LevelDB encodes them. Throws RangeError at the end of the bytes. */
+/** Reads numbers and byte strings in LevelDB's encoding. Throws RangeError past the end. */
 export class VarintReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -15,7 +15,7 @@ export class VarintReader {
 
   byte(): number {
     const byte = this.#bytes[this.#at++];
-    if (byte === undefined) throw new RangeError("a number or text is cut off");
+    if (byte === undefined) throw new RangeError("a number or string is truncated");
     return byte;
   }
 
@@ -32,14 +32,14 @@ export class VarintReader {
   bytes(length: number): Uint8Array {
     const start = this.#at;
     this.#at += length;
-    if (this.#at > this.#bytes.length) throw new RangeError("a number or text is cut off");
+    if (this.#at > this.#bytes.length) throw new RangeError("a number or string is truncated");
     return this.#bytes.subarray(start, this.#at);
   }
 }
 
 /**
- * The kinds of elements, in the two lowest bits of their first byte. An element has literal bytes, or copies earlier
- * ones. The offset of a copy has 1, 2 or 4 bytes.
+ * Snappy's element types, in the two lowest bits of the first byte. An element holds literal bytes, or copies earlier
+ * ones from an offset of 1, 2 or 4 bytes.
  */
 const LITERAL = 0;
 const COPY_1 = 1;
@@ -51,7 +51,7 @@ export function decodeSnappy(compressed: Uint8Array): Uint8Array {
   const length = reader.number();
   // A copy of 64 bytes takes 3 bytes, so no valid block has a higher ratio.
   if (length > 32 * compressed.length)
-    throw new RangeError(`${length} bytes are said to be in a block of ${compressed.length}`);
+    throw new RangeError(`a block of ${compressed.length} bytes claims to decompress to ${length}`);
   const out = new Uint8Array(length);
   const little = (bytes: number) => {
     let number = 0;
@@ -71,11 +71,11 @@ export function decodeSnappy(compressed: Uint8Array): Uint8Array {
     }
     const count = kind === COPY_1 ? 4 + (rest & 7) : 1 + rest;
     const offset = kind === COPY_1 ? (rest >>> 3) * 256 + reader.byte() : little(kind === COPY_2 ? 2 : 4);
-    if (offset === 0 || offset > at || at + count > length) throw new RangeError("a copy is out of the block");
+    if (offset === 0 || offset > at || at + count > length) throw new RangeError("a copy reaches outside the block");
     // Copies byte by byte, because a copy may include bytes that it has just written.
     for (const end = at + count; at < end; at++) out[at] = out[at - offset] as number;
   }
-  if (at !== length) throw new RangeError(`${at} bytes of ${length} are in a block`);
+  if (at !== length) throw new RangeError(`a block has ${at} bytes instead of ${length}`);
   return out;
 }
 
@@ -103,15 +103,15 @@ function unmasked(stored: number): number {
 }
 
 export interface LogContent {
-  /** The writes, each as a whole. */
+  /** The complete writes, reassembled from their records. */
   readonly batches: readonly Uint8Array[];
-  /** The position of damage that no crash explains. `batches` has only what comes before it. */
+  /** The offset of damage that a crash cannot explain. `batches` holds only the writes before it. */
   readonly damagedAt: number | undefined;
 }
 
 /**
- * Reads a log up to its end or to the first record that is not whole. That record counts as damaged if intact ones
- * follow, or if changing a single bit would make it whole. Otherwise it is the rest of an unsynced write after a crash.
+ * Reads a log up to its end or its first invalid record. That record counts as damaged if intact ones follow, or if
+ * flipping one bit would make it valid. Otherwise it is an unsynced write torn by a crash.
  */
 export function readLog(log: Uint8Array): LogContent {
   const batches: Uint8Array[] = [];
@@ -138,7 +138,7 @@ export function readLog(log: Uint8Array): LogContent {
   return { batches, damagedAt: undefined };
 }
 
-/** Looks at every byte, because the damage may be in a length. */
+/** Tries every offset, because the damage may be in a length field. */
 function hasBatchFrom(log: Uint8Array, start: number): boolean {
   for (let at = start; at + HEADER_BYTES <= log.length; at++) {
     const type = log[at + 6];
@@ -159,8 +159,8 @@ function fits(log: Uint8Array, at: number, length: number): boolean {
 }
 
 /**
- * True when changing one bit would make the record whole. Then the disk has changed that bit: a crash leaves a record
- * without its end, or with zeros there. For the same reason, a bit does not count if only zeros follow it.
+ * True if flipping one bit would make the record valid. The disk must then have flipped it, because a crash leaves a
+ * record with a missing or zeroed end. For the same reason, a bit does not count if only zeros follow it.
  */
 function isOneBitOff(log: Uint8Array, at: number): boolean {
   const length = lengthAt(log, at);

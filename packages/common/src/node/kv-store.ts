@@ -46,7 +46,7 @@ class KvWatch {
   }
 }
 
-/** Checks an open store. Undefined when it is sound. */
+/** Checks an open store. Returns undefined if it is intact. */
 async function confirmedDamage(directory: string, signal: AbortSignal): Promise<RingtideError | undefined> {
   let found: RingtideError | undefined;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -60,8 +60,8 @@ async function confirmedDamage(directory: string, signal: AbortSignal): Promise<
 }
 
 /**
- * Checks a store. Undefined when it is sound, and also after errors that say nothing about its contents, such as a disk
- * that cannot be read now. The store's users get those errors themselves.
+ * Checks a store. Returns undefined if it is intact, and also after errors that say nothing about its contents, such as
+ * a temporarily unreadable disk. The store's users get those errors themselves.
  */
 async function damageOf(directory: string): Promise<RingtideError | undefined> {
   try {
@@ -98,22 +98,22 @@ const STORE_OPTIONS = {
   maxOpenFiles: 100,
 } as const;
 
-/** The room that opening needs besides twice the size of the store's log. Opening writes the log into a table. */
+/** The disk space needed to open a store, on top of twice the size of its log. Opening writes the log into a table. */
 const ROOM_TO_OPEN_BYTES = 1024 * 1024;
 
 /**
- * One LevelDB store. It is opened again after its disk was full.
- * After a write that found the disk full, LevelDB refuses all further writes, or worse: it appends them after the torn
- * record, where a later start does not find them. So nothing is written until the store was opened again. That drops
- * the torn record and begins a new log. The store is not closed before there is room to open it, so that it can be read
- * meanwhile.
+ * One LevelDB store, which is reopened after its disk was full.
+ *
+ * After a write hits a full disk, LevelDB rejects all further writes or, worse, appends them after the torn record,
+ * where the next open does not find them. So nothing is written until the store is reopened, which drops the torn
+ * record and starts a new log. The store stays open for reads until there is enough space to reopen it.
  */
 export class KvStore {
   readonly #directory: string;
   #store: Store;
-  /** The store must be opened again before the next write. */
+  /** True if the store must be reopened before the next write. */
   #isSpoiled = false;
-  /** Opening the store again has failed after it was closed. There is no store until that succeeds. */
+  /** True if the store was closed and reopening failed. It is unusable until reopening succeeds. */
   #isDown = false;
   #failure: RingtideError | undefined;
   #reopening: Promise<void> | undefined;
@@ -169,8 +169,8 @@ export class KvStore {
   }
 
   /**
-   * Writes a batch. Only one call may run at a time. DISK_FULL: the store has either nothing of the batch or all of it,
-   * and the batch may be repeated. After any other error of the disk, all writes fail.
+   * Writes a batch. Only one call may run at a time. After DISK_FULL, the store has all of the batch or none of it, and
+   * the batch may be retried. After any other disk error, all writes fail.
    */
   async write({ operations, sync }: Batch<StoreOperation>): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
@@ -184,7 +184,7 @@ export class KvStore {
     }
   }
 
-  /** Checks the store now. It goes on being used. */
+  /** Checks the store now, while it stays in use. */
   async findDamage(): Promise<RingtideError | undefined> {
     return this.#damage ?? (await confirmedDamage(this.#directory, this.#closing.signal));
   }
@@ -209,7 +209,7 @@ export class KvStore {
     if (this.#iterators > 0)
       throw new RingtideError(
         "DISK_FULL",
-        `the disk of the key-value store in ${this.#directory} was full; it is opened again once nobody reads a range of it`,
+        `the disk of the key-value store in ${this.#directory} was full; the store reopens when its running scans finish`,
       );
     this.#reopening ??= this.#closeAndOpen().finally(() => {
       this.#reopening = undefined;
@@ -218,8 +218,7 @@ export class KvStore {
   }
 
   /**
-   * While the store is closed, another process could open it. Then this process gets DATA_DIR_IN_USE, and writes
-   * nothing any more.
+   * Another process could open the store while it is closed. This process then gets DATA_DIR_IN_USE and stops writing.
    */
   async #closeAndOpen(): Promise<void> {
     await Promise.allSettled(this.#gets);
@@ -257,14 +256,14 @@ async function openStore(directory: string): Promise<Store> {
 }
 
 /**
- * Throws DATA_DIR_IN_USE when another process has the store open. A check would take its unfinished writes for damage.
+ * Throws DATA_DIR_IN_USE if another process has the store open. A check would mistake its unfinished writes for damage.
  */
 async function refuseIfOpen(directory: string): Promise<void> {
   // With these options LevelDB only takes the lock. Then it fails before it reads anything, whether the store exists or
   // not, and releases the lock.
   const probe = new Level<Bytes, Bytes>(directory, { ...STORE_OPTIONS, createIfMissing: false, errorIfExists: true });
-  // LevelDB begins a new LOG before it takes the lock. The last ones tell what happened to the store, and may belong to a
-  // process that runs.
+  // LevelDB rotates its LOG file before it takes the lock. Preserve the existing ones: they record the store's history
+  // and may belong to a running process.
   const logs = ["LOG", "LOG.old"].map((name) => join(directory, name));
   for (const log of logs) await moveIfPossible(log, `${log}.kept`);
   try {
@@ -278,7 +277,7 @@ async function refuseIfOpen(directory: string): Promise<void> {
   }
 }
 
-/** Moves a file that the store can do without. It may be missing. */
+/** Moves a nonessential file, which may be missing. */
 async function moveIfPossible(from: string, to: string): Promise<void> {
   await rename(from, to).catch(() => undefined);
 }
@@ -293,7 +292,7 @@ async function sizeOf(path: string): Promise<number> {
   }
 }
 
-/** Throws DISK_FULL unless the disk has room to open the store again. */
+/** Throws DISK_FULL unless the disk has enough space to reopen the store. */
 export async function checkRoom(directory: string): Promise<void> {
   const { freeBytes } = await guarded("statfs", directory, () => spaceOf(directory));
   const names = await guarded("list", directory, () => readdir(directory));

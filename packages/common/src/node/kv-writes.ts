@@ -9,12 +9,12 @@ interface Waiting<Operation> extends Batch<Operation> {
   readonly reject: (error: unknown) => void;
 }
 
-/** The most operations in a batch that is joined from several. */
+/** The maximum number of operations in a combined batch. */
 const MAX_JOINED_OPERATIONS = 4096;
 
 /**
- * Passes batches to the store one at a time, in the order of the calls. If several were under way, the store's threads
- * could apply them in any order. Batches that wait meanwhile are joined, with one sync for all of them.
+ * Passes batches to the store one at a time, in call order, because the store's threads could apply concurrent batches
+ * in any order. Queued batches are combined and share one sync.
  */
 export class WriteQueue<Operation> {
   readonly #store: (batch: Batch<Operation>) => Promise<void>;
@@ -33,7 +33,7 @@ export class WriteQueue<Operation> {
     });
   }
 
-  /** Resolves when all earlier batches are written and answered. */
+  /** Resolves when all earlier batches have been written or rejected. */
   async idle(): Promise<void> {
     await this.#running;
   }

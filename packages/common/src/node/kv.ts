@@ -6,12 +6,12 @@ import { KvStore, type StoreIterator, type StoreOperation } from "./kv-store.ts"
 import { type Batch, WriteQueue } from "./kv-writes.ts";
 
 /**
- * LevelDB does not compare its checksums on reads, and its binding cannot ask for it. So each stored value ends with a
- * CRC32C of its key and itself. Damage then causes an error and never another value.
+ * LevelDB does not verify its checksums on reads, and its binding does not expose that option. So each stored value
+ * ends with a CRC32C of key and value, and damage causes an error instead of a wrong value.
  */
 const SEAL_BYTES = 4;
 
-/** The bytes to store for a value. */
+/** Appends the checksum to a value. */
 function sealValue(key: Uint8Array, value: Uint8Array): Uint8Array {
   const stored = new Uint8Array(value.length + SEAL_BYTES);
   stored.set(value);
@@ -20,7 +20,7 @@ function sealValue(key: Uint8Array, value: Uint8Array): Uint8Array {
   return stored;
 }
 
-/** The value in the stored bytes. DISK_CORRUPT when they are not what was written for this key. */
+/** Verifies and removes the checksum. Throws DISK_CORRUPT on a mismatch. */
 function unsealValue(directory: string, key: Uint8Array, stored: Uint8Array): Uint8Array {
   const length = stored.length - SEAL_BYTES;
   if (length >= 0) {
@@ -50,7 +50,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The largest value that a store accepts. */
 const MAX_VALUE_BYTES = 1024 * 1024;
-/** The most entries and bytes that are fetched together while a range is read. */
+/** The maximum entries and bytes per fetch during a range scan. */
 const READ_AHEAD_ENTRIES = 128;
 const READ_AHEAD_BYTES = 64 * 1024;
 
@@ -81,7 +81,7 @@ class LevelKv implements Kv {
     this.#directory = directory;
   }
 
-  /** Writes the format into a new store. FORMAT_UNKNOWN when an existing store has another format. */
+  /** Writes the format marker into a new store. Throws FORMAT_UNKNOWN if an existing store has another format. */
   async checkFormat(): Promise<void> {
     const stored = await this.#store.get(FORMAT_KEY);
     if (stored === undefined) return this.#writeBatch({ operations: [], sync: true });
@@ -108,7 +108,7 @@ class LevelKv implements Kv {
   }
 
   entries(range: KvRange): AsyncIterable<readonly [key: Bytes, value: Bytes]> {
-    // The iterator must be made now and not at the first read, because it shows the entries as of now.
+    // Create the iterator now rather than at the first read, because it must see the entries as of this call.
     const iterator = this.#store.iterator({
       gte: withPrefix(range.from ?? NO_BYTES),
       lt: range.to === undefined ? Uint8Array.of(USER_PREFIX + 1) : withPrefix(range.to),

@@ -8,16 +8,16 @@ import { diskError, hasErrno } from "./disk-errors.ts";
 
 /** How often the logger checks whether its file was renamed. */
 const CHECK_MS = 1000;
-/** Lines quote statements, which are not for everybody on the machine. */
+/** Log lines quote statements, so the file must not be world-readable. */
 const FILE_MODE = 0o640;
 
 /**
- * A log file that other programs may rename to begin a new one, as logrotate does. They need not tell this process: it
- * notices, and writes later lines to a new file.
+ * A log file that tools such as logrotate may rename. They need not signal this process: it notices the rename and
+ * writes later lines to a new file.
  */
 class RotatedFile {
   readonly #path: string;
-  /** The descriptor that was given. It must not be closed here. */
+  /** The caller's descriptor, which this class must not close. */
   readonly #given: number;
   #fd: number;
   #checkedMs = performance.now();
@@ -28,7 +28,7 @@ class RotatedFile {
     this.#fd = fd;
   }
 
-  /** Undefined when the descriptor is not a file, or when the system does not tell its path. */
+  /** Returns undefined if the descriptor is not a regular file or its path cannot be determined. */
   static of(fd: number): RotatedFile | undefined {
     if (!fstatSync(fd).isFile()) return undefined;
     try {
@@ -51,7 +51,7 @@ class RotatedFile {
       if (this.#fd !== this.#given) closeSync(this.#fd);
       this.#fd = fd;
     } catch {
-      // This process may not look at the path or create a file there. Then lines still go to the renamed file.
+      // This process cannot access the path or create the file. Keep writing to the renamed file.
     }
     return this.#fd;
   }
@@ -64,8 +64,8 @@ class RotatedFile {
 }
 
 /**
- * The most bytes that may wait for a destination that accepts nothing. Further lines are lost, because a node must not
- * wait for its log.
+ * The maximum bytes buffered for a blocked destination. Further lines are dropped, because a node must never block on
+ * logging.
  */
 const MAX_WAITING_BYTES = 8 * 1024 * 1024;
 /** Bytes count as waiting until their write returns. Small writes keep that count close to what really waits. */
@@ -74,7 +74,7 @@ const WRITE_BYTES = 256 * 1024;
 const RETRY_MS = 100;
 /** The pause while the reader of the destination is slow. */
 const POLL_MS = 10;
-/** How long the process waits for a slow reader when it ends or has logged a fatal line. */
+/** How long the process waits for a slow reader at exit or after a fatal line. */
 const LAST_WAIT_MS = 1000;
 
 /** The destinations that still have lines when the process ends. */
@@ -85,10 +85,7 @@ function finishAll(): void {
   for (const destination of unfinished) destination.flush();
 }
 
-/**
- * Writes lines to a file or pipe, in order. While it cannot be written, lines wait, up to a limit. They are written as
- * soon as that is possible.
- */
+/** Writes lines to a file or pipe, in order. While the destination is blocked, lines are buffered up to a limit. */
 class LogDestination {
   #fd: number;
   readonly #file: RotatedFile | undefined;
@@ -102,7 +99,7 @@ class LogDestination {
   #bytesUnderWay = 0;
   #retry: NodeJS.Timeout | undefined;
   #lost = 0;
-  /** The reader took nothing within LAST_WAIT_MS, and nothing since. */
+  /** True if the reader accepted nothing within LAST_WAIT_MS, and nothing since. */
   #gaveUp = false;
 
   /**
@@ -119,10 +116,10 @@ class LogDestination {
   }
 
   write(json: string): void {
-    // JSON may contain characters that some readers take for the end of a line, and terminals for commands.
+    // JSON may contain characters that some readers treat as line breaks, and terminals as control sequences.
     const line = `${printable(json.slice(0, -1))}\n`;
     const waiting = this.#linesLength + this.#partsLength + this.#bytesUnderWay;
-    // After a loss, the limit is only half as high. Otherwise lines and losses would alternate.
+    // After dropping lines, halve the limit. Otherwise written and dropped lines would alternate.
     if (waiting + line.length > (this.#lost > 0 ? MAX_WAITING_BYTES / 2 : MAX_WAITING_BYTES)) {
       this.#lost++;
       return;
@@ -226,10 +223,9 @@ class LogDestination {
 }
 
 /**
- * Makes writes fail instead of block.
- * When the reader of a pipe, socket or terminal pauses, a blocking write stops its thread, and a process cannot end
- * while one of its threads is blocked. Other processes may write to the same descriptor, so this opens a new one if the
- * system allows it.
+ * Returns a non-blocking descriptor. When the reader of a pipe, socket or terminal pauses, a blocking write stalls its
+ * thread, and a process cannot exit while a thread is blocked. Other processes may share the descriptor, so this opens
+ * a new one if the system allows it.
  */
 function withoutBlocking(fd: number): number {
   const kind = fstatSync(fd);
@@ -272,7 +268,7 @@ export interface LoggerOptions {
   readonly sync: boolean;
 }
 
-/** A logger whose lowest level can change. That holds for its children too. */
+/** A logger whose minimum level can be changed, which also affects its children. */
 export interface LeveledLogger extends Logger {
   setLevel(level: LogLevel): void;
 }
@@ -287,7 +283,7 @@ export function createLogger(options: LoggerOptions): LeveledLogger {
   // Opens the destination now. A destination that is still being opened would lose a fatal line.
   const fd = openDestination(options.destination);
   const destination = new LogDestination(fd, options.sync, (lines) =>
-    log.warn({ lines }, "lines of the log are lost here: it could not be written"),
+    log.warn({ lines }, "log lines dropped: the log destination was not writable"),
   );
   const settings = {
     level: "debug",
@@ -347,7 +343,7 @@ function wrap(target: Pino, destination: LogDestination, isWritten: (level: LogL
     warn: at("warn"),
     error: at("error"),
     fatal(message, fields: LogFields = {}) {
-      destination.flush(); // makes room for the line
+      destination.flush(); // frees buffer space for the line
       target.fatal(fields, message);
       destination.flush();
     },

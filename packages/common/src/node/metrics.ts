@@ -19,8 +19,8 @@ interface Sample {
 }
 
 /**
- * A histogram that is much cheaper than prom-client's, which takes a microsecond for each observation. Every insert is
- * observed.
+ * A histogram that is much cheaper than prom-client's, which takes 1 µs per observation. That matters because every
+ * insert is observed.
  */
 class Buckets implements Histogram {
   readonly #name: string;
@@ -86,17 +86,14 @@ class Buckets implements Histogram {
   }
 }
 
-/**
- * The standard metrics of a process, with the names that Prometheus uses for all programs. Returns a function that
- * updates them.
- */
+/** Registers Prometheus' standard process metrics. Returns a function that updates them. */
 function processMetrics(metrics: Metrics): () => void {
   const gauge = (name: string, help: string) => metrics.gauge({ name: `process_${name}`, help });
-  const cpu = metrics.counter({ name: "process_cpu_seconds_total", help: "CPU time that the process has used" });
-  const memory = gauge("resident_memory_bytes", "Memory that the process holds");
-  const files = gauge("open_fds", "Files and connections that the process has open (Linux)");
-  gauge("max_fds", "How many it may have open (Linux)").set(maxFiles());
-  gauge("start_time_seconds", "When the process was started, in seconds since 1970").set(
+  const cpu = metrics.counter({ name: "process_cpu_seconds_total", help: "CPU time used by the process" });
+  const memory = gauge("resident_memory_bytes", "Resident memory of the process");
+  const files = gauge("open_fds", "Open file descriptors, including connections (Linux)");
+  gauge("max_fds", "Maximum number of open file descriptors (Linux)").set(maxFiles());
+  gauge("start_time_seconds", "Start time of the process, in seconds since 1970").set(
     Date.now() / 1000 - process.uptime(),
   );
   let usedSeconds = 0;
@@ -110,7 +107,7 @@ function processMetrics(metrics: Metrics): () => void {
   };
 }
 
-/** NaN when the system does not tell. */
+/** Returns NaN if the system does not report it. */
 function openFiles(): number {
   try {
     return readdirSync("/proc/self/fd").length;
@@ -144,7 +141,7 @@ class PromMetrics implements Metrics {
 
   counter(options: MetricOptions): Counter {
     return this.#once("counter", options, () => {
-      // Amounts without labels are summed up here until somebody asks. prom-client checks and hashes at each call.
+      // Sum unlabeled amounts here until the next scrape, because prom-client validates and hashes on every call.
       let unlabelled = 0;
       const collect = () => {
         if (unlabelled > 0) metric.inc(unlabelled);
@@ -154,7 +151,7 @@ class PromMetrics implements Metrics {
       return {
         add(amount: number, labels?: Labels) {
           if (!(amount >= 0 && amount < Number.POSITIVE_INFINITY))
-            throw failedAssertion(`counter ${options.name} only grows, not by ${amount}`);
+            throw failedAssertion(`counter ${options.name} can only increase, but got ${amount}`);
           if (labels === undefined) unlabelled += amount;
           else metric.inc(labels, amount);
         },

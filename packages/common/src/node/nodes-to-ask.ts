@@ -5,19 +5,18 @@ import { readConfigFiles } from "./config-files.ts";
 
 const DEFAULT_PORT = 55560;
 
-/** The flags that say which nodes a tool asks, as yargs reads them. */
+/** The yargs flags that select the nodes that a tool connects to. */
 export const NODE_FLAGS = {
   host: {
     alias: "h",
     type: "string",
-    describe: "host of the node to ask. Of several, HOST,HOST:PORT, each is asked when those before it are down",
+    describe: "node to connect to. With a list (HOST,HOST:PORT), the first reachable node is used",
   },
-  port: { alias: "p", type: "number", describe: `its client port (default ${DEFAULT_PORT})` },
+  port: { alias: "p", type: "number", describe: `client port (default ${DEFAULT_PORT})` },
   conf: {
     alias: "c",
     type: "string",
-    describe:
-      "without -h and -p: directory of the configuration whose node is asked, then its seed_nodes (default conf)",
+    describe: "configuration directory; without -h and -p, connect to its node, then to its seed_nodes (default conf)",
   },
 } as const;
 
@@ -27,7 +26,7 @@ interface NodeValues {
   readonly conf?: string | undefined;
 }
 
-/** The nodes that the flags name, in the order in which they are asked. */
+/** Returns the nodes that the flags select, in the order in which to try them. */
 export function nodesToAsk({ host, port, conf }: NodeValues): readonly Address[] {
   if (port !== undefined && !isPort(port)) throw new RingtideError("CONFIG_INVALID_VALUE", "--port must be 1 to 65535");
   if (host === undefined && port === undefined) return configuredNodes(conf);
@@ -45,11 +44,13 @@ function readNode(text: string, usualPort: number): Address {
   const host = bracketed ?? name;
   const at = port === undefined ? usualPort : Number(port);
   if (host === undefined || !isPort(at))
-    throw new RingtideError("CONFIG_INVALID_VALUE", `--host: '${text}' is no HOST or HOST:PORT`);
+    throw new RingtideError("CONFIG_INVALID_VALUE", `--host: '${text}' is not HOST or HOST:PORT`);
   return { host, port: at };
 }
 
-/** The node of a configuration, and then the other seeds. Without a configuration: the node on this machine. */
+/**
+ * Returns the configured node, followed by the other seeds. Without a configuration, returns the default local address.
+ */
 function configuredNodes(directory: string | undefined): readonly Address[] {
   try {
     const { clusterRpcIp, clusterRpcPort, seedNodes } = readConfigFiles({
@@ -66,8 +67,8 @@ function configuredNodes(directory: string | undefined): readonly Address[] {
 }
 
 /**
- * Asks the nodes one after the other, until one can be reached. Nothing is asked twice: a node that cannot be reached has
- * done nothing. `note` gets a line for a person.
+ * Tries the nodes one at a time until one is reachable. The request never runs twice, because an unreachable node has
+ * not started it. `note` receives a message for the user at each failover.
  */
 export async function askInTurn<T>(
   nodes: readonly Address[],
@@ -81,8 +82,8 @@ export async function askInTurn<T>(
       return await ask(node);
     } catch (error) {
       if (!hasCode(error, "NET_UNREACHABLE", "SHUTTING_DOWN")) throw error;
-      note(`${node.host}:${node.port} is down: ${next.host}:${next.port} is asked`);
+      note(`${node.host}:${node.port} is down; trying ${next.host}:${next.port}`);
     }
   }
-  throw new RingtideError("INTERNAL", "no node to ask");
+  throw new RingtideError("INTERNAL", "no node to connect to");
 }

@@ -4,19 +4,19 @@ import type { Passwords } from "../ports/index.ts";
 import { saltOf } from "../privileges.ts";
 
 /**
- * OWASP has several costs of the same strength. These take 16 MiB for a log-in. N = 2^17 with p = 1 would take 128 MiB,
- * which a small node cannot spare for callers who have not logged in yet. Each credential names its costs, so that they
- * can rise.
+ * OWASP lists several parameter sets of equal strength. This one takes 16 MiB per login. N = 2^17 with p = 1 would take
+ * 128 MiB, too much for a small node to spend on unauthenticated callers. Each credential records its parameters, so
+ * that they can be raised later.
  */
 const COSTS = { N: 2 ** 14, r: 8, p: 5 };
 const SALT_BYTES = 16;
 const KEY_BYTES = 32;
-/** More than the costs above need, and less than would hurt when a credential names higher ones. */
+/** Leaves headroom above the parameters above, but bounds the memory for a credential with higher ones. */
 const MAX_MEMORY_BYTES = 256 * 1024 * 1024;
 
 const MARK_KEY = randomBytes(KEY_BYTES);
 
-/** scrypt (RFC 7914). Runs on the threads that also do file calls. */
+/** Hashes with scrypt (RFC 7914), on the thread pool that also serves file I/O. */
 export const scryptPasswords: Passwords = {
   credentialOf: async (password, before) => {
     const salt = before === undefined ? randomBytes(SALT_BYTES).toString("base64") : saltOf(before);
@@ -30,7 +30,7 @@ export const scryptPasswords: Passwords = {
   verify: async (password, credential) => {
     const [kind, N, r, p, salt, key] = credential.split("$");
     if (kind !== "scrypt" || salt === undefined || key === undefined)
-      throw new RingtideError("FORMAT_UNKNOWN", `a password is kept as '${kind}': update this node`);
+      throw new RingtideError("FORMAT_UNKNOWN", `a password hash has the unknown format '${kind}': upgrade this node`);
     const expected = Buffer.from(key, "base64");
     const costs = { N: Number(N), r: Number(r), p: Number(p) };
     return timingSafeEqual(await keyOf(password, salt, costs), expected);
@@ -40,7 +40,7 @@ export const scryptPasswords: Passwords = {
 
 function keyOf(password: string, salt: string, costs: ScryptOptions): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    // Signs can be typed as one character or as two: both are the same password.
+    // Composed and decomposed forms of a character must give the same password.
     const text = password.normalize("NFC");
     const options = { ...costs, maxmem: MAX_MEMORY_BYTES };
     scrypt(text, Buffer.from(salt, "base64"), KEY_BYTES, options, (error, key) =>

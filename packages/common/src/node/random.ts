@@ -1,13 +1,13 @@
 import { randomFillSync } from "node:crypto";
 import type { Random } from "../ports/index.ts";
 
-/** How many numbers are drawn from the system's generator at once. */
+/** How many numbers are fetched from the system's generator per call. */
 const POOL_SIZE = 1024;
 
 class SystemRandom implements Random {
   /**
-   * This must not be a DataView: optimised code of V8 (13.6) does not accept one here, and randomFillSync would throw
-   * after some ten thousand numbers.
+   * This must not be a DataView: V8's optimized code (13.6) rejects one here, and randomFillSync would throw after tens
+   * of thousands of numbers.
    */
   readonly #pool = new Uint32Array(POOL_SIZE);
   #used = POOL_SIZE;

@@ -6,8 +6,8 @@ import { join } from "node:path";
 const START_TIME_FIELD = 19;
 
 /**
- * The start time of a process, in the form in which sbin/lib.sh reads it: clock ticks since boot on Linux, else a date. Empty
- * when there is no such process. With it, a later process of the same pid is not taken for an earlier one.
+ * Returns a process's start time as sbin/lib.sh reads it: clock ticks since boot on Linux, a date elsewhere, or an
+ * empty string if the process does not exist. It distinguishes processes that reuse a pid.
  */
 export function startOfProcess(pid: number): string {
   try {
@@ -24,9 +24,9 @@ export function startOfProcess(pid: number): string {
 }
 
 /**
- * Writes `run/PROGRAM-PID.json` below the home directory, from which the stop scripts know this process. The file is removed
- * when the process ends. A file that a killed process leaves behind is harmless: its `processStart` differs from that of any
- * later process with the same pid.
+ * Writes `run/PROGRAM-PID.json` in the home directory, by which the stop scripts find this process. The file is removed
+ * at exit. A file left by a killed process is harmless, because its `processStart` differs from that of any later
+ * process with the same pid.
  */
 export function writeRunFile(home: string, program: string, facts: Readonly<Record<string, unknown>> = {}): void {
   const directory = join(home, "run");

@@ -1,20 +1,20 @@
 import { readFileSync } from "node:fs";
 import { diskError } from "./disk-errors.ts";
 
-/** TLS of a tool that calls a node: undefined for a plain connection. */
+/** A tool's TLS settings, or undefined for a plaintext connection. */
 export type ToolTls = { readonly authorities?: string; readonly isUnverified?: boolean } | undefined;
 
-/** The flags of all tools that call a node, as yargs reads them. */
+/** The yargs flags for TLS, shared by all tools. */
 export const TLS_FLAGS = {
-  tls: { type: "boolean", default: false, describe: "encrypt the connection; the system's authorities are trusted" },
+  tls: { type: "boolean", default: false, describe: "use TLS and trust the system's CAs" },
   "tls-ca": {
     type: "string",
-    describe: "encrypt it, and trust the authority in this file, such as ca.crt; also RINGTIDE_TLS_CA",
+    describe: "use TLS and trust the CA in this file, such as ca.crt (or RINGTIDE_TLS_CA)",
   },
   "tls-unverified": {
     type: "boolean",
     default: false,
-    describe: "encrypt it, and take any certificate: whoever is between can pose as the node",
+    describe: "use TLS without verifying the certificate; an attacker can impersonate the node",
   },
 } as const;
 

@@ -5,23 +5,20 @@ export interface Timer {
 
 /** The only source of time outside the adapters. */
 export interface Clock {
-  /** A time in milliseconds, with fractions, that never goes backwards. For time-outs, leases and measurements. */
+  /** Monotonic time in fractional milliseconds, for timeouts, leases and measurements. */
   monotonicMs(): number;
-  /** Milliseconds since 1970-01-01T00:00Z by the machine's clock. Only for `now()` in SQL and for log lines. */
+  /** Wall-clock milliseconds since 1970-01-01T00:00Z. It can jump, so do not use it to measure durations. */
   wallMs(): number;
-  /** Runs `callback` once, at least `delayMs` from now. A pending timer does not keep the process alive by itself. */
+  /** Runs `callback` once, at least `delayMs` from now. A pending timer does not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` after the sockets that are readable now have been read (one turn of the main loop). */
+  /** Runs `callback` after the currently readable sockets have been read (one event loop iteration). */
   nextTurn(callback: () => void): void;
   /**
-   * Runs `callback` when the sockets and files that this turn of the main loop has found ready are dealt with. For
-   * gathering what comes together. It is sooner and cheaper than `nextTurn`, but timers may not have had their turn.
+   * Runs `callback` after the I/O events of the current event loop iteration, which is useful for batching. It runs
+   * sooner and is cheaper than `nextTurn`, but due timers may not have fired yet.
    */
   endOfTurn(callback: () => void): void;
-  /**
-   * True when work that began at `sinceMs` (monotonic) has held the main loop long enough, and should continue in the
-   * next turn.
-   */
+  /** True if work that started at `sinceMs` (monotonic) has blocked the event loop long enough and should yield. */
   shouldYield(sinceMs: number): boolean;
 }
 
@@ -44,7 +41,7 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
-/** Gives up the turn: sockets are read and timers fire before the promise resolves. */
+/** Yields to the event loop: sockets are read and timers fire before the promise resolves. */
 export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));
 }

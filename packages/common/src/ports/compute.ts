@@ -1,7 +1,7 @@
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 
-/** What a task may use besides its input: the ports of its thread. */
+/** The environment interfaces that a task may use on its thread. */
 export interface TaskPorts {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -22,13 +22,11 @@ export interface ComputeTask<In, Out> {
 export interface TaskOptions {
   /** Buffers of the input that are moved instead of copied. */
   readonly transfer?: readonly ArrayBuffer[];
-  /**
-   * Cancels the task while it waits for a thread: it rejects with the signal's reason. A task that has begun continues.
-   */
+  /** Cancels the task while it is queued: it rejects with the signal's reason. A task that has started continues. */
   readonly signal?: AbortSignal;
 }
 
-/** Runs heavy work outside of the main loop. In the simulator it runs in the calling thread. */
+/** Runs CPU-heavy work off the event loop. In the simulator it runs on the calling thread. */
 export interface Compute {
   run<In, Out>(task: ComputeTask<In, Out>, input: In, options?: TaskOptions): Promise<Out>;
   close(): Promise<void>;

@@ -11,11 +11,11 @@ export interface DiskFile {
    * file.
    */
   read(into: Uint8Array, position: number): Promise<number>;
-  /** Writes all of `parts`, one after the other, from `position` on. They are durable only after `datasync`. */
+  /** Writes all of `parts` consecutively, starting at `position`. They are durable only after `datasync`. */
   write(parts: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * An fdatasync. When it returns, everything written before the call survives a loss of power. Must not be repeated
-   * after an error.
+   * Calls fdatasync. When it returns, everything written before the call survives a power failure. It must not be
+   * retried after an error.
    */
   datasync(): Promise<void>;
   /**
@@ -44,23 +44,23 @@ export interface Disk {
   /** Creates `path` or replaces its content, durably. After a crash the file has either the old or the new content. */
   replaceFile(path: string, content: Uint8Array): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Makes a hard link. Both names must be on the same file system. */
+  /** Creates a hard link. Both names must be on the same file system. */
   link(existing: string, added: string): Promise<void>;
-  /** Removes a file. A missing file is no error. */
+  /** Removes a file. A missing file is not an error. */
   unlink(path: string): Promise<void>;
-  /** Makes the directory and its missing parents. */
+  /** Creates the directory and its missing parents. */
   mkdir(path: string): Promise<void>;
-  /** Removes a directory with everything in it. A missing directory is no error. */
+  /** Removes a directory recursively. A missing directory is not an error. */
   removeDir(path: string): Promise<void>;
   /** Names (not paths) in the directory, sorted by code unit. */
   list(path: string): Promise<string[]>;
-  /** Undefined when nothing has that name. */
+  /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<DiskStat | undefined>;
   syncDir(path: string): Promise<void>;
   space(path: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>;
 }
 
-/** The text of a small file. Undefined when there is none. */
+/** Reads a small text file. Returns undefined if it does not exist. */
 export async function readTextIfThere(disk: Disk, path: string): Promise<string | undefined> {
   try {
     return utf8Text(await disk.readFile(path));
@@ -71,8 +71,8 @@ export async function readTextIfThere(disk: Disk, path: string): Promise<string 
 }
 
 /**
- * Makes a directory and its missing parents, durably. The direct parent is always synced, because a crashed run may
- * have made the directory without syncing it.
+ * Durably creates a directory and its missing parents. The direct parent is always synced, because a crashed run may
+ * have created the directory without syncing it.
  */
 export async function makeDirectory(disk: Disk, path: string): Promise<void> {
   const parents = [parentOf(path)];
@@ -82,7 +82,7 @@ export async function makeDirectory(disk: Disk, path: string): Promise<void> {
   for (const parent of parents.reverse()) await disk.syncDir(parent);
 }
 
-/** The parent directory in the text of a path. */
+/** Returns the parent of a path, without accessing the disk. */
 function parentOf(path: string): string {
   const end = path.lastIndexOf("/");
   return end > 0 ? path.slice(0, end) : end === 0 ? "/" : ".";

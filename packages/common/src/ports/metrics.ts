@@ -3,7 +3,7 @@ export interface Counter {
 }
 export interface Gauge {
   set(value: number, labels?: Readonly<Record<string, string>>): void;
-  /** Forgets all values. What is gone would keep its last value otherwise. */
+  /** Removes all values, so that labels that no longer exist do not keep their last value. */
   clear(): void;
 }
 export interface Histogram {
@@ -18,7 +18,7 @@ export interface MetricOptions {
   readonly labels?: readonly string[];
 }
 
-/** Asking again for the same name returns the same metric. */
+/** A registry of metrics. Requesting the same name again returns the same metric. */
 export interface Metrics {
   counter(options: MetricOptions): Counter;
   gauge(options: MetricOptions): Gauge;

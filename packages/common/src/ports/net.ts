@@ -4,7 +4,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** What the transport knows of a caller. Every handler gets it. */
+/** Describes the caller of a request. Every handler receives it. */
 export interface Caller {
   /** The caller's address for log lines, as `host:port`. */
   readonly remote: string;
@@ -16,9 +16,8 @@ export interface Caller {
 }
 
 /**
- * Messages in both directions over a connection. They arrive whole, in order, and at most once. `close` ends our side
- * after everything that was written. If the stream ends with an error, the error says why the other side or the network
- * ended it.
+ * A bidirectional stream. Messages arrive complete, in order, and at most once. `close` ends our side after all written
+ * messages. If the stream ends with an error, the error says why the peer or the network ended it.
  */
 export interface MessageStream {
   /**
@@ -33,7 +32,7 @@ export interface MessageStream {
    * messages.
    */
   onMessage(handler: (message: Uint8Array) => void): void;
-  /** The handler is called once. It gets no error when both sides have ended in order. */
+  /** The handler is called once, without an error if both sides ended normally. */
   onClose(handler: (error?: Error) => void): void;
   close(error?: Error): void;
   /** Stops reading (true) or resumes it (false). Unread messages slow down the sender. */
@@ -43,9 +42,9 @@ export interface MessageStream {
 /** The handler's side of a duplex stream. */
 export interface ServedStream extends MessageStream {
   /**
-   * For handlers that do not answer at once. `answered` is called when no more messages will come, because the caller
-   * has ended its side or the port closes. It must resolve when every message has its answer written. Then the stream
-   * ends. Without `beforeEnd`, the stream ends soon after the caller's side.
+   * For handlers that respond asynchronously. `answered` is called when no more messages will arrive, because the
+   * caller has ended its side or the port is closing. It must resolve once every response is written, and the stream
+   * then ends. Without `beforeEnd`, the stream ends soon after the caller's side.
    */
   beforeEnd(answered: () => Promise<void>): void;
 }
@@ -67,11 +66,11 @@ export interface ListenOptions {
   readonly maxConnections: number;
   readonly maxMessageBytes: number;
   /**
-   * A caller may send as much as 4 MiB before the node has read it. For a port with many callers: how much all of them may.
-   * The more connections there are, the less a new one gets, down to 64 KiB.
+   * The total flow-control window for a port with many callers. Each connection normally gets 4 MiB; the more
+   * connections there are, the smaller a new one's window, down to 64 KiB.
    */
   readonly sharedWindowBytes?: number;
-  /** What the log says of callers that speak Thrift, as programs made for IoTDB do. They are closed. */
+  /** The log text for callers that speak Thrift, as IoTDB clients do. Their connections are closed. */
   readonly thriftCallers?: string;
   /** Called before any handler. Throws to refuse the call. */
   readonly authorize?: (caller: Caller) => void;
@@ -95,8 +94,8 @@ export interface ConnectOptions {
 }
 
 /**
- * A channel to one peer. It connects when it is first used, and again after a loss. It has one HTTP/2 session, so use
- * one channel for each purpose.
+ * A channel to one peer. It connects on first use and reconnects after a failure. It has a single HTTP/2 session, so
+ * use a separate channel for each purpose.
  */
 export interface Connection {
   unary(

@@ -1,17 +1,17 @@
-/** Keeps passwords without knowing them. */
+/** Hashes and verifies passwords. A credential is a salted hash with its parameters. */
 export interface Passwords {
   /**
-   * The credential that proves the password later. Takes a tenth of a second or more, off the main loop. `before` is an
-   * outdated credential of the same password: then `isSamePassword` holds for the two.
+   * Hashes a password, which takes at least 100 ms, off the event loop. To upgrade an outdated credential, pass it as
+   * `before`: `isSamePassword` then holds for the old and the new one.
    */
   credentialOf(password: string, before?: string): Promise<string>;
-  /** True for a credential that would be harder to guess if it were made today. */
+  /** True if the credential was created with weaker parameters than the current ones. */
   isOutdated(credential: string): boolean;
-  /** Whether the password is the one that the credential was made of. As slow as making it was. */
+  /** Checks a password against a credential. It is as slow as creating the credential. */
   verify(password: string, credential: string): Promise<boolean>;
   /**
-   * A short text that stands for these texts as long as the process runs. Nobody can find the texts from it, or make it
-   * elsewhere.
+   * Returns a short keyed hash of these strings that is stable for the life of the process. It cannot be reversed, or
+   * computed by another process.
    */
   markOf(...texts: readonly string[]): string;
 }
