@@ -125,7 +125,7 @@ it("fails a row whose value does not fit, names the series, and writes the other
     [
       "root..d",
       { ok: 1 },
-      "'root..d' is no path: expected nodes of letters, digits and _ - : @ # $ %, joined by dots, from root on",
+      "'root..d' is not a valid path: expected root, followed by dot-separated names of letters, digits and _ - : @ # $ %",
     ],
   ];
   void writer.write("root.a.d", 0, { ok: 0, i: 1, f: 0.1, l: 5 });

@@ -13,7 +13,7 @@ it.each([
   ["off", true, /disconnected|ECONNRESET|closed/],
   ["optional", false, "no cluster"],
   ["optional", true, "no cluster"],
-  ["required", false, /^this port takes only TLS connections/],
+  ["required", false, /^this port accepts only TLS connections/],
   ["required", true, "no cluster"],
 ])("with tls=%s a client with TLS=%s hears: %s", async (mode, isTls, expected) => {
   const port = await freePort();

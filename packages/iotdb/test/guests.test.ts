@@ -38,7 +38,7 @@ it.each([
   ["off", false, "no cluster"],
   ["optional", false, "no cluster"],
   ["optional", true, "no cluster"],
-  ["required", false, /takes only TLS connections/],
+  ["required", false, /accepts only TLS connections/],
   ["required", true, "no cluster"],
 ])("with tls=%s a guest with TLS=%s hears: %s", async (mode, isTls, expected) => {
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
@@ -51,7 +51,7 @@ it("guests count as connections of the port, and are told when there are too man
   const first = dial(port);
   expect(await logIn(first)).toBe("no cluster");
   const second = dial(port);
-  expect(await logIn(second)).toMatch(/has its 1 connections/);
+  expect(await logIn(second)).toMatch(/has reached its limit of 1 connections/);
   await once(second, "close");
   first.destroy();
   await once(first, "close");

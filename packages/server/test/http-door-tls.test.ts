@@ -26,7 +26,7 @@ it.each([
   ["off", true, /wrong version|packet length|socket/],
   ["optional", false, "200 yes"],
   ["optional", true, "200 yes"],
-  ["required", false, /^400 this port takes only TLS connections.*https/],
+  ["required", false, /^400 this port accepts only TLS connections.*https/],
   ["required", true, "200 yes"],
 ])("with tls=%s the page for a caller with TLS=%s is %s", async (mode, isTls, expected) => {
   const port = await freePort();

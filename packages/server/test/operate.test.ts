@@ -22,7 +22,7 @@ it.each([
   ["no number of replicas", '{"do":"replicas","replicas":0}', "CONFIG_INVALID_VALUE", "'replicas'"],
   ["neither pause nor resume", '{"do":"pause"}', "CONFIG_INVALID_VALUE", "'isPaused'"],
   ["a path that is no text", '{"do":"partitions","path":7}', "CONFIG_INVALID_VALUE", "'path'"],
-  ["a malformed path", '{"do":"partitions","path":"root..a"}', "PATH_INVALID", "'root..a' is no path"],
+  ["a malformed path", '{"do":"partitions","path":"root..a"}', "PATH_INVALID", "'root..a' is not a valid path"],
 ])("refuses %s", async (_, json, code, text) => {
   await expect(operate(serving, root, json)).rejects.toMatchObject({
     code,

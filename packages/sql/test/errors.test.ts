@@ -59,11 +59,11 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
     "expected ',' or the end but found '('",
   ],
 
-  ["SELECT s1 FROM root..d1", "PATH_INVALID", "1:16", "'root..d1' is no path"],
-  ["SELECT s1 FROM root.d**", "PATH_INVALID", "1:16", "'root.d**' is no path"],
-  ["INSERT INTO root.sg.*(time, s1) VALUES (1, 2)", "PATH_INVALID", "1:13", "'root.sg.*' is no path"],
+  ["SELECT s1 FROM root..d1", "PATH_INVALID", "1:16", "'root..d1' is not a valid path"],
+  ["SELECT s1 FROM root.d**", "PATH_INVALID", "1:16", "'root.d**' is not a valid path"],
+  ["INSERT INTO root.sg.*(time, s1) VALUES (1, 2)", "PATH_INVALID", "1:13", "'root.sg.*' is not a valid path"],
   ["CREATE STORAGE GROUP root", "PATH_INVALID", "1:22", "'root' alone is no storage group"],
-  ["CREATE TIMESERIES root.s WITH DATATYPE=TEXT", "PATH_INVALID", "1:19", "'root.s' is no series"],
+  ["CREATE TIMESERIES root.s WITH DATATYPE=TEXT", "PATH_INVALID", "1:19", "'root.s' is not a series"],
 
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
 

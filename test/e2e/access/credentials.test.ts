@@ -45,7 +45,7 @@ describe.concurrent.each([
   it("says how to name a user, and how to give a password", async () => {
     const [nobody, silent, wrong] = await Promise.all([run([]), run(["-u", "ann"]), run(["-u", "ann", "-pw", "x"])]);
     expect(nobody).toMatchObject({ code: 1, out: "" });
-    expect(nobody.err).toMatch(/^UNAUTHENTICATED: this cluster has passwords: name a user with -u NAME/);
+    expect(nobody.err).toMatch(/^UNAUTHENTICATED: this cluster requires a login: specify a user with -u NAME/);
     expect(silent).toMatchObject({ code: 1, out: "" });
     expect(silent.err).toMatch(/^UNAUTHENTICATED: the password of ann is missing: give it with --password-file FILE/);
     expect(wrong).toMatchObject({ code: 1, out: "", err: "UNAUTHENTICATED: who are you?\n" });

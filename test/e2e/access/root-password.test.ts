@@ -53,7 +53,7 @@ it("lets the shell and nodetool in with a password, and explains itself without"
   ] as const) {
     const as = (env: Readonly<Record<string, string>>) => runScript(script, [...node(3).at, ...args], { env });
     expect(await as({ RINGTIDE_PASSWORD: PASSWORD })).toMatchObject({ code: 0 });
-    expect((await as({})).err).toMatch(/^UNAUTHENTICATED: this cluster has passwords: name a user with -u NAME/);
+    expect((await as({})).err).toMatch(/^UNAUTHENTICATED: this cluster requires a login: specify a user with -u NAME/);
   }
   const asAnn = await runScript("nodetool.sh", [...node(3).at, "-u", "ann", "-pw", "secret", "drain"]);
   expect(asAnn).toMatchObject({ code: 1, err: expect.stringMatching(/^NO_PERMISSION: /) });

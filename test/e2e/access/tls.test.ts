@@ -62,10 +62,11 @@ it("a running cluster gets passwords and TLS, node by node, without a failed wri
     expect(rows.length).toBe(acknowledged.size);
     expect(rows.length).toBeGreaterThan(0);
   }
-  await expect(fetchStatus(parseAddress(first))).rejects.toThrow("takes only TLS connections");
+  await expect(fetchStatus(parseAddress(first))).rejects.toThrow("accepts only TLS connections");
   await expect(fetchStatus(parseAddress(first), { tls })).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   await eventually("all nodes are alive", async () =>
     (await fetchStatus(parseAddress(first), { tls, ...ROOT })).nodes.every(({ alive }) => alive),
   );
-  for (const { logFile } of state.nodes) expect(readFileSync(logFile, "utf8")).not.toMatch(/no TLS to another node/);
+  for (const { logFile } of state.nodes)
+    expect(readFileSync(logFile, "utf8")).not.toMatch(/TLS connection to a peer that supports TLS failed/);
 });

@@ -99,7 +99,7 @@ it("takes the files of the original as people save them, with a warning for each
   for (const { out } of [collector, tool]) expect(out.match(/is no longer needed/g)).toHaveLength(2);
   expect(await programs.tool(2, { comit_interval_ms: "1" }).finished()).toMatchObject({
     code: 1,
-    err: expect.stringContaining("the nearest is commit_interval_ms"),
+    err: expect.stringContaining("the closest match is commit_interval_ms"),
   });
 });
 

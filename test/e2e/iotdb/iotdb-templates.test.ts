@@ -110,9 +110,9 @@ describe("a client of IoTDB", () => {
       expect(await create(whole.subarray(0, length))).toMatch(/^the template lacks \d+ bytes/);
     expect(await create(Buffer.of(0x7f, 0xff, 0xff, 0xff))).toMatch(/lacks 2147483647 bytes/);
     expect(await create(Buffer.of(0x80, 0, 0, 0))).toMatch(/^the template lacks/);
-    expect(await create(bytesOf("bad", { lat: FLOAT }, "GPS."))).toMatch(/is no path/);
+    expect(await create(bytesOf("bad", { lat: FLOAT }, "GPS."))).toMatch(/is not a valid path/);
     expect(await create(bytesOf("bad", { a: 99 }))).toMatch(/data type 99/);
-    expect(await create(bytesOf("bad", { "*": INT32 }))).toMatch(/is no path/);
+    expect(await create(bytesOf("bad", { "*": INT32 }))).toMatch(/is not a valid path/);
     expect((await ask(7, "bad")).status.message).toMatch(/question 7/);
     expect((await ask(TEMPLATES, "")).names).not.toContain("bad");
   });

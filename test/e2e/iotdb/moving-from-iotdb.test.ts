@@ -143,7 +143,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
   it("are asked in turn by nodetool and remove-node.sh when the first is down", async () => {
     await nodes[0]?.end();
     const ring = await runScript("nodetool.sh", ["-c", confOf(0), "ring"]);
-    expect(ring).toMatchObject({ code: 0, err: `${addressOf(0)} is down: ${addressOf(1)} is asked\n` });
+    expect(ring).toMatchObject({ code: 0, err: `${addressOf(0)} is down; trying ${addressOf(1)}\n` });
     const named = await runScript("nodetool.sh", ["-h", `${addressOf(0)},${addressOf(2)}`, "ring"]);
     expect(named).toMatchObject({ code: 0, out: expect.stringMatching(/^Cluster default: /) });
     // What is asked of one node, no other one does.

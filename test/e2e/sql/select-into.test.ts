@@ -104,7 +104,7 @@ describe("SELECT INTO", () => {
     ["i INTO root.no.${4}(i) FROM root.a.d1", "${4} names no level of root.a.d1"],
     ["i INTO root.no.${x}(i) FROM root.a.d1", "is no placeholder"],
     ["i INTO root.::.d(i) FROM root.a.d1", "at the end of a device"],
-    ["i INTO root.no.*(i) FROM root.a.d1", "is no path"],
+    ["i INTO root.no.*(i) FROM root.a.d1", "is not a valid path"],
     ["i, t INTO root.no.d(i), root.no.d.t FROM root.a.d1", "not both"],
     ["LAST i INTO root.no.d(i) FROM root.a.d1", "cannot stand with LAST"],
     ["count(i) INTO root.no.d(i) FROM root.a.* GROUP BY TAGS(k)", "cannot stand with GROUP BY TAGS"],

@@ -35,7 +35,7 @@ it("closes a caller whose address is not in the white list, and the log names it
   const socket = connect({ ...door(), localAddress: LINK_ADDRESS });
   socket.on("error", () => undefined).resume(); // it may be reset
   await new Promise((resolve) => socket.on("close", resolve));
-  await expect.poll(() => log().slice(before)).toContain("its address is not in the port's white list");
+  await expect.poll(() => log().slice(before)).toContain("its address is not in the port's allowlist");
   expect(log().slice(before)).toContain(LINK_ADDRESS);
 });
 

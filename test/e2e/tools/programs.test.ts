@@ -142,7 +142,7 @@ describe("start-node.sh and stop-node.sh", () => {
   it("name the configuration directory that is missing", async () => {
     const { code, err } = await runScript("start-node.sh", ["-c", "nowhere"], { cwd: directory() });
     expect(code).toBe(1);
-    expect(err).toMatch(/^DISK_NOT_FOUND: cannot read nowhere\/.*: name the configuration directory with -c\n$/);
+    expect(err).toMatch(/^DISK_NOT_FOUND: cannot read nowhere\/.*: specify the configuration directory with -c\n$/);
   });
 });
 

@@ -145,38 +145,38 @@ const CLUSTER_FILE = "ringtide-cluster.properties";
 const ENGINE_FILE = "ringtide-engine.properties";
 
 export const START_CASES: readonly StartCase[] = [
-  flag("an unknown flag", "CONFIG_UNKNOWN_KEY", /command line: .*'sed_nodes'.*nearest is seed_nodes/, () => ({
+  flag("an unknown flag", "CONFIG_UNKNOWN_KEY", /command line: .*'sed_nodes'.*closest match is seed_nodes/, () => ({
     sed_nodes: "x",
   })),
   file(
     "an unknown key in a file",
     "CONFIG_UNKNOWN_KEY",
-    /cluster\.properties:\d+: .*nearest is cluster_name/,
+    /cluster\.properties:\d+: .*closest match is cluster_name/,
     CLUSTER_FILE,
     (text) => `${text}\ncluster_nam=x\n`,
   ),
   file(
     "a key in the wrong file",
     "CONFIG_UNKNOWN_KEY",
-    /belongs into ringtide-cluster/,
+    /belongs in ringtide-cluster/,
     ENGINE_FILE,
     (text) => `${text}\nseed_nodes=x\n`,
   ),
   file(
     "a bad value in a file",
     "CONFIG_INVALID_VALUE",
-    /engine\.properties:\d+: .*tick_ms='fast'.*whole number/,
+    /engine\.properties:\d+: .*tick_ms='fast'.*an integer/,
     ENGINE_FILE,
     (text) => text.replace(/^tick_ms=.*$/m, "tick_ms=fast"),
   ),
   file(
     "a line that is none",
     "CONFIG_INVALID_VALUE",
-    /cluster\.properties:\d+: 'hello' is no key=value/,
+    /cluster\.properties:\d+: 'hello' is not a key=value/,
     CLUSTER_FILE,
     (text) => `${text}\nhello\n`,
   ),
-  file("a key twice", "CONFIG_INVALID_VALUE", /set already at/, CLUSTER_FILE, (text) => `${text}\ncluster_name=a\n`),
+  file("a key twice", "CONFIG_INVALID_VALUE", /already set at/, CLUSTER_FILE, (text) => `${text}\ncluster_name=a\n`),
   flag("a bad value of a flag", "CONFIG_INVALID_VALUE", /command line: cluster_rpc_port='99999'/, () => ({
     cluster_rpc_port: "99999",
   })),

@@ -68,7 +68,7 @@ it("a node that waits for its seeds says so; one whose http_port is taken starts
   const second = start(two);
   const isReady = (node: Script) => Promise.resolve(node.err.includes("ready: "));
   await eventually("both are ready", async () => (await isReady(first)) && (await isReady(second)));
-  expect(second.out).toContain('"message":"no door for monitoring: http_port cannot be opened, choose another one"');
+  expect(second.out).toContain('"message":"not listening for monitoring: cannot open http_port; choose another port"');
   const up = new RegExp(` up +│ ${VERSION} `, "g");
   await eventually("both are up", async () => (await nodetool()).out.match(up)?.length === 2);
 });
