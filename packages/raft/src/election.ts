@@ -10,7 +10,7 @@ import {
 import { mayCampaign, type RaftState, sendPromise } from "./state.ts";
 import type { VoteRequest, VoteResponse } from "./types.ts";
 
-/** Runs for leader. First asks whether it could win (thesis section 9.6), and enters a new term only if so. */
+/** Starts a campaign with a pre-vote (thesis section 9.6), so that a new term begins only if this replica can win. */
 export function startCampaign(state: RaftState): void {
   if (state.role === "leader" || !mayCampaign(state)) return;
   const { leaseMs, electionTicksMin } = state.options;
@@ -20,20 +20,20 @@ export function startCampaign(state: RaftState): void {
 }
 
 /**
- * Starts the election itself (thesis section 3.4). `transfer`: the leader asked for the campaign, so voters need not
- * wait until it is silent.
+ * Starts the real election (thesis section 3.4). With `transfer`, the leader asked for the campaign, so voters may vote
+ * although they still hear from it.
  */
 export function startElection(state: RaftState, transfer: boolean): void {
   becomeCandidate(state);
   requestVotes(state, false, transfer);
 }
 
-/** A candidate that cannot win, because a majority is away, then asks for pre-votes again. */
+/** After this many repeats, a candidate that cannot reach a majority falls back to pre-votes. */
 const MAX_VOTE_REPEATS = 4;
 
 /**
- * At the election time-out of a candidate that nobody has refused: asks again in the same term. Votes may still be on
- * their way to busy disks, and a new term would need all of them anew. False when a new campaign is due.
+ * Called at a candidate's election timeout. Unless a voter has refused, repeats the vote requests in the same term:
+ * votes may still be queued on busy disks, and a new term would discard them. Returns false if a new campaign is due.
  */
 export function awaitVotes(state: RaftState): boolean {
   if (state.role !== "candidate" || state.voteRepeats >= MAX_VOTE_REPEATS) return false;
@@ -60,8 +60,7 @@ function requestVotes(state: RaftState, preVote: boolean, transfer: boolean): vo
       lastTerm: state.log.lastTerm,
       transfer,
     };
-    // A request for a vote leaves only when this replica's own vote is durable. So any answer proves that the own vote
-    // is durable.
+    // A vote request is sent only after this replica's own vote is durable, so any response proves that it is.
     if (preVote) state.outbox.messages.push(request);
     else sendPromise(state, request);
   }
@@ -77,7 +76,7 @@ function countVote(state: RaftState, from: number, granted: boolean): void {
   else beginRound(state, becomeLeader(state));
 }
 
-/** A refusal carries the voter's own term, so that term does not tell which campaign is answered. `askedTerm` does. */
+/** A refusal carries the voter's own term, so only `askedTerm` identifies the campaign that it answers. */
 export function handleVoteResponse(state: RaftState, message: VoteResponse): void {
   const { from, preVote, granted, askedTerm } = message;
   if (state.role !== (preVote ? "preCandidate" : "candidate")) return;
@@ -87,9 +86,9 @@ export function handleVoteResponse(state: RaftState, message: VoteResponse): voi
 }
 
 /**
- * True when this replica heard from a leader so recently that it should not vote for anybody else (thesis section
- * 4.2.3). That always holds for the leader itself: check-quorum ends its leadership when it loses its followers. A
- * request from the leader that this replica follows is an exception: that leader has restarted and leads no longer.
+ * True if this replica heard from a leader too recently to vote for another (thesis section 4.2.3). This always holds
+ * for the leader itself, since check-quorum deposes it when it loses its followers. The exception is a request from the
+ * leader that this replica follows: that node has restarted and no longer leads.
  */
 function hearsLeader(state: RaftState, message: VoteRequest): boolean {
   if (message.transfer) return false;
@@ -98,8 +97,8 @@ function hearsLeader(state: RaftState, message: VoteRequest): boolean {
 }
 
 /**
- * A replica that hears from a leader takes part in no election and keeps its term. So a replica that was cut off or
- * removed cannot disturb the others.
+ * A replica that hears from a leader ignores elections and keeps its term, so a partitioned or removed replica cannot
+ * disrupt the group.
  */
 export function handleVoteRequest(state: RaftState, message: VoteRequest): void {
   const withheld = hearsLeader(state, message);
@@ -111,8 +110,8 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
 }
 
 /**
- * Gives one vote a term, and only for a log that is at least as complete as its own (thesis section 3.6.1). A pre-vote
- * promises nothing, so several replicas may get one.
+ * Grants one vote per term, and only for a log that is at least as up to date as its own (thesis section 3.6.1). A
+ * pre-vote promises nothing, so several replicas may get one.
  */
 function answerVoteRequest(state: RaftState, message: VoteRequest, withheld: boolean): void {
   const { log } = state;

@@ -5,7 +5,7 @@ import { restartElectionClock } from "./roles.ts";
 import { learnCommit, type RaftState, sendPromise } from "./state.ts";
 import type { AppendRequest, AppendResponse, Configuration, Entry, Heartbeat, SnapshotRequest } from "./types.ts";
 
-/** A snapshot that the host of a leader holds ready for a follower. */
+/** A snapshot that the leader's host holds ready for a follower. */
 export interface HeldSnapshot {
   readonly index: number;
   readonly term: number;
@@ -13,10 +13,9 @@ export interface HeldSnapshot {
 }
 
 /**
- * The host's answer to snapshotsNeeded. Does nothing if the follower does not need the snapshot any more.
+ * Handles the host's response to snapshotsNeeded. Does nothing if the follower no longer needs the snapshot.
  * The snapshot's configuration may have no voters, if this replica joined without a configuration and has not applied
- * one yet. The entries after the snapshot then bring the voters, and a quorum of the voters that count until then knows
- * them.
+ * one yet. The entries after the snapshot then supply the voters, and a quorum of the previous voters knows them.
  */
 export function offerSnapshot(state: RaftState, to: NodeId, snapshot: HeldSnapshot): void {
   const { group, self } = state.options;
@@ -37,16 +36,16 @@ export function offerSnapshot(state: RaftState, to: NodeId, snapshot: HeldSnapsh
 }
 
 /**
- * True when the snapshot's last entry is neither committed here nor in this log. Then installing the snapshot loses
- * nothing that any leader counts on.
+ * True if the snapshot's last entry is neither committed here nor in this log. Installing such a snapshot loses nothing
+ * that any leader relies on.
  */
 export function needsSnapshot(state: RaftState, index: number, term: number): boolean {
   return index > state.commit && state.log.term(index) !== term;
 }
 
 /**
- * A snapshot offer from the leader of this term. If this log already has the snapshot's last entry, or has committed
- * more, the answer says so.
+ * Handles a snapshot offer from this term's leader. If this log already has the snapshot's last entry, or has committed
+ * beyond it, the follower acknowledges that instead.
  */
 export function handleSnapshot(state: RaftState, message: SnapshotRequest): void {
   const { log, following } = state;
@@ -65,8 +64,8 @@ export function handleSnapshot(state: RaftState, message: SnapshotRequest): void
 }
 
 /**
- * A follower takes no more entries while more than this many times maxUncommittedBytes wait to be applied. The entries
- * of one leader alone never reach this limit.
+ * A follower drops appends while its unapplied entries exceed this multiple of maxUncommittedBytes. The entries of a
+ * single leader never reach this limit.
  */
 const UNAPPLIED_LIMIT_FACTOR = 2;
 
@@ -79,8 +78,9 @@ function acknowledge(state: RaftState, to: NodeId): void {
 }
 
 /**
- * Refuses an append. A refusal promises nothing, so it leaves at once. `hint`: the index to try next. But when the leader
- * hears of a loss, it forgets what this replica had acknowledged. So the loss of the vote has to be durable before.
+ * Rejects an append; `hint` is the index to try next. A rejection promises nothing, so it is normally sent immediately.
+ * But a leader that learns of lost entries forgets what this replica had acknowledged, so a replica that has lost its
+ * vote must record that durably first.
  */
 function reject(state: RaftState, to: NodeId, rejectedPrevIndex: number, hint: number): void {
   const { log, outbox, mayVote } = state;
@@ -90,8 +90,8 @@ function reject(state: RaftState, to: NodeId, rejectedPrevIndex: number, hint: n
 }
 
 /**
- * The leader knows that this replica has acknowledged an entry, and the log does not have it: the disk was set back to an
- * earlier time. The replica may have forgotten more, so it has no vote until it has caught up.
+ * Called when the log is missing an entry that the leader knows it acknowledged, which means that the disk was rolled
+ * back. More may be lost, so the replica does not vote until it has caught up.
  */
 function loseVote(state: RaftState): void {
   if (!state.mayVote) return;
@@ -126,8 +126,8 @@ export function refuseStaleAppend(state: RaftState, message: AppendRequest): voi
 }
 
 /**
- * Refuses an append, with the highest index where the two logs may still match as a hint. That goes back a whole term
- * at a time, not an entry (thesis section 5.3).
+ * Rejects an append, with the highest index at which the logs may still match as the hint. This backs up a whole term
+ * at a time instead of one entry (thesis section 5.3).
  */
 function rejectAppend(state: RaftState, message: AppendRequest): void {
   const { log } = state;
@@ -142,7 +142,7 @@ function firstNew(state: RaftState, entries: readonly Entry[]): number {
   let at = 0;
   while (at < entries.length) {
     const entry = entries[at] as Entry;
-    // Cut entries are committed and applied, so they are the same everywhere.
+    // Truncated entries are committed and applied, so they are the same everywhere.
     if (entry.index >= log.firstIndex && log.term(entry.index) !== entry.term) break;
     at++;
   }
@@ -150,27 +150,27 @@ function firstNew(state: RaftState, entries: readonly Entry[]): number {
 }
 
 /**
- * An append from the leader of this term. Checks that the logs match before the entries, takes new entries, and drops
- * entries that contradict them (thesis section 3.5).
+ * Handles an append from this term's leader: checks that the logs match before the entries, appends the new entries,
+ * and drops conflicting ones (thesis section 3.5).
  */
 export function handleAppend(state: RaftState, message: AppendRequest): void {
   const { log, following } = state;
   const { prevIndex, entries } = message;
   following.leader = message.from;
   following.leaderCommit = Math.max(following.leaderCommit, message.commit);
-  // The leader's log has everything that is committed here. So nothing up to the commit index needs a check, and it may
-  // be cut.
+  // The leader's log has everything that is committed here. So entries up to the commit index need no check, and they
+  // may already be truncated.
   if (prevIndex > state.commit && log.term(prevIndex) !== message.prevTerm) {
     const { acknowledged = 0 } = message;
     if (acknowledged >= prevIndex || acknowledged > log.lastIndex) loseVote(state);
     rejectAppend(state, message);
     return;
   }
-  // The leader knows what this log has lost, because this log refuses requests until one matches. From now on the
-  // leader counts this replica only for what it really has.
+  // By now the leader knows what this log has lost, because requests are rejected until one matches. From here on, it
+  // counts this replica only for entries that it really has.
   if (following.trustAt < 0) following.trustAt = message.commit;
-  // Refuse entries only while there is something to apply. After a restart, the commit index may be waiting for just
-  // this long tail.
+  // Drop entries only while there is something to apply. After a restart, the commit index may be unable to advance
+  // until this long tail has arrived.
   const isFull = state.unappliedBytes > UNAPPLIED_LIMIT_FACTOR * state.options.maxUncommittedBytes;
   if (entries.length > 0 && isFull && state.commit > state.applied) {
     state.ignored.overloaded++;
@@ -189,7 +189,7 @@ export function handleAppend(state: RaftState, message: AppendRequest): void {
   following.matched = Math.max(following.matched, matched);
   learnCommit(state, message.commit, following.matched);
   regainTrust(state);
-  // If the entries are not durable yet, the answer follows when they are.
+  // If the entries are not durable yet, acknowledgeDurable responds later.
   if (state.durable.index >= following.matched) acknowledge(state, message.from);
 }
 
@@ -214,8 +214,8 @@ export function acknowledgeDurable(state: RaftState): void {
 
 /**
  * Decides whether a replica that lost entries may vote again. Its log must be durable and match the leader's up to an
- * entry that the leader committed in its own term: everything that was ever committed lies before such an entry. The
- * first commit index of a new leader may be older than its term. Then a later commit index is waited for.
+ * entry that the leader committed in its own term, because everything that was ever committed precedes such an entry. A
+ * new leader's first commit index may be from an older term; the replica then waits for a later one.
  */
 function regainTrust(state: RaftState): void {
   const { following, log } = state;
@@ -227,9 +227,9 @@ function regainTrust(state: RaftState): void {
 }
 
 /**
- * Called when this replica hears from no leader and may not campaign. A campaign would have woken a quiet group.
- * Instead this replica asks the leader to compare the logs. If it knows no leader, it asks everybody: it may have been
- * the leader itself, and the others may still be quiet because of its last heartbeat.
+ * Called when this replica hears from no leader but may not campaign. A campaign would have woken a quiescent group;
+ * instead, this replica asks the leader to compare the logs. If it knows no leader, it asks all members: it may have
+ * been the leader itself, and its last heartbeat may have left the others quiescent.
  */
 export function missLeader(state: RaftState): void {
   const { leader } = state.following;
@@ -240,9 +240,9 @@ export function missLeader(state: RaftState): void {
 }
 
 /**
- * A heartbeat from the leader of this term. Its commit index is never above what this replica acknowledged, so it is
- * normally safe to commit up to there. But if this replica lost acknowledged entries, older ones may stand in their
- * place. Then it commits only what was compared in this term.
+ * Handles a heartbeat from this term's leader. Its commit index never exceeds what this replica acknowledged, so it is
+ * normally safe to commit up to there. But if this replica lost acknowledged entries, older ones may have reappeared at
+ * their indexes. It then commits only entries that were compared in this term.
  */
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   const { following } = state;
@@ -257,7 +257,7 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
 }
 
 /**
- * In a quiet group, no append comes that would compare the logs. The leader may also count on entries that were lost
+ * An idle group sends no appends that would compare the logs, and the leader may be relying on entries that were lost
  * here. So this replica asks for a probe.
  */
 function askForProbe(state: RaftState, message: Heartbeat): void {
@@ -268,8 +268,8 @@ function askForProbe(state: RaftState, message: Heartbeat): void {
 }
 
 /**
- * Makes the leader compare the logs, by refusing a request that nobody sent. The refusal is true: this log has no entry
- * after its last one.
+ * Makes the leader compare the logs, by rejecting a request that was never sent. The rejection is truthful: this log
+ * has no entry after its last one.
  */
 function askToCompare(state: RaftState, leader: NodeId): void {
   const { lastIndex } = state.log;

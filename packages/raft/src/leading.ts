@@ -30,12 +30,12 @@ function handleAcknowledgement(state: RaftState, leading: Leading, peer: Progres
   } else {
     peer.becomeReplicate();
   }
-  // The answer of the slower follower mostly leaves nothing to do, and the host need not come for a Ready.
+  // The slower follower's response usually leaves nothing to do, so the host need not take a Ready.
   leading.pumpDue ||= peer.next <= state.log.lastIndex || leading.transfer !== undefined || isNoticeDue(state, peer);
   if (grew) moveCommit(state, leading);
 }
 
-/** The logs differ before the request's entries. Goes back to a point where they may match. */
+/** The logs differ before the request's entries. Backs up to a point where they may match. */
 function handleRejection(state: RaftState, leading: Leading, peer: Progress, message: AppendResponse): void {
   const { index, hintTerm, rejectedPrevIndex } = message;
   if (peer.state === "replicate") {
@@ -46,11 +46,10 @@ function handleRejection(state: RaftState, leading: Leading, peer: Progress, mes
   } else {
     if (rejectedPrevIndex !== peer.next - 1) return;
     const hint = state.log.lastIndexWithTermAtMost(index, hintTerm) ?? 0;
-    // The follower refused the index that it had acknowledged: its log was damaged, or its disk set back. It does not vote
-    // now. Lower `match`; counting
-    // less can never commit wrongly.
+    // The follower rejected an index that it had acknowledged: its log was damaged or its disk was rolled back, and it
+    // does not vote for now. Lowering `match` is safe, because counting less can never commit wrongly.
     if (rejectedPrevIndex === peer.match) peer.match = Math.max(0, Math.min(hint, peer.match - 1));
-    // The answer may be outdated. So the first entry of the log is tried before the follower gets a snapshot.
+    // The response may be outdated, so try the first entry of the log before resorting to a snapshot.
     const next = Math.min(rejectedPrevIndex, Math.max(hint + 1, state.log.firstIndex));
     peer.becomeProbe(Math.max(peer.match + 1, next));
   }
@@ -59,8 +58,8 @@ function handleRejection(state: RaftState, leading: Leading, peer: Progress, mes
 }
 
 /**
- * The peer is alive. If entries wait for it and nothing has moved for long, a request or its answer was lost. Then the
- * leader sends again.
+ * A heartbeat response shows that the peer is alive. If it has entries outstanding and has made no progress for a long
+ * time, a request or response was lost, and the leader resends.
  */
 export function handleHeartbeatResponse(state: RaftState, leading: Leading, message: HeartbeatResponse): void {
   const peer = leading.peers.get(message.from);
@@ -78,7 +77,7 @@ export function handleHeartbeatResponse(state: RaftState, leading: Leading, mess
     const waiting = peer.inflights.count > 0 || peer.diskReadPending;
     if (waiting && quietTicks >= electionTicksMin) peer.becomeProbe(peer.match + 1);
   } else if (peer.paused && quietTicks >= 2 * heartbeatTicks) {
-    // A follower that needed cut entries may have installed a snapshot by now. Probe from the end of the log: the
+    // A follower that needed truncated entries may have installed a snapshot by now. Probe from the end of the log: the
     // follower's rejection tells how far its log reaches.
     peer.becomeProbe(peer.state === "snapshot" ? state.log.lastIndex + 1 : peer.next);
   } else {
@@ -99,8 +98,8 @@ export function handleUnreachable(state: RaftState, leading: Leading, id: NodeId
 }
 
 /**
- * Sends everything that may leave now, to every peer. Called once for each Ready, so that proposals made in between
- * share requests.
+ * Sends every peer all that it may receive now. Called once per Ready, so that proposals made in between share
+ * requests.
  */
 export function pump(state: RaftState): void {
   const leading = state.leading;
@@ -121,8 +120,8 @@ function sendAppend(
   entries: readonly Entry[],
 ): void {
   peer.sentCommit = state.commit;
-  // A single voter elects itself before its term is durable. After a crash it could win the same term again, so nobody
-  // may hear of the term before it is durable.
+  // A single voter elects itself before its term is durable. After a crash it could win the same term again, so the
+  // term must not be announced before it is durable.
   sendPromise(state, {
     type: "append",
     group: state.options.group,
@@ -137,10 +136,7 @@ function sendAppend(
   });
 }
 
-/**
- * Sends one request to learn whether the logs match before `next`. The request takes along the entries that are in
- * memory.
- */
+/** Sends one request to learn whether the logs match before `next`. It includes the entries that are in memory. */
 function probe(state: RaftState, peer: Progress): void {
   const { log, options } = state;
   const prevTerm = log.term(peer.next - 1);
@@ -180,15 +176,12 @@ function replicate(state: RaftState, peer: Progress): void {
   if (isNoticeDue(state, peer)) sendAppend(state, peer, peer.match, log.term(peer.match) as number, []);
 }
 
-/** True when the peer has waited long enough for entries that would bring it the commit index. */
+/** True if the peer has waited long enough for an append that would carry the new commit index. */
 function isNoticeDue(state: RaftState, peer: Progress): boolean {
   return lacksCommit(state, peer) && state.tick - peer.streamTick >= state.options.commitNoticeTicks;
 }
 
-/**
- * True when the peer knows only an older commit index, and no entries are under way or waiting that would bring it the
- * new one.
- */
+/** True if the peer's commit index is outdated, and no append is in flight or pending that would update it. */
 export function lacksCommit({ commit, log }: RaftState, peer: Progress): boolean {
   const isUnderWay = peer.next <= log.lastIndex || peer.inflights.count > 0;
   return peer.state === "replicate" && !isUnderWay && peer.sentCommit < Math.min(commit, peer.match);
@@ -207,7 +200,7 @@ function askForDiskRead(state: RaftState, peer: Progress): void {
   state.outbox.diskReads.push({ to: peer.id, fromIndex: peer.next, throughIndex: log.memoryFirstIndex - 1 });
 }
 
-/** `entries` must begin at peer.next, and the window must have room. */
+/** `entries` must begin at peer.next, and the in-flight window must not be full. */
 function sendEntries(state: RaftState, peer: Progress, entries: readonly Entry[]): void {
   const prevIndex = peer.next - 1;
   sendAppend(state, peer, prevIndex, state.log.term(prevIndex) as number, entries);
@@ -217,15 +210,15 @@ function sendEntries(state: RaftState, peer: Progress, entries: readonly Entry[]
 }
 
 /**
- * Sends what the host read from disk for `peer`, in requests of maxAppendBytes, while the window has room. The host is
- * asked again for the rest. Outdated or empty answers only end the wait.
+ * Sends the entries that the host read from disk for `peer`, in requests of maxAppendBytes, until the in-flight window
+ * is full. The host is asked again for the rest. An outdated or empty result only ends the wait.
  */
 export function sendSupplied(state: RaftState, leading: Leading, peer: Progress, entries: readonly Entry[]): void {
   if (!peer.diskReadPending) return;
   peer.diskReadPending = false;
   if (entries.length === 0) return;
   leading.pumpDue = true;
-  if (state.log.term(peer.next - 1) === undefined) return; // The entry was cut meanwhile.
+  if (state.log.term(peer.next - 1) === undefined) return; // The entry was truncated meanwhile.
   let at = 0;
   while (at < entries.length && !peer.inflights.full) {
     let end = at;
@@ -243,13 +236,13 @@ export function sendSupplied(state: RaftState, leading: Leading, peer: Progress,
   }
 }
 
-/** Once the target of a transfer has the whole log, it is told to campaign at once (thesis section 3.10). */
+/** Tells the target of a transfer to campaign immediately, once it has the entire log (thesis section 3.10). */
 function sendTimeoutNow(state: RaftState, leading: Leading): void {
   const { transfer } = leading;
   if (transfer === undefined || transfer.sent) return;
   if (leading.peers.get(transfer.to)?.match !== state.log.lastIndex) return;
   transfer.sent = true;
-  // This message may arrive at any later time, even after the transfer was given up.
+  // This message may arrive at any later time, even after the transfer was aborted.
   leading.rounds.leaseForfeited = true;
   state.outbox.messages.push({
     type: "timeoutNow",

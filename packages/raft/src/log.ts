@@ -20,7 +20,7 @@ export class TermRuns {
   #runOf(index: number): number {
     let low = 0;
     let high = this.#from.length;
-    // Nearly all questions are about the last run.
+    // Nearly all lookups hit the last run.
     if (high > 0 && (this.#from[high - 1] as number) <= index) return high - 1;
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -66,7 +66,7 @@ export class TermRuns {
   }
 }
 
-/** Counted for each entry besides its payload: its header, in memory and on the wire. */
+/** The bytes counted per entry in addition to its payload: its header, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 64;
 
 export function entryBytes(entry: { readonly payload: Uint8Array }): number {
@@ -86,7 +86,7 @@ export interface TrimLimits {
 }
 
 /**
- * The log of one replica: the terms of all entries that are not cut, and the newest entries themselves. Entries
+ * The log of one replica: the terms of all entries that are not truncated, and the newest entries themselves. Entries
  * firstIndex … memoryFirstIndex − 1 are only on disk. Entries memoryFirstIndex … lastIndex are in memory.
  */
 export class MemoryLog implements LogView {
@@ -216,8 +216,8 @@ export class MemoryLog implements LogView {
   }
 
   /**
-   * Drops applied entries from memory when there are too many of them or they have too many bytes. Three quarters of
-   * the allowed bytes stay, so that trimming is rare.
+   * Drops applied entries from memory when they exceed the count or byte limit. It trims to 75% of the byte limit, so
+   * that trimming is rare.
    */
   trim(applied: number, limits: TrimLimits): void {
     const tooMany = this.#entries.length > limits.memoryEntriesMax;
@@ -234,10 +234,10 @@ export class MemoryLog implements LogView {
     this.#dropHead(drop, bytes);
   }
 
-  /** Entries before `index` are gone from the disk. Forgets their terms too. */
+  /** Drops the entries before `index` and their terms, because they are being truncated on disk. */
   truncatePrefix(index: number): void {
     if (index <= this.#firstIndex) return;
-    assert(index <= this.lastIndex + 1, `log cut before ${index}, behind its end ${this.lastIndex}`);
+    assert(index <= this.lastIndex + 1, `log truncated before ${index}, beyond its end ${this.lastIndex}`);
     const drop = Math.max(0, index - this.#memoryFirstIndex);
     this.#dropHead(drop, this.#bytes - this.bytesOf(this.#memoryFirstIndex, this.#memoryFirstIndex + drop));
     this.#terms.truncatePrefix(index - 1);
@@ -252,7 +252,7 @@ export class MemoryLog implements LogView {
   }
 }
 
-/** The entries of one Ready, on their way to disk. */
+/** The entries of one Ready, while they are being written. */
 interface Write {
   readonly firstIndex: number;
   readonly lastIndex: number;
@@ -262,11 +262,11 @@ interface Write {
 }
 
 /**
- * Which part of the log and which hard state are durable, as far as the host has reported.
- * Entries can be overwritten while they are being written, and the same entry can come back after its replacement. So
- * (index, term) of a finished write alone does not say what the disk will hold. Therefore the writes under way are kept
- * in order. A report ends the first write that it fits. No entry counts as durable if a later write starts at or before
- * it.
+ * Tracks which part of the log and which hard state are durable, according to the host's reports.
+ * Entries can be overwritten while they are being written, and an entry can come back after it was replaced. So the
+ * (index, term) of a finished write alone does not determine what the disk will hold. Pending writes are therefore kept
+ * in order, and a report completes the first write that it matches. An entry is not durable if a later write starts at
+ * or before it.
  */
 export class DurableLog {
   #index: number;
@@ -283,7 +283,7 @@ export class DurableLog {
     this.#emittedIndex = lastIndex;
   }
 
-  /** All entries up to here are durable, and no write under way replaces them. */
+  /** All entries up to this index are durable, and no pending write replaces them. */
   get index(): number {
     return this.#index;
   }
@@ -313,7 +313,7 @@ export class DurableLog {
     this.#hardStateNumber++;
   }
 
-  /** A message arrived that could only be sent after the last hard state was durable. */
+  /** Called for a response to a message that was sent only after the last hard state was durable. */
   confirmHardState(): void {
     this.#hardStateDurable = this.#hardStateNumber;
   }

@@ -5,7 +5,7 @@ const FORMAT = 1;
 const HEADER_BYTES = 4;
 const ID_BYTES = 4;
 const ID_MAX = 0xffffffff;
-/** The most members in each of the three lists: the header has one byte for each length. */
+/** The maximum length of each of the three member lists: the header has one byte per length. */
 const MEMBERS_MAX = 255;
 
 /**
@@ -25,8 +25,8 @@ function isMemberList(ids: readonly NodeId[]): boolean {
 }
 
 /**
- * The payload of a CONFIG_CHANGE entry: the format, three lengths and the ids, little-endian. INTERNAL if the
- * configuration is not valid.
+ * Encodes the payload of a CONFIG_CHANGE entry: the format, three lengths and the ids, little-endian. Throws INTERNAL
+ * if the configuration is invalid.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   if (!isConfiguration(configuration))
@@ -55,11 +55,11 @@ export function parseConfiguration(bytes: Uint8Array): Configuration | undefined
   return isConfiguration(configuration) ? configuration : undefined;
 }
 
-/** Reads the payload of a CONFIG_CHANGE entry; FORMAT_UNKNOWN for anything else. */
+/** Decodes the payload of a CONFIG_CHANGE entry. Throws FORMAT_UNKNOWN for anything else. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const configuration = parseConfiguration(bytes);
   if (configuration !== undefined) return configuration;
-  throw new RingtideError("FORMAT_UNKNOWN", `${bytes.length} bytes are no group configuration of format ${FORMAT}`);
+  throw new RingtideError("FORMAT_UNKNOWN", `${bytes.length} bytes are not a group configuration of format ${FORMAT}`);
 }
 
 export type VoteResult = "won" | "lost" | "pending";
@@ -67,7 +67,7 @@ export type VoteResult = "won" | "lost" | "pending";
 /** The highest index that a majority of `voters` has. An empty list does not restrict it. */
 function majorityIndex(voters: readonly NodeId[], matchOf: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
-  // Sorted by insertion, the highest first. This runs for each answer, and `sort` is slow for so few.
+  // Insertion sort, highest first. This runs for each response, and `sort` is slow for so few elements.
   const matches: number[] = [];
   for (const id of voters) {
     const match = matchOf(id);
@@ -115,7 +115,7 @@ export function hasQuorum(configuration: Configuration, has: (id: NodeId) => boo
   return committedIndex(configuration, (id) => (has(id) ? 1 : 0)) >= 1;
 }
 
-/** True while a change of voters is under way: two voter sets must agree (thesis section 4.3). */
+/** True during a change of voters, when two voter sets must agree (thesis section 4.3). */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
@@ -139,9 +139,9 @@ interface Place {
 }
 
 /**
- * The configurations along a log. The last one in the log is in force, committed or not (thesis section 4.1). When that
- * entry is truncated, the configuration before it is in force again. So this keeps all configurations that can still be
- * truncated, and the one before them.
+ * Tracks the configurations in a log. The last one is in force, committed or not (thesis section 4.1). If its entry is
+ * truncated, the previous one is in force again. So this keeps all configurations that can still be truncated, and the
+ * one before them.
  */
 export class ConfigurationLog {
   readonly #places: Place[];
@@ -176,8 +176,8 @@ export class ConfigurationLog {
   }
 
   /**
-   * Takes note of the appended entries[skip …]. Entries up to `commit` can no longer be truncated. Returns true when
-   * another configuration is in force.
+   * Records the configurations in the appended entries[skip …]. Entries up to `commit` can no longer be truncated.
+   * Returns true if the configuration in force changed.
    */
   note(entries: readonly Entry[], skip: number, commit: number): boolean {
     const before = this.#last;

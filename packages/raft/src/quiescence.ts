@@ -4,14 +4,14 @@ import { allMatchOf, type Leading, type RaftState } from "./state.ts";
 import type { Heartbeat, Message } from "./types.ts";
 
 /**
- * Ends a quiet time. The election clock restarts. A leader sends heartbeats at once and begins a new check-quorum
- * window.
+ * Ends quiescence and restarts the election clock. A leader also sends heartbeats immediately and begins a new
+ * check-quorum window.
  */
 export function wakeUp(state: RaftState): void {
   if (!state.quiet) return;
   state.quiet = false;
   restartElectionClock(state);
-  // A replica does not campaign for a while after it stepped down. That wait is counted in ticks, and a quiet group has
+  // A replica that stepped down waits before it campaigns. That wait is counted in ticks, and a quiescent group has
   // none. Another replica has led since, so the wait is over.
   state.campaignBlockedTicks = 0;
   const { leading } = state;
@@ -29,7 +29,7 @@ function isSettled(state: RaftState): boolean {
   return mayVote && commit === last && applied === last && durable.index === last;
 }
 
-/** True when nothing is under way, and every peer has the whole log and answered the last round of heartbeats. */
+/** True if nothing is in progress, and every peer has the entire log and answered the last heartbeat round. */
 function mayQuiesce(state: RaftState, leading: Leading): boolean {
   const { quiesceAfterTicks } = state.options;
   if (quiesceAfterTicks === 0 || leading.idleTicks < quiesceAfterTicks) return false;
@@ -40,10 +40,7 @@ function mayQuiesce(state: RaftState, leading: Leading): boolean {
   return true;
 }
 
-/**
- * Called when a heartbeat is due. If the group is idle, sends the last heartbeat and goes quiet. Returns false when the
- * group is not idle.
- */
+/** Called when a heartbeat is due. If the group is idle, sends the last heartbeat, quiesces and returns true. */
 export function goQuiet(state: RaftState, leading: Leading): boolean {
   if (!mayQuiesce(state, leading)) return false;
   beginRound(state, leading, true);
@@ -52,8 +49,8 @@ export function goQuiet(state: RaftState, leading: Leading): boolean {
 }
 
 /**
- * Handles a heartbeat of the leader that this replica follows, and returns whether this replica is quiet now. `isNew`:
- * the heartbeat is neither repeated nor overtaken by a later one.
+ * Handles a heartbeat from the current leader, and returns whether this replica is now quiescent. `isNew` is false for
+ * a duplicate heartbeat, or one that a later heartbeat overtook.
  */
 export function followIntoQuiet(state: RaftState, message: Heartbeat, isNew: boolean): boolean {
   const settled = isSettled(state) && message.commit === state.log.lastIndex;
@@ -63,9 +60,8 @@ export function followIntoQuiet(state: RaftState, message: Heartbeat, isNew: boo
 }
 
 /**
- * True when a message ends a quiet time. Late answers do not wake a quiet leader, and heartbeats that announce the
- * quiet time wake nobody. A follower that could not go quiet answers the leader's last heartbeat, and that answer wakes
- * the leader.
+ * True if a message ends quiescence. Late responses do not wake a quiescent leader, and the heartbeat that announces
+ * quiescence wakes no one. A follower that could not quiesce answers that heartbeat, which wakes the leader.
  */
 export function wakes(state: RaftState, message: Message): boolean {
   if (message.term !== state.term) return true;

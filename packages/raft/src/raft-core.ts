@@ -50,7 +50,7 @@ function peerStatus(peer: Progress, commit: number, { commitTickBefore }: Leadin
   };
 }
 
-/** A copy, which does not change with the core. */
+/** Returns a copy, which later calls to the core do not change. */
 function statusOf(state: RaftState): RaftStatus {
   const { options, log, leading } = state;
   const peers: PeerStatus[] = [];
@@ -111,10 +111,7 @@ function hasReady(state: RaftState): boolean {
   );
 }
 
-/**
- * Returns the hard state when it changed. Returns it again while messages wait for it and it is not known to be
- * durable.
- */
+/** Returns the hard state if it changed, and again while messages wait for it and it is not known to be durable. */
 function takeHardState(state: RaftState): HardState | undefined {
   const { durable, outbox, term, vote } = state;
   const again = outbox.afterPersist.length > 0 && !durable.holds(term, vote);
@@ -140,7 +137,7 @@ function takeCommitted(state: RaftState): readonly Entry[] {
   return committed;
 }
 
-/** Most lists are empty most of the time. Those allocate nothing. */
+/** Most lists are empty most of the time, so avoid an allocation for them. */
 function takeAll<T>(list: T[]): readonly T[] {
   return list.length === 0 ? NOTHING : list.splice(0);
 }
@@ -172,9 +169,9 @@ function takeReady(state: RaftState): Ready {
 }
 
 /**
- * One replica of one group as a pure state machine: no disk, no network, no clock. The host feeds it messages, ticks
- * and reports. After each of them, or after several, it takes a Ready while hasReady() returns true. The same calls
- * give the same Readys.
+ * One replica of one Raft group, as a pure state machine without disk, network or clock. The host feeds it messages,
+ * ticks and reports. After one or more of them, it takes Readys while hasReady() returns true. The same calls always
+ * produce the same Readys.
  */
 export class RaftCore {
   readonly #state: RaftState;
@@ -193,15 +190,15 @@ export class RaftCore {
   }
 
   /**
-   * One step of time. Steps have a steady length, and missed ticks are not made up for. `nowMs` is the host's monotonic
-   * time, which leases are measured by. Nothing happens while status().quiet.
+   * Advances the logical clock by one tick. Ticks have a fixed length, and missed ticks are not made up. `nowMs` is the
+   * host's monotonic time, which is used for leases. Has no other effect while status().quiet.
    */
   tick(nowMs: number): void {
     tick(this.#changing, nowMs);
   }
 
   /**
-   * Takes in a message. Never throws if the message's fields have their types. Impossible messages are dropped and
+   * Handles a message. Never throws if the message's fields have their declared types. Invalid messages are dropped and
    * counted in status().ignored.
    */
   step(message: Message): void {
@@ -209,20 +206,19 @@ export class RaftCore {
   }
 
   /**
-   * Appends entries, all or none. They are committed when a Ready's `committed` has them with this index and this term.
-   * They are lost when another term comes out at that index.
-   * Throws NOT_LEADER (details.leader: who leads or is about to, 0: unknown), OVERLOADED, and UNSUPPORTED for
-   * CONFIG_CHANGE.
+   * Appends entries, all or none. They are committed when a Ready's `committed` has them with this index and term, and
+   * lost if it has another term at that index.
+   * Throws NOT_LEADER (details.leader is the current or designated leader, or 0 if unknown), OVERLOADED, and
+   * UNSUPPORTED for CONFIG_CHANGE.
    */
   propose(drafts: readonly ProposalDraft[]): { readonly firstIndex: number; readonly term: number } {
-    assert(drafts.length > 0, "a proposal has entries");
+    assert(drafts.length > 0, "a proposal must have entries");
     return propose(this.#changing, drafts);
   }
 
   /**
-   * The entries of a Ready are durable, and so are the entries and hard states of all earlier Readys. `lastIndex` and
-   * `term` are those of the last entry. Call it for each Ready with entries, in order. One call for the last of several
-   * is fine too.
+   * Reports that a Ready's entries are durable, as are the entries and hard states of all earlier Readys. `lastIndex`
+   * and `term` identify the last entry. Call it in order for each Ready with entries, or once for the last of several.
    */
   persisted(lastIndex: number, term: number): void {
     const state = this.#changing;
@@ -234,9 +230,9 @@ export class RaftCore {
   }
 
   /**
-   * Asks for the index that a linearizable read must see. The index comes out of a Ready in `readStates`, with this
-   * context; under a lease at once. Take `nowMs` after the reads that share the context have arrived. The request is
-   * lost when the leadership ends.
+   * Requests the index that a linearizable read must see. The result appears in a Ready's `readStates` with this
+   * context; under a lease, in the next Ready. Take `nowMs` after all reads that share the context have arrived. The
+   * request is lost if the leadership ends.
    * Throws NOT_LEADER, NO_LEADER (just elected) and OVERLOADED.
    */
   readIndex(context: number, nowMs: number): void {
@@ -257,28 +253,25 @@ export class RaftCore {
     return changeConfiguration(this.#changing, target);
   }
 
-  /** The answer to Ready.snapshotsNeeded, at any later time. The follower's host is told to pull this snapshot. */
+  /** Answers Ready.snapshotsNeeded, at any later time. The follower's host is told to pull this snapshot. */
   offerSnapshot(to: NodeId, snapshot: HeldSnapshot): void {
     offerSnapshot(this.#changing, to, snapshot);
   }
 
   /**
-   * Must be asked when an offered snapshot has arrived, before it replaces this replica's state. False: the log has got
-   * that far by itself. After `true` the core must not be used any more, because later acknowledgements would be lost.
+   * Must be called when an offered snapshot has arrived, before it replaces this replica's state. Returns false if the
+   * log has caught up in the meantime. After `true`, stop using the core: later acknowledgments would be lost.
    */
   needsSnapshot(index: number, term: number): boolean {
     return needsSnapshot(this.#state, index, term);
   }
 
-  /**
-   * Ends a quiet time: the election clock restarts, and a leader sends heartbeats. Does nothing if the group is not
-   * quiet.
-   */
+  /** Ends quiescence, if any: the election clock restarts, and a leader sends heartbeats. */
   wake(): void {
     wakeUp(this.#changing);
   }
 
-  /** The state machine has applied all committed entries up to `index`. They must have been handed out. */
+  /** Reports that the state machine has applied all entries up to `index`. They must have been handed out. */
   appliedTo(index: number): void {
     const state = this.#changing;
     if (index > state.handedOut) throw failedAssertion(`applied ${index} was not handed out, only ${state.handedOut}`);
@@ -288,10 +281,7 @@ export class RaftCore {
     state.log.trim(index, state.options);
   }
 
-  /**
-   * The answer to Ready.diskReads: entries from `fromIndex` on, as many of the range as were read. No entries: the read
-   * failed.
-   */
+  /** Answers Ready.diskReads with any prefix of the requested range. An empty list means that the read failed. */
   supplyEntries(to: NodeId, entries: readonly Entry[]): void {
     const state = this.#changing;
     const { leading } = state;
@@ -299,23 +289,23 @@ export class RaftCore {
     if (leading !== undefined && peer !== undefined) sendSupplied(state, leading, peer, entries);
   }
 
-  /** Entries before `firstIndex` are about to be cut from the durable log. All of them must be applied. */
+  /** Reports that the entries before `firstIndex` are about to be truncated on disk. They must all be applied. */
   prefixTruncated(firstIndex: number): void {
     const { log, applied } = this.#changing;
-    assert(firstIndex <= applied + 1, `log cut before ${firstIndex}, applied is ${applied}`);
+    assert(firstIndex <= applied + 1, `log truncated before ${firstIndex}, applied is ${applied}`);
     log.truncatePrefix(firstIndex);
   }
 
   /**
-   * Requests to a peer are still leaving this host over a slow connection. Until they have left, they are not sent
-   * again, and the peer does not count as hung.
+   * Reports that requests to a peer are still being transmitted over a slow connection. Until that is done, they are
+   * not resent and the peer does not count as hung.
    */
   stillSending(to: NodeId): void {
     const state = this.#changing;
     state.leading?.peers.get(to)?.noteMove(state.tick);
   }
 
-  /** The stream to a peer broke. The requests under way on it are lost. */
+  /** Reports that the stream to a peer broke, and that its in-flight requests are lost. */
   reportUnreachable(to: NodeId): void {
     const state = this.#changing;
     wakeUp(state);
@@ -323,15 +313,15 @@ export class RaftCore {
   }
 
   /**
-   * Hands leadership to a voter. Takes no proposals meanwhile, and gives up after electionTicksMax. NOT_LEADER,
-   * NOT_A_VOTER.
+   * Transfers leadership to a voter. Rejects proposals meanwhile, and aborts after electionTicksMax. Throws NOT_LEADER
+   * and NOT_A_VOTER.
    */
   transferLeadership(to: NodeId): void {
     transferLeadership(this.#changing, to);
   }
 
   /**
-   * Campaigns now, as if the election time-out had passed. Does nothing on a leader, on a replica that may not
+   * Campaigns now, as if the election timeout had passed. Does nothing on a leader, on a replica that may not
    * campaign, and while another leader may hold a lease.
    */
   campaign(): void {
@@ -343,7 +333,7 @@ export class RaftCore {
     stepDown(this.#changing);
   }
 
-  /** True when takeReady() has something to give. */
+  /** True if takeReady() has work for the host. */
   hasReady(): boolean {
     return hasReady(this.#state);
   }

@@ -6,14 +6,12 @@ import { becomeFollower, confirmRounds, LogEntry, newProgress } from "./roles.ts
 import { advanceCommit, type Leading, type Progress, type RaftState } from "./state.ts";
 import { type Configuration, type Entry, EntryKind, type ProposalDraft } from "./types.ts";
 
-/**
- * The most reads that wait. The host puts all reads of one turn of its loop under one context, so this many are plenty.
- */
+/** The maximum number of pending reads. This is ample: the host uses one context per event loop iteration. */
 const READS_MAX = 4096;
 
 /**
- * Nobody else can be elected before this time, by the host's monotonic clock: a quorum answered a round of heartbeats,
- * and no peer was asked to campaign (thesis section 6.4.1). −∞: this replica has no lease.
+ * Returns the time, on the host's monotonic clock, before which no other leader can be elected: a quorum answered a
+ * heartbeat round, and no peer was asked to campaign (thesis section 6.4.1). Returns −∞ without a lease.
  */
 export function leaseUntilMs({ leading, options }: RaftState): number {
   if (leading === undefined || leading.transfer !== undefined || leading.rounds.leaseForfeited)
@@ -22,8 +20,8 @@ export function leaseUntilMs({ leading, options }: RaftState): number {
 }
 
 /**
- * Asks for the index that a read must see. The index comes at once under a lease, or if there are no other voters.
- * Otherwise it comes when a quorum has answered a round of heartbeats (thesis section 6.4).
+ * Requests the index that a read must see. It is available immediately under a lease or without other voters, and
+ * otherwise once a quorum has answered a heartbeat round (thesis section 6.4).
  */
 export function readIndex(state: RaftState, context: number): void {
   const leading = leadingOrThrow(state);
@@ -38,7 +36,7 @@ export function readIndex(state: RaftState, context: number): void {
     return;
   }
   if (leading.reads.length >= READS_MAX)
-    throw new RingtideError("OVERLOADED", `group ${group}: ${READS_MAX} reads wait to be confirmed`);
+    throw new RingtideError("OVERLOADED", `group ${group}: ${READS_MAX} reads are waiting to be confirmed`);
   leading.reads.push({ context, index, round: leading.rounds.last + 1 });
   leading.readRoundDue = true;
 }
@@ -55,7 +53,7 @@ function leadingOrThrow(state: RaftState): Leading {
   );
 }
 
-/** A leader that hands over its leadership takes no new entries: the target would have to catch up with them too. */
+/** A leader accepts no new entries during a transfer, because the target would have to catch up with them too. */
 function refuseDuringTransfer(state: RaftState, leading: Leading): void {
   if (leading.transfer === undefined) return;
   const { to } = leading.transfer;
@@ -64,7 +62,7 @@ function refuseDuringTransfer(state: RaftState, leading: Leading): void {
   });
 }
 
-/** Appends a leader's own entries. They leave with the next Ready. */
+/** Appends a leader's own entries. They are sent with the next Ready. */
 function appendOwn(state: RaftState, leading: Leading, drafts: readonly ProposalDraft[]): readonly Entry[] {
   const firstIndex = state.log.lastIndex + 1;
   const { term } = state;
@@ -88,7 +86,7 @@ export function propose(
   if (drafts.some((draft) => draft.kind === EntryKind.CONFIG_CHANGE))
     throw new RingtideError("UNSUPPORTED", `group ${group}: members are changed with changeConfiguration only`);
   const bytes = totalBytes(drafts);
-  // A single entry passes whatever its size, or it never could.
+  // An entry of any size is accepted when nothing is unapplied, or an oversized entry would never be.
   if (state.unappliedBytes > 0 && state.unappliedBytes + bytes > maxUncommittedBytes)
     throw new RingtideError(
       "OVERLOADED",
@@ -100,11 +98,11 @@ export function propose(
   return { firstIndex, term: state.term };
 }
 
-/** Brings `to` up to date and tells it to campaign. Gives up after electionTicksMax. Idempotent for the same target. */
+/** Brings `to` up to date and tells it to campaign. Aborts after electionTicksMax. Idempotent for the same target. */
 export function transferLeadership(state: RaftState, to: NodeId): void {
   const leading = leadingOrThrow(state);
   if (!state.configurations.current.voters.includes(to))
-    throw new RingtideError("NOT_A_VOTER", `node ${to} is no voter of group ${state.options.group}: it cannot lead it`);
+    throw new RingtideError("NOT_A_VOTER", `node ${to} cannot lead group ${state.options.group}: it is not a voter`);
   if (to === state.options.self || leading.transfer?.to === to) return;
   wakeUp(state);
   leading.idleTicks = 0;
@@ -112,7 +110,7 @@ export function transferLeadership(state: RaftState, to: NodeId): void {
   leading.pumpDue = true;
 }
 
-/** Gives up leadership. To let others win, it does not campaign for the longest election time-out. */
+/** Gives up leadership. To let others win, it does not campaign for the longest election timeout. */
 export function stepDown(state: RaftState): void {
   wakeUp(state);
   state.campaignBlockedTicks = state.options.electionTicksMax;
@@ -140,7 +138,7 @@ export function changeConfiguration(
   if (isJoint(current) || index > state.commit || state.commit < leading.emptyIndex)
     throw new RingtideError(
       "CONFIG_CHANGE_PENDING",
-      `group ${state.options.group}: the change of members at index ${index}, or the leader's first entry, is not committed yet`,
+      `group ${state.options.group}: the membership change at index ${index}, or the leader's first entry, is not committed yet`,
     );
   wakeUp(state);
   const votersStay = sameMembers(voters, current.voters);
@@ -148,7 +146,7 @@ export function changeConfiguration(
   return { index: state.log.lastIndex, term: state.term };
 }
 
-/** The configuration is in force at once. New members get the log from now on, and removed members no longer do. */
+/** The configuration takes effect immediately: replication starts for new members and stops for removed ones. */
 function appendConfiguration(state: RaftState, leading: Leading, configuration: Configuration): void {
   const payload = encodeConfiguration(configuration);
   const draft = { kind: EntryKind.CONFIG_CHANGE, session: 0, sequence: 0, payload };
@@ -171,14 +169,14 @@ function addPeer(state: RaftState, leading: Leading, id: NodeId): Progress {
   return peer;
 }
 
-/** Called after anything that may let a leader commit more. Also takes the next step of a change of members. */
+/** Called after anything that may let a leader commit more. Also advances a membership change. */
 export function moveCommit(state: RaftState, leading: Leading): void {
   if (advanceCommit(state, leading)) settleChange(state, leading);
 }
 
 /**
- * Takes the next step of a change of members whose latest configuration is committed. After a joint configuration the
- * final one is appended. After a final one, a leader that is no voter in it resigns (thesis section 4.2.2).
+ * Advances a membership change once its latest configuration is committed. After a joint configuration, appends the
+ * final one. After the final one, a leader that is no longer a voter resigns (thesis section 4.2.2).
  */
 export function settleChange(state: RaftState, leading: Leading): void {
   const { current, index } = state.configurations;
@@ -192,10 +190,7 @@ export function settleChange(state: RaftState, leading: Leading): void {
   }
 }
 
-/**
- * Ends this leadership. A voter that has the whole log is told to campaign, which spares the group an election
- * time-out.
- */
+/** Ends this leadership. A voter with the entire log is told to campaign, which saves an election timeout. */
 function resign(state: RaftState, leading: Leading): void {
   const { group, self } = state.options;
   const { voters } = state.configurations.current;

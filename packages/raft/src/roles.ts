@@ -12,7 +12,7 @@ import {
 } from "./state.ts";
 import { type Entry, EntryKind } from "./types.ts";
 
-/** What a node knows of the encoded record of an entry. The same bytes are in the log and travel to other nodes. */
+/** The cached encoding of an entry. The same bytes are written to the log and sent to other nodes. */
 export interface EntryRecord {
   readonly group: GroupNumber;
   readonly checksum: number;
@@ -20,7 +20,7 @@ export interface EntryRecord {
   readonly bytes: Uint8Array | undefined;
 }
 
-/** An entry that remembers its encoded record. The record is private, so entries with and without it are equal. */
+/** An entry that caches its encoded record. The cache is private, so it does not affect equality. */
 export class LogEntry implements Entry {
   readonly index: number;
   readonly term: number;
@@ -49,12 +49,9 @@ export class LogEntry implements Entry {
   }
 }
 
-/** The most unconfirmed rounds that are remembered. Check-quorum ends a leadership long before. */
+/** The maximum number of unconfirmed rounds that are tracked. Check-quorum ends a leadership long before that. */
 const UNCONFIRMED_ROUNDS_MAX = 64;
-/**
- * While this many rounds are unanswered, reads do not begin another one. They wait for an answer or for the next
- * heartbeat.
- */
+/** While this many rounds are unanswered, reads start no new one, and wait for a response or the next heartbeat. */
 const READ_ROUNDS_MAX = 8;
 
 function newRounds(): Rounds {
@@ -62,8 +59,7 @@ function newRounds(): Rounds {
 }
 
 /**
- * Begins a round: sends a heartbeat to every peer. A heartbeat tells no commit index above what the peer is known to
- * have.
+ * Begins a round by sending a heartbeat to every peer. Its commit index is capped at what the peer is known to have.
  */
 export function beginRound(state: RaftState, leading: Leading, quiesce = false): void {
   const { group, self } = state.options;
@@ -77,8 +73,7 @@ export function beginRound(state: RaftState, leading: Leading, quiesce = false):
   for (const peer of leading.peers.values()) {
     const commit = Math.min(peer.match, state.commit);
     peer.sentCommit = Math.max(peer.sentCommit, commit);
-    // As with appends: after a crash, a single voter could win the same term again. Nobody may hear of it before it is
-    // durable.
+    // As with appends: a single voter could win the same term again after a crash, so the term must be durable first.
     sendPromise(state, {
       type: "heartbeat",
       group,
@@ -100,7 +95,7 @@ export function isReadRoundDue(leading: Leading): boolean {
   return leading.readRoundDue && last - confirmed < READ_ROUNDS_MAX;
 }
 
-/** A peer answered a round. The round is no later than the last one. */
+/** Records that a peer answered `round`, which must not be later than the last round. */
 export function noteAnswer(state: RaftState, leading: Leading, peer: Progress, round: number): void {
   if (round <= peer.answeredRound) return;
   peer.answeredRound = round;
@@ -108,9 +103,9 @@ export function noteAnswer(state: RaftState, leading: Leading, peer: Progress, r
 }
 
 /**
- * Confirms the rounds that a quorum of the current configuration has answered. Nobody else led when such a round began.
- * So the reads that were asked for before it see everything that was committed (thesis section 6.4). Nobody else can be
- * elected within an election time-out after it (section 6.4.1).
+ * Confirms the rounds that a quorum of the current configuration has answered. There was no other leader when such a
+ * round began, so reads requested before it see everything that was committed (thesis section 6.4). No other leader can
+ * be elected within an election timeout after it (section 6.4.1).
  */
 export function confirmRounds(state: RaftState, leading: Leading): void {
   const { rounds, reads, peers } = leading;
@@ -129,7 +124,7 @@ export function confirmRounds(state: RaftState, leading: Leading): void {
 
 const EMPTY_PAYLOAD = new Uint8Array(0);
 
-/** Restarts the election clock with a new random time-out. */
+/** Restarts the election clock with a new random timeout. */
 export function restartElectionClock(state: RaftState): void {
   state.electionElapsed = 0;
   state.electionTimeout = drawElectionTimeout(state.options);
@@ -142,7 +137,7 @@ function enterTerm(state: RaftState, term: number): void {
   state.following = newFollowing();
 }
 
-/** `leader` 0: the leader is not known. The vote is kept within a term. */
+/** `leader` is 0 if the leader is unknown. The vote is kept within a term. */
 export function becomeFollower(state: RaftState, term: number, leader: NodeId): void {
   enterTerm(state, term);
   state.role = "follower";

@@ -14,8 +14,8 @@ import type {
 } from "./types.ts";
 
 /**
- * The append requests on their way to one follower, oldest first. It is a ring of (last index, bytes), bounded by count
- * and by bytes.
+ * The in-flight append requests to one follower, oldest first: a ring of (last index, bytes), bounded by count and by
+ * bytes.
  */
 class Inflights {
   readonly #lastIndex: Float64Array;
@@ -38,8 +38,8 @@ class Inflights {
     return this.#bytes;
   }
   /**
-   * True when no further request may leave. The last request may exceed the limit of bytes, so that an entry of any
-   * size can pass.
+   * True if no further request may be sent. The last request may exceed the byte limit, so that an entry of any size
+   * can be sent.
    */
   get full(): boolean {
     return this.#count === this.#lastIndex.length || this.#bytes >= this.#maxBytes;
@@ -54,7 +54,7 @@ class Inflights {
     this.#bytes += sizeBytes;
   }
 
-  /** The requests whose entries end at or before `index` have arrived. */
+  /** Frees the requests whose entries end at or before `index`. */
   freeThrough(index: number): void {
     while (this.#count > 0 && (this.#lastIndex[this.#head] as number) <= index) {
       this.#bytes -= this.#sizeBytes[this.#head] as number;
@@ -71,10 +71,10 @@ class Inflights {
 }
 
 /**
- * What a leader knows of one follower, in the three states that etcd has too.
+ * A leader's view of one follower, with the same three states as in etcd:
  * - `probe`: the leader does not know where the logs match. It sends one request at a time.
- * - `replicate`: the leader knows it. Requests are pipelined, and `next` runs ahead of the answers.
- * - `snapshot`: the follower needs entries that are cut from the log.
+ * - `replicate`: the match is known. Requests are pipelined, and `next` runs ahead of the responses.
+ * - `snapshot`: the follower needs entries that were truncated from the log.
  */
 export class Progress {
   readonly id: NodeId;
@@ -84,9 +84,9 @@ export class Progress {
   match = 0;
   next: number;
   state: PeerState = "probe";
-  /** Nothing is sent until the probe under way is answered or overdue. Also set for a while after the stream broke. */
+  /** Nothing is sent until the pending probe is answered or overdue. Also set for a while after the stream broke. */
   paused = false;
-  /** The tick when the append stream last moved, or when the oldest unanswered request left. */
+  /** The tick at which the append stream last made progress, or the oldest unanswered request was sent. */
   streamTick = 0;
   /** The highest commit index that was sent to the follower. */
   sentCommit = 0;
@@ -97,13 +97,13 @@ export class Progress {
   /** The tick when the host was last asked for a snapshot. */
   snapshotAskedTick = Number.NEGATIVE_INFINITY;
   /**
-   * For the current check-quorum window: the follower answered anything; its append stream moved; entries already
-   * waited for it when the window began.
+   * Flags for the current check-quorum window: the follower responded; its append stream made progress; it was already
+   * behind when the window began.
    */
   answered = false;
   moved = false;
   behindAtWindowStart = false;
-  /** In so many windows in a row before the current one, entries waited and the stream did not move. */
+  /** The number of consecutive earlier windows in which the follower was behind and made no progress. */
   stuckWindows = 0;
   /** Whether the follower was active in the last check-quorum window. */
   active = false;
@@ -131,7 +131,7 @@ export class Progress {
   }
 
   /**
-   * The follower's append stream made progress. Repeated and outdated answers are no progress: they would hide lost
+   * Records progress on the append stream. Duplicate and outdated responses must not count: they would hide lost
    * requests.
    */
   noteMove(tick: number): void {
@@ -161,13 +161,13 @@ export interface Rounds {
   last: number;
   /** The last round that a quorum answered. */
   confirmed: number;
-  /** When each unconfirmed round left, oldest first. */
+  /** The send time of each unconfirmed round, oldest first. */
   readonly sent: { readonly round: number; readonly atMs: number }[];
-  /** The lease is counted from here; −∞: there is none yet. */
+  /** The start of the lease, or −∞ if there is none yet. */
   leaseFromMs: number;
   /**
-   * The leader asked a peer to campaign. Such a campaign does not wait until this leader is silent, so there are no
-   * more leases in this term.
+   * Set once the leader has asked a peer to campaign. That campaign does not wait for this leader to fall silent, so
+   * there are no more leases in this term.
    */
   leaseForfeited: boolean;
 }
@@ -177,7 +177,7 @@ interface PendingRead extends ReadState {
   readonly round: number;
 }
 
-/** What only a leader has. It is created when an election is won, and dropped when the leadership ends. */
+/** The state that only a leader has. It is created when an election is won, and dropped when the leadership ends. */
 export interface Leading {
   /** All other members of the configuration. */
   readonly peers: Map<NodeId, Progress>;
@@ -196,13 +196,13 @@ export interface Leading {
   /** The commit index at the last tick, and at the one before. Infinity until there was such a tick. */
   commitAtTick: number;
   commitTickBefore: number;
-  /** The leader transfer under way (thesis section 3.10). */
+  /** The leadership transfer in progress (thesis section 3.10). */
   transfer: { readonly to: NodeId; elapsed: number; sent: boolean } | undefined;
   /** Something may be ready to send: the next takeReady looks at all peers. */
   pumpDue: boolean;
 }
 
-/** What a follower knows of its log compared with the log of this term's leader. */
+/** What a follower knows about how its log compares with that of this term's leader. */
 export interface Following {
   /** This log matches the leader's up to here, durable or not. */
   matched: number;
@@ -210,7 +210,7 @@ export interface Following {
   acknowledged: number;
   /** The leader whose requests are to be acknowledged; 0: there was none in this term. */
   leader: NodeId;
-  /** The highest commit index that the leader told, even if this log does not reach it. */
+  /** The highest commit index received from the leader, even if this log does not reach it. */
   leaderCommit: number;
   /** `allMatch` of the leader's last heartbeat. */
   allMatch: number;
@@ -223,7 +223,7 @@ export interface Following {
   trustAt: number;
 }
 
-/** What waits for the next Ready. */
+/** The output that is collected for the next Ready. */
 interface Outbox {
   messages: Message[];
   afterPersist: Message[];
@@ -242,7 +242,7 @@ export interface RaftState {
   readonly durable: DurableLog;
   readonly outbox: Outbox;
   readonly ignored: { -readonly [K in keyof IgnoredCounts]: number };
-  /** `leader` exactly when `leading` is set. */
+  /** Is "leader" if and only if `leading` is set. */
   role: Role;
   term: number;
   vote: NodeId;
@@ -256,9 +256,9 @@ export interface RaftState {
   unappliedBytes: number;
   /** Ticks since the start. */
   tick: number;
-  /** The host's monotonic time, as last told. */
+  /** The host's monotonic time, as last reported. */
   nowMs: number;
-  /** This replica needs no ticks. */
+  /** True while this replica is quiescent and needs no ticks. */
   quiet: boolean;
   /**
    * Ticks since this replica heard from any leader. Nothing else resets it, unlike electionElapsed, because leases
@@ -267,17 +267,17 @@ export interface RaftState {
   leaderHeardElapsed: number;
   /** Ticks since this replica heard from a leader, or since its last campaign. */
   electionElapsed: number;
-  /** The random election time-out, drawn again each time the election clock restarts. */
+  /** The random election timeout, drawn again each time the election clock restarts. */
   electionTimeout: number;
   /** While above 0, this replica does not campaign on its own. */
   campaignBlockedTicks: number;
-  /** How often this candidate has asked for the votes of its term again. */
+  /** How often this candidate has repeated its vote requests in this term. */
   voteRepeats: number;
   /** The votes of the current campaign. */
   readonly votes: Map<NodeId, boolean>;
   leading: Leading | undefined;
   following: Following;
-  /** Role, leader and term as the last Ready told them. */
+  /** The role, leader and term as of the last Ready. */
   told: { role: Role; leader: NodeId; term: number };
 }
 
@@ -288,11 +288,11 @@ export function newFollowing(): Following {
 function checkOptions(options: RaftOptions): void {
   const { electionTicksMin, electionTicksMax, heartbeatTicks } = options;
   assert(isConfiguration(options.configuration), `not a configuration: ${JSON.stringify(options.configuration)}`);
-  assert(options.leaseMs >= 0 && options.quiesceAfterTicks >= 0, "leaseMs and quiesceAfterTicks are not negative");
-  assert(heartbeatTicks >= 1 && electionTicksMin >= 3 * heartbeatTicks, "an election time-out spans three heartbeats");
+  assert(options.leaseMs >= 0 && options.quiesceAfterTicks >= 0, "leaseMs and quiesceAfterTicks must not be negative");
+  assert(heartbeatTicks >= 1 && electionTicksMin >= 3 * heartbeatTicks, "an election timeout must span 3 heartbeats");
   assert(electionTicksMax >= electionTicksMin, "electionTicksMax is below electionTicksMin");
   assert(options.maxInflightRequests >= 1 && options.maxInflightBytes >= 1, "the in-flight window is empty");
-  assert(options.maxAppendBytes >= 1 && options.priority >= 0, "maxAppendBytes and priority are positive");
+  assert(options.maxAppendBytes >= 1 && options.priority >= 0, "maxAppendBytes is below 1 or priority below 0");
   assert(options.memoryEntriesMin <= options.memoryEntriesMax, "memoryEntriesMin is above memoryEntriesMax");
 }
 
@@ -300,8 +300,8 @@ export function newState(options: RaftOptions): RaftState {
   checkOptions(options);
   const log = new MemoryLog(options.log);
   const { applied } = options;
-  assert(applied <= log.lastIndex, `applied ${applied} is behind the log's end ${log.lastIndex}`);
-  assert(applied + 1 >= log.memoryFirstIndex, `entry ${applied + 1} is to be applied and not in memory`);
+  assert(applied <= log.lastIndex, `applied ${applied} is beyond the log's end ${log.lastIndex}`);
+  assert(applied + 1 >= log.memoryFirstIndex, `entry ${applied + 1} is neither applied nor in memory`);
   const configurations = new ConfigurationLog(options.configuration, applied);
   configurations.note(options.log.entries, 0, applied);
   // The log may have higher terms than the hard state. Leaders won those terms, so nobody else can win them again.
@@ -342,8 +342,8 @@ export function newState(options: RaftOptions): RaftState {
     tick: 0,
     nowMs: 0,
     quiet: false,
-    // A leader may hold a lease because of heartbeats that this replica answered before it restarted. This replica
-    // votes for nobody until such a lease has run out.
+    // A leader may hold a lease based on heartbeats that this replica answered before it restarted. So this replica
+    // does not vote until such a lease has expired.
     leaderHeardElapsed: options.leaseMs > 0 ? 0 : options.electionTicksMin,
     electionElapsed: 0,
     electionTimeout: drawElectionTimeout(options),
@@ -356,10 +356,7 @@ export function newState(options: RaftOptions): RaftState {
   };
 }
 
-/**
- * The time-out is random, so that split votes end (thesis section 3.4). It is longer for replicas that are not
- * preferred.
- */
+/** The timeout is random, to resolve split votes (thesis section 3.4), and longer for less preferred replicas. */
 export function drawElectionTimeout(options: RaftOptions): number {
   const spread = options.electionTicksMax - options.electionTicksMin;
   const preference = Math.round((options.priority * spread) / 4);
@@ -367,7 +364,7 @@ export function drawElectionTimeout(options: RaftOptions): number {
 }
 
 /**
- * True when this replica may become leader. That includes a replica that was voted out by an entry which may not be
+ * True if this replica may become leader. That includes a replica that was removed by an entry which may not be
  * committed: its log is longer, so it may be the only one that can win (thesis section 4.2.2).
  */
 export function mayCampaign(state: RaftState): boolean {
@@ -378,17 +375,14 @@ export function hardStateOf(state: RaftState): HardState {
   return { term: state.term, vote: state.vote };
 }
 
-/**
- * Sends a message that promises something about this term and vote. It leaves at once if they are durable, otherwise
- * when they are.
- */
+/** Sends a message that depends on the current term and vote, as soon as they are durable. */
 export function sendPromise(state: RaftState, message: Message): void {
   if (state.durable.holds(state.term, state.vote)) state.outbox.messages.push(message);
   else state.outbox.afterPersist.push(message);
 }
 
 /**
- * Moves a leader's commit index to what a quorum has on disk. Returns false when the index stays.
+ * Advances a leader's commit index to what a quorum has on disk. Returns false if the index is unchanged.
  * Only entries of the leader's own term commit by counting. Earlier entries commit with them (thesis section 3.6.2,
  * figure 3.7). The leader counts itself only for entries that are on its own disk.
  */
@@ -414,7 +408,7 @@ export function applicableIndex(state: RaftState): number {
   return Math.min(state.commit, state.durable.index);
 }
 
-/** All replicas have the log on disk up to here, as far as this leader knows. */
+/** The index up to which all replicas have the log on disk, as far as this leader knows. */
 export function allMatchOf(state: RaftState, leading: Leading): number {
   let all = state.durable.index;
   for (const peer of leading.peers.values()) all = Math.min(all, peer.match);

@@ -26,7 +26,7 @@ function isCount(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;
 }
 
-/** True when the entries follow `prevIndex` without a gap, terms never fall, and all configurations can be decoded. */
+/** True when the entries follow `prevIndex` without a gap, terms never decrease, and all configurations decode. */
 function isChain(message: AppendRequest): boolean {
   let index = message.prevIndex;
   let term = message.prevTerm;
@@ -67,7 +67,7 @@ function isWellFormed(message: Message): boolean {
   }
 }
 
-/** While the group is quiet, only the time is noted. */
+/** While the group is quiescent, a tick only records the time. */
 export function tick(state: RaftState, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
   if (state.quiet) return;
@@ -86,7 +86,7 @@ function tickFollower(state: RaftState): void {
   else if (!awaitVotes(state)) startCampaign(state);
 }
 
-/** Asking early disturbs nobody: a replica that hears a leader refuses, and no term changes. */
+/** An early pre-vote is harmless: a replica that hears a leader refuses, and no term changes. */
 function isFirstElection({ options, tick, leader, role }: RaftState): boolean {
   return options.priority === 0 && tick < options.firstElectionTicks && leader === 0 && role !== "candidate";
 }
@@ -115,8 +115,8 @@ function tickLeader(state: RaftState, leading: Leading): void {
 const GRACE_WINDOWS = 2;
 
 /**
- * True when the follower answered during the window. If entries waited for it during the whole window and the
- * GRACE_WINDOWS before, its append stream must also have moved: a follower whose disk hangs still answers heartbeats.
+ * True if the follower responded during the window. If it was behind for this entire window and the GRACE_WINDOWS
+ * before, its append stream must also have made progress: a follower whose disk hangs still answers heartbeats.
  */
 function wasActive(peer: Progress): boolean {
   const excused =
@@ -139,7 +139,7 @@ function checkQuorum(state: RaftState, leading: Leading): boolean {
 }
 
 /**
- * Answers count only from members. Requests are taken from any node, because their sender may know a later
+ * Responses count only from members. Requests are accepted from any node, because the sender may know a later
  * configuration (thesis section 4.1).
  */
 function isAcceptable(state: RaftState, message: Message): boolean {
@@ -153,7 +153,7 @@ function isAcceptable(state: RaftState, message: Message): boolean {
   }
 }
 
-/** Handles one message. Never throws: an impossible message is counted and dropped. */
+/** Handles one message. Never throws: an invalid message is counted and dropped. */
 export function step(state: RaftState, message: Message): void {
   const { options, ignored } = state;
   if (message.group !== options.group) ignored.wrongGroup++;

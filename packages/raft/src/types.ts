@@ -9,24 +9,21 @@ export const EntryKind = {
   EMPTY_CONTENT: 0,
   /** A command of the state machine. */
   PHYSICAL_PLAN: 1,
-  /** Close the memtable of a data group into files. */
+  /** Flushes the memtable of a data group. */
   FLUSH: 2,
   /** The members of the group: a joint or a final configuration. */
   CONFIG_CHANGE: 3,
   /** The members of the cluster, in the meta group. */
   ADD_NODE: 4,
   REMOVE_NODE: 5,
-  /** Merge files of a data group into one. */
+  /** Compacts files of a data group into one. */
   COMPACT: 6,
-  /** Divide a data group into several. */
+  /** Splits a data group into several. */
   SPLIT: 7,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-/**
- * One entry of a group's log. `session` and `sequence` are 0 for entries that no client asked for. `payload` never
- * changes.
- */
+/** One entry of a group's log. `session` and `sequence` are 0 unless a client requested it. `payload` is immutable. */
 export interface Entry {
   readonly index: number;
   readonly term: number;
@@ -36,10 +33,10 @@ export interface Entry {
   readonly payload: Uint8Array;
 }
 
-/** Must be durable before a vote or an append is answered. */
+/** The state that must be durable before a vote or an append is answered. */
 export interface HardState {
   readonly term: number;
-  /** The node that got this replica's vote in `term`; 0: nobody. */
+  /** The node that this replica voted for in `term`, or 0. */
   readonly vote: NodeId;
 }
 
@@ -68,7 +65,7 @@ export interface AppendRequest extends Envelope {
   readonly prevTerm: number;
   readonly entries: readonly Entry[];
   readonly commit: number;
-  /** The receiver has acknowledged this index to its leader of this term. 0, or left out: nothing, as far as is known. */
+  /** The index that the receiver has acknowledged to this term's leader; 0 or absent if none is known. */
   readonly acknowledged?: number;
 }
 /**
@@ -109,18 +106,15 @@ export interface VoteResponse extends Envelope {
 export interface Heartbeat extends Envelope {
   readonly type: "heartbeat";
   readonly commit: number;
-  /**
-   * Entries up to here are durable on every replica. Up to here the log may be cut, as far as this node has a
-   * checkpoint.
-   */
+  /** Entries up to this index are durable on every replica, so a node may truncate those that its checkpoint covers. */
   readonly allMatch: number;
   /**
    * The number of this round of heartbeats in its term, from 1. The response echoes it. Reads and leases depend on it.
    */
   readonly readContext: number;
   /**
-   * The leader goes quiet with this heartbeat. A follower whose whole log is committed and applied goes quiet too, and
-   * does not answer.
+   * The leader quiesces with this heartbeat. A follower whose entire log is committed and applied quiesces too, and
+   * does not respond.
    */
   readonly quiesce: boolean;
 }
@@ -128,13 +122,13 @@ export interface HeartbeatResponse extends Envelope {
   readonly type: "heartbeatResponse";
   readonly readContext: number;
 }
-/** Tells the receiver to campaign at once. Travels on the data or meta port. */
+/** Tells the receiver to campaign immediately. Travels on the data or meta port. */
 export interface TimeoutNow extends Envelope {
   readonly type: "timeoutNow";
 }
 /**
- * The entries that the follower needs are cut: it has to pull a snapshot at `index`. The snapshot's files travel on a
- * connection of their own.
+ * Tells a follower that needs truncated entries to pull the snapshot at `index`. The snapshot's files travel on a
+ * separate connection.
  */
 export interface SnapshotRequest extends Envelope {
   readonly type: "snapshot";
@@ -160,7 +154,7 @@ export type Role = "follower" | "preCandidate" | "candidate" | "leader";
  * in memory.
  */
 export interface LogView {
-  /** The first index that is not cut. */
+  /** The first index that is not truncated. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   /** The term of an entry: known for every index in [firstIndex − 1, lastIndex], undefined elsewhere. */
@@ -177,7 +171,7 @@ export interface TermRun {
 
 /** The log that a core starts from. */
 export interface InitialLog {
-  /** The first index that is not cut, ≥ 1. */
+  /** The first index that is not truncated, ≥ 1. */
   readonly firstIndex: number;
   /** The last durable index; firstIndex − 1 when the log is empty. */
   readonly lastIndex: number;
@@ -190,7 +184,7 @@ export interface InitialLog {
   readonly entries: readonly Entry[];
 }
 
-/** The options of a core. The host calls tick() at a steady pace, and times in ticks refer to that pace. */
+/** The options of a core. The host calls tick() at a fixed interval, which is the unit of all times in ticks. */
 export interface RaftOptions {
   readonly group: GroupNumber;
   readonly self: NodeId;
@@ -203,7 +197,7 @@ export interface RaftOptions {
   readonly log: InitialLog;
   /** The state machine has applied everything up to here, durably. Later entries are handed out in Ready.committed. */
   readonly applied: number;
-  /** Known to be committed at the start, for example the index of the checkpoint. */
+  /** An index that is known to be committed at startup, for example that of the checkpoint. */
   readonly commit: number;
   /**
    * A follower campaigns when it hears from no leader for a random time of [min, max] ticks. The minimum must be at
@@ -213,48 +207,46 @@ export interface RaftOptions {
   readonly electionTicksMax: number;
   readonly heartbeatTicks: number;
   /**
-   * Adds priority × (max − min) / 4 ticks to this replica's election time-out. The preferred leader has 0, and the k-th
+   * Adds priority × (max − min) / 4 ticks to this replica's election timeout. The preferred leader has 0, and the k-th
    * replica after it has k. This is only a preference: any replica can still win.
    */
   readonly priority: number;
   /**
-   * For this many ticks after its start, a preferred leader that has heard from no leader asks at each heartbeat
-   * whether it could win. It does not wait for an election time-out first: when a whole group starts, there is no
-   * leader whose silence would mean anything. 0: it waits.
+   * For this many ticks after startup, a preferred leader that has heard from no leader starts a pre-vote at every
+   * heartbeat interval. It skips the election timeout, because a group that is just starting has no leader to wait for.
+   * 0 disables this.
    */
   readonly firstElectionTicks: number;
   /**
-   * How long a lease for reads lasts (thesis section 6.4.1); 0: no leases.
-   * It is counted from when a round of heartbeats left that a quorum answered. It must be shorter than electionTicksMin
-   * − 1 ticks by the fastest clock of the group, or a read may be stale.
-   * All members need the same setting, or at least a value above 0: with it, a replica votes for nobody until
-   * electionTicksMin after its start.
+   * The duration of a read lease (thesis section 6.4.1); 0 disables leases.
+   * A lease starts when a heartbeat round that a quorum answered was sent. It must be shorter than (electionTicksMin −
+   * 1) ticks on the group's fastest clock, or a read may be stale.
+   * All members need the same setting, or at least a value above 0, which stops a replica from voting for the first
+   * electionTicksMin after startup.
    */
   readonly leaseMs: number;
   /**
-   * A settled group goes quiet after this many ticks without a proposal or read; 0: never. The host must be able to
-   * wake it: see the host's duties in the README.
+   * A settled group quiesces after this many ticks without a proposal or read; 0 disables that. The host must be able
+   * to wake it: see the host's duties in the README.
    */
   readonly quiesceAfterTicks: number;
   /**
-   * A follower hears of a new commit index with the next entries, or after this many ticks in a message of its own; 0:
-   * at once. One tick halves the messages of a group whose writes come one by one.
+   * A follower learns a new commit index with the next entries, or after this many ticks in a separate message (0:
+   * immediately). One tick halves the messages of a group whose writes arrive one at a time.
    */
   readonly commitNoticeTicks: number;
   /**
-   * The most append requests on their way to one follower. More would only cost memory, and bytes to send again after a
-   * break.
+   * The maximum number of in-flight append requests per follower. More would only cost memory, and bytes to resend
+   * after a broken connection.
    */
   readonly maxInflightRequests: number;
-  /**
-   * The most bytes on their way to one follower. It should be above bandwidth × round trip, or it limits throughput.
-   */
+  /** The maximum in-flight bytes per follower. Below bandwidth × round-trip time, it limits throughput. */
   readonly maxInflightBytes: number;
-  /**
-   * The most bytes of entries in one append request, and in one Ready.committed. A single larger entry passes alone.
-   */
+  /** The maximum entry bytes in one append request or Ready.committed. A single larger entry is sent alone. */
   readonly maxAppendBytes: number;
-  /** The most bytes of entries that are proposed and not yet applied here. propose() throws OVERLOADED beyond it. */
+  /**
+   * The maximum bytes of entries that are proposed but not yet applied here. Beyond it, propose() throws OVERLOADED.
+   */
   readonly maxUncommittedBytes: number;
   /**
    * Applied entries stay in memory for followers that are a little behind. When there are more than `max`, they are
@@ -266,15 +258,15 @@ export interface RaftOptions {
   /** Returns a uniformly distributed integer of [0, bound). */
   readonly randomBelow: (bound: number) => number;
   /**
-   * False: this replica lost entries that it had acknowledged, because its log was damaged before the durable mark. It
-   * neither votes nor campaigns until its log matches a leader's up to an entry which that leader committed in its own
-   * term. Everything that was lost lies before such an entry. A replica whose log turns out to be older than what it
-   * acknowledged does the same; see Ready.losesVote.
+   * False if this replica lost acknowledged entries because the durable part of its log was damaged. It neither votes
+   * nor campaigns until its log matches a leader's up to an entry that this leader committed in its own term;
+   * everything that was lost precedes such an entry. The same applies to a replica whose log turns out to be older than
+   * what it acknowledged; see Ready.losesVote.
    */
   readonly mayVote: boolean;
 }
 
-/** What propose() takes. The core adds index and term. */
+/** The input of propose(). The core adds index and term. */
 export interface ProposalDraft {
   readonly kind: EntryKind;
   readonly session: number;
@@ -292,7 +284,7 @@ export interface DiskRead {
   readonly throughIndex: number;
 }
 
-/** The answer to readIndex: the read may be served where `index` is applied. */
+/** The result of readIndex: any replica that has applied `index` may serve the read. */
 export interface ReadState {
   readonly context: number;
   readonly index: number;
@@ -310,30 +302,30 @@ export interface SnapshotOffer {
 }
 
 /**
- * Work for the host. Several Readys may be under way at once, but they must be persisted in the order in which they
- * were taken. The `messagesAfterPersist` of a Ready leave only when this Ready and all earlier ones are durable.
+ * Work for the host. Several Readys may be in progress at once, but they must be persisted in the order in which they
+ * were taken. A Ready's `messagesAfterPersist` may be sent only when it and all earlier Readys are durable.
  */
 export interface Ready {
-  /** Must be durable before messagesAfterPersist leave. Undefined: unchanged. */
+  /** Must be durable before messagesAfterPersist are sent. Undefined if unchanged. */
   readonly hardState: HardState | undefined;
   /**
-   * To append to the durable log. entries[0].index may be before the end of that log: then everything from that index
-   * on is replaced.
+   * The entries to append to the durable log. If entries[0].index is before the end of that log, everything from that
+   * index on is replaced.
    */
   readonly entries: readonly Entry[];
-  /** These may leave at once, while the entries are being written. */
+  /** Messages that may be sent immediately, while the entries are being written. */
   readonly messages: readonly Message[];
   /**
-   * Votes and acknowledgements that promise what this Ready makes durable. Promises that are durable already are among
+   * Votes and acknowledgments that depend on what this Ready makes durable. Those whose state is already durable are in
    * `messages`.
    */
   readonly messagesAfterPersist: readonly Message[];
-  /** To apply in order. These entries are committed, and durable here. */
+  /** The entries to apply, in order. They are committed, and durable here. */
   readonly committed: readonly Entry[];
   readonly diskReads: readonly DiskRead[];
   /**
-   * These followers need entries that are cut: answer with offerSnapshot. The core asks again while a follower needs a
-   * snapshot, at most once in electionTicksMax.
+   * Followers that need truncated entries; respond with offerSnapshot. While a follower needs a snapshot, the core asks
+   * again at most once per electionTicksMax.
    */
   readonly snapshotsNeeded: readonly { readonly to: NodeId }[];
   /**
@@ -342,19 +334,18 @@ export interface Ready {
    */
   readonly snapshotOffers: readonly SnapshotOffer[];
   readonly readStates: readonly ReadState[];
-  /** Role, leader or term changed after the last Ready. */
+  /** True if the role, leader or term changed since the last Ready. */
   readonly leaderChanged: boolean;
   /**
-   * This replica lacks what it has acknowledged: its disk was set back. That must be noted durably before
-   * messagesAfterPersist leave, so that cores start with `mayVote: false` until status().mayVote was true.
+   * True if this replica is missing acknowledged entries because its disk was rolled back. Record that durably before
+   * sending messagesAfterPersist, so that cores start with `mayVote: false` until status().mayVote has been true.
    */
   readonly losesVote: boolean;
 }
 
 /**
- * What the leader does for a follower. `probe`: it looks for the point where the logs match, with one request at a
- * time. `replicate`: it sends requests without waiting for answers. `snapshot`: the follower needs entries that are
- * cut.
+ * How the leader replicates to a follower. `probe`: it looks for the point where the logs match, one request at a time.
+ * `replicate`: it pipelines requests. `snapshot`: the follower needs truncated entries.
  */
 export type PeerState = "probe" | "replicate" | "snapshot";
 
@@ -369,7 +360,7 @@ export interface PeerStatus {
   readonly state: PeerState;
   /** The peer answered within the current or the last check-quorum window. */
   readonly recentActive: boolean;
-  /** It has everything that is committed, or its entries flow and it has what was committed one whole tick ago. */
+  /** True if the peer has all committed entries, or is replicating and has those committed one full tick ago. */
   readonly keepsUp: boolean;
   readonly inflightRequests: number;
   readonly inflightBytes: number;
@@ -379,7 +370,7 @@ export interface PeerStatus {
 export interface IgnoredCounts {
   readonly wrongGroup: number;
   readonly wrongReceiver: number;
-  /** Answers from nodes outside of the configuration. Requests from such nodes are taken (thesis section 4.1). */
+  /** Responses from nodes outside the configuration. Requests from such nodes are accepted (thesis section 4.1). */
   readonly unknownSender: number;
   readonly malformed: number;
   /**
@@ -387,7 +378,7 @@ export interface IgnoredCounts {
    * alarm.
    */
   readonly contradictions: number;
-  /** Appends that arrived while too much waited to be applied here. The leader sends them again. */
+  /** Appends that were dropped because too many entries were unapplied here. The leader resends them. */
   readonly overloaded: number;
 }
 
@@ -395,15 +386,15 @@ export interface RaftStatus {
   readonly group: GroupNumber;
   readonly self: NodeId;
   readonly role: Role;
-  /** 0: no leader is known. */
+  /** 0 if no leader is known. */
   readonly leader: NodeId;
   readonly term: number;
-  /** 0: nobody. */
+  /** 0 if this replica has not voted in this term. */
   readonly vote: NodeId;
   readonly mayVote: boolean;
   readonly commit: number;
   readonly applied: number;
-  /** First index that is not cut. */
+  /** The first index that is not truncated. */
   readonly firstIndex: number;
   /** The first index that is in memory; lastIndex + 1 when none is. */
   readonly memoryFirstIndex: number;
@@ -415,26 +406,24 @@ export interface RaftStatus {
   /** The configuration in force: the last one in the log, committed or not. */
   readonly configuration: Configuration;
   /**
-   * The index of the configuration's entry, or `applied` at the start. A change of the members is done when this index
-   * is committed and votersOutgoing is empty.
+   * The index of the configuration's entry, or `applied` at startup. A membership change is complete when this index is
+   * committed and votersOutgoing is empty.
    */
   readonly configurationIndex: number;
   /** All other members of the configuration. Empty unless this replica is the leader. */
   readonly peers: readonly PeerStatus[];
   /**
-   * Every voter and learner has the log on disk up to here. A follower knows it from its leader's heartbeats. 0: not
-   * known in this term.
+   * The index up to which every voter and learner has the log on disk, or 0 if unknown in this term. A follower learns
+   * it from heartbeats.
    */
   readonly allMatch: number;
-  /**
-   * This replica leads and has applied its own EMPTY_CONTENT entry. So it knows everything that was committed before.
-   */
+  /** True if this replica leads and has applied its EMPTY_CONTENT entry, and so everything committed earlier. */
   readonly leaderReady: boolean;
-  /** This replica may serve reads under its lease until then, by the host's monotonic clock; −∞: it has no lease. */
+  /** The end of this replica's read lease, on the host's monotonic clock; −∞ without a lease. */
   readonly leaseUntilMs: number;
-  /** The target of the leader transfer under way; 0: there is none. */
+  /** The target of the leadership transfer in progress, or 0. */
   readonly transferTo: NodeId;
-  /** This replica needs no ticks until something wakes it. */
+  /** True while this replica is quiescent: it needs no ticks until something wakes it. */
   readonly quiet: boolean;
   readonly ignored: IgnoredCounts;
 }

@@ -12,7 +12,7 @@ function change(index: number, configuration: Configuration): Entry {
 }
 
 describe("the codec of configurations", () => {
-  it("gives back what it was given", () => {
+  it("round-trips", () => {
     const ids = fc.uniqueArray(fc.integer({ min: 1, max: 0xffffffff }), { maxLength: 9 });
     fc.assert(
       fc.property(ids, ids, ids, (voters, votersOutgoing, others) => {
@@ -35,8 +35,8 @@ describe("the codec of configurations", () => {
       }),
     );
     const sound = encodeConfiguration(final(1, 2));
-    expect(() => decodeConfiguration(sound.subarray(0, 8))).toThrow(/no group configuration/);
-    expect(() => decodeConfiguration(Uint8Array.of(1, 2, 0, 0, 7, 0, 0, 0, 7, 0, 0, 0))).toThrow(/no group/);
+    expect(() => decodeConfiguration(sound.subarray(0, 8))).toThrow(/not a group configuration/);
+    expect(() => decodeConfiguration(Uint8Array.of(1, 2, 0, 0, 7, 0, 0, 0, 7, 0, 0, 0))).toThrow(/not a group/);
     expect(() => encodeConfiguration({ voters: [1], votersOutgoing: [], learners: [1] })).toThrow(
       /not a configuration/,
     );

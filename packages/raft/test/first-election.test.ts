@@ -6,7 +6,7 @@ import { defaultLimits, GROUP, type SimNode } from "./support/sim-node.ts";
 const { heartbeatTicks, electionTicksMin, electionTicksMax } = defaultLimits;
 const limits = { firstElectionTicks: electionTicksMax };
 
-/** How often the node asked whether it could win. */
+/** Counts the node's pre-vote requests. */
 function asked(node: SimNode, ticks: number): number {
   const core = node.core as RaftCore;
   let count = 0;
@@ -18,7 +18,7 @@ function asked(node: SimNode, ticks: number): number {
 }
 
 describe("a preferred leader that starts", () => {
-  it("asks at each heartbeat whether it could win, and after a while only at each election time-out", () => {
+  it("starts a pre-vote at each heartbeat interval, and later only at each election timeout", () => {
     const node = startNode(three, limits);
     expect(asked(node, heartbeatTicks)).toBe(1);
     expect(asked(node, electionTicksMax - heartbeatTicks)).toBeGreaterThan(electionTicksMax / heartbeatTicks / 2);
@@ -26,7 +26,7 @@ describe("a preferred leader that starts", () => {
     expect(node.core?.status()).toMatchObject({ term: 0, leader: 0 });
   });
 
-  it("does not ask while there is a leader", () => {
+  it("starts no pre-vote while there is a leader", () => {
     const node = startNode(three, limits);
     node.core?.tick(0);
     const heartbeat = { type: "heartbeat", group: GROUP, from: 2, to: 1, term: 1, commit: 0, allMatch: 0 } as const;
@@ -36,7 +36,7 @@ describe("a preferred leader that starts", () => {
     expect(node.core?.status()).toMatchObject({ term: 1, leader: 2 });
   });
 
-  it("waits for an election time-out if its options say so", () => {
+  it("waits for an election timeout if its options say so", () => {
     expect(asked(startNode(three), electionTicksMin - 1)).toBe(0);
   });
 });

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { draft, leaderOfThree, settle } from "./support/one-node.ts";
 import { GROUP } from "./support/sim-node.ts";
 
-it("counts a follower as keeping up while it is less than a tick behind, and its entries flow", () => {
+it("counts a follower as keeping up while it is less than a tick behind, and is replicating", () => {
   const { node, core } = leaderOfThree();
   const acknowledge = (from: number, index: number) => {
     const answer = { type: "appendResponse", group: GROUP, to: 1, term: 1, reject: false } as const;

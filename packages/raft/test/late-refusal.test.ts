@@ -3,8 +3,8 @@ import { draft, leaderOfThree, settle, startNode, three } from "./support/one-no
 import { defaultLimits, GROUP } from "./support/sim-node.ts";
 
 /**
- * Node 1 asked for votes in term 1, and node 3 refused its vote. Now node 1 is a candidate in term 2, and its vote is on
- * its way to disk.
+ * Node 1 asked for votes in term 1, and node 3 refused its vote. Now node 1 is a candidate in term 2, and its vote is
+ * on its way to disk.
  */
 function candidateAgain() {
   const node = startNode(three);
@@ -29,7 +29,7 @@ function candidateAgain() {
 }
 
 describe("a late refusal of an earlier vote request that carries the current term", () => {
-  it("does not prove that the current vote is durable: acknowledgements still wait for it", () => {
+  it("does not prove that the current vote is durable: acknowledgments still wait for it", () => {
     const { core, refuseLate } = candidateAgain();
     refuseLate(2);
     const append = { type: "append", group: GROUP, from: 3, to: 1, term: 2 } as const;
@@ -47,7 +47,7 @@ describe("a late refusal of an earlier vote request that carries the current ter
 });
 
 describe("a late refusal of an append at the index that the follower has acknowledged", () => {
-  it("brings no snapshot when the leader has cut what it asks for: the follower may have the first entry", () => {
+  it("triggers no snapshot if the hinted entry is truncated: the follower may have the first entry", () => {
     const { node, core } = leaderOfThree();
     core.propose([draft(1), draft(1), draft(1)]);
     settle(node);

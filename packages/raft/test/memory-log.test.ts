@@ -26,7 +26,7 @@ const actions: fc.Arbitrary<Action[]> = fc.array(
 const trimLimits = { memoryEntriesMax: 6, memoryEntriesMin: 2, memoryBytesMax: 500 };
 
 describe("the log in memory", () => {
-  it("knows every term that is not cut, serves what is in memory, and counts its bytes", () => {
+  it("knows every term that is not truncated, serves what is in memory, and counts its bytes", () => {
     fc.assert(
       fc.property(actions, (list) => {
         const log = fresh();

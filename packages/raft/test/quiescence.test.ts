@@ -24,7 +24,7 @@ const answers = (messages: readonly Message[]): number => {
 };
 
 describe("a follower", () => {
-  it("goes quiet without an answer when it has the whole log, and ticks and repeated heartbeats do not wake it", () => {
+  it("quiesces without an answer when it has the whole log, and ticks and repeated heartbeats do not wake it", () => {
     const { node, core } = follower();
     core.step(heartbeat(1, 1, false));
     expect(answers(settle(node))).toBe(1);
@@ -43,7 +43,7 @@ describe("a follower", () => {
     expect(core.status().quiet).toBe(false);
   });
 
-  it("does not go quiet because of a heartbeat that was overtaken or repeated", () => {
+  it("does not quiesce because of a heartbeat that was overtaken or repeated", () => {
     const { node, core } = follower();
     core.step(heartbeat(3, 1, false));
     settle(node);
@@ -55,7 +55,7 @@ describe("a follower", () => {
     expect(core.status().quiet).toBe(false);
   });
 
-  it("waits a whole election time-out once it is woken", () => {
+  it("waits a whole election timeout once it is woken", () => {
     const { node, core } = follower();
     core.step(heartbeat(1, 1, false));
     settle(node);

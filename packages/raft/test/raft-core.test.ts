@@ -106,7 +106,7 @@ describe("the host", () => {
     expect(core.takeReady().hardState).toEqual({ term: 4, vote: 0 });
   });
 
-  it("can make a leader step down, which then does not campaign for an election time-out", () => {
+  it("can make a leader step down, which then does not campaign for an election timeout", () => {
     const { node, core } = leaderAlone();
     core.stepDown();
     expect(core.status().role).toBe("follower");

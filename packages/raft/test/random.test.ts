@@ -56,7 +56,7 @@ describe("cores under random faults", () => {
       expect(total[what as keyof typeof total], what).toBeGreaterThan(SEEDS.length * count);
   });
 
-  it("do the same again for the same seed", () => {
+  it("behave identically for the same seed", () => {
     const [first, second]: [string[], string[]] = [[], []];
     for (const lines of [first, second]) run(new RandomCluster(SEED, (line) => lines.push(line)));
     expect(first.length).toBeGreaterThan(0);

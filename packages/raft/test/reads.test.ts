@@ -70,7 +70,7 @@ describe("reads", () => {
 describe("leases", () => {
   const leaseMs = 50;
 
-  it("are counted from when the heartbeats left, not from when they were answered", () => {
+  it("are counted from when the heartbeats were sent, not from when they were answered", () => {
     const { node, core } = leaderOfThree({ leaseMs });
     core.tick(100);
     core.tick(110);

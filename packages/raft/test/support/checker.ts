@@ -78,7 +78,7 @@ export class Checker {
   }
 
   /**
-   * Checks that a node gives one vote a term, also across restarts, that only possible winners ask for votes and only
+   * Checks that a node gives one vote per term, also across restarts, that only possible winners ask for votes and only
    * voters are asked, and log matching.
    */
   sent(message: Message, sender: SimNode): void {

@@ -116,7 +116,7 @@ export class RandomCluster {
 
   #requests(): [number, () => void][] {
     const { membership, reads, limits } = this.#settings;
-    // Some groups are idle enough to go quiet.
+    // Some groups are idle enough to quiesce.
     const busy = limits.quiesceAfterTicks > 0 ? this.#random.unit() ** 3 : 1;
     return [
       [8 * busy, () => this.#host.propose(this.#someNode())],
@@ -160,7 +160,7 @@ export class RandomCluster {
     );
   }
 
-  /** Checks that an idle group goes quiet, if it may. Only members take part: a removed node never goes quiet. */
+  /** Checks that an idle group quiesces, if it may. Only members take part: a removed node never quiesces. */
   runUntilQuiet(maxRounds: number): void {
     if (this.#settings.limits.quiesceAfterTicks === 0) return;
     for (let round = 0; round < maxRounds; round++) {
@@ -181,7 +181,7 @@ export class RandomCluster {
     return this.#checker.committed.length;
   }
 
-  /** How often the things happened that the test must not miss. */
+  /** Counts of the events that the test must cover. */
   get seen(): Readonly<Record<string, number>> {
     return this.#checker.seen;
   }
@@ -283,10 +283,10 @@ export class RandomCluster {
     if (core?.status().quiet === true && this.#nodes.some((other) => other !== node && isSilent(other))) core.wake();
   }
 
-  /** `early`: also cuts entries that other replicas still need. */
+  /** With `early`, also truncates entries that other replicas still need. */
   #truncatePrefix(node: SimNode, early: boolean): void {
     const allMatch = node.core?.status().allMatch ?? 0;
-    // If disks lose entries, only a snapshot can bring back what was cut elsewhere.
+    // If disks lose entries, only a snapshot can restore what other replicas have truncated.
     if (this.#settings.damage && !this.#settings.snapshots) return;
     const goal = early ? node.applied : Math.min(allMatch, node.applied);
     node.cut(goal + 1 - this.#random.below(4));

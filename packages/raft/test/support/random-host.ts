@@ -12,19 +12,23 @@ export interface RandomHostParts {
   readonly network: RandomNetwork;
   readonly checker: Checker;
   readonly trace: ((line: string) => void) | undefined;
-  /** A leader may ask for snapshots, because logs are cut early or because outdated answers mislead it for a while. */
+  /**
+   * A leader may ask for snapshots, because logs are truncated early or because outdated answers mislead it for a
+   * while.
+   */
   readonly snapshotsAllowed: boolean;
 }
 
 /**
- * What hosts do for their cores, at times that the seed decides: disks, state machines, snapshots, proposals and reads.
+ * Plays the host for each core, at times that the seed decides: disks, state machines, snapshots, proposals and reads.
  */
 export class RandomHost {
   readonly #parts: RandomHostParts;
   /** Index up to which entries were handed out. */
   readonly #applyQueues = new Map<NodeId, number>();
   /**
-   * The entries as they were when the read was asked for. The log may be cut meanwhile, and the read still succeeds.
+   * The entries as they were when the read was asked for. The log may be truncated meanwhile, and the read still
+   * succeeds.
    */
   readonly #diskReads: { node: NodeId; to: NodeId; found: readonly Entry[] }[] = [];
   readonly #snapshotsWanted: { node: NodeId; to: NodeId }[] = [];
@@ -69,7 +73,7 @@ export class RandomHost {
       checker.handedOut(node, ready.committed);
       node.mayVote = status.mayVote;
       this.send(ready.messages);
-      // With nothing to write there is nothing to wait for: these messages leave at once, as on a real host.
+      // With nothing to write, these messages are sent immediately, as on a real host.
       if (ready.hardState === undefined && ready.entries.length === 0) this.send(ready.messagesAfterPersist);
       const last = ready.committed.at(-1);
       if (last !== undefined) this.#applyQueues.set(node.id, last.index);
@@ -167,7 +171,7 @@ export class RandomHost {
     this.start(node);
   }
 
-  /** Each write under way ends whole, in part or not at all. The state machine falls back to a checkpoint. */
+  /** Each pending write completes fully, partly or not at all. The state machine falls back to a checkpoint. */
   crash(node: SimNode): void {
     const { random, trace } = this.#parts;
     const whole = random.below(node.pending.length + 1);

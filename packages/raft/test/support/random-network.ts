@@ -2,11 +2,11 @@ import type { NodeId } from "@ringtide/common";
 import type { Message } from "../../src/index.ts";
 import type { SeededRandom } from "./random.ts";
 
-/** The most messages under way, as with real sockets. */
+/** The maximum number of messages in flight; real sockets have a limit too. */
 const MESSAGES_MAX = 300;
 const LATE_MAX = 20;
 
-/** The messages under way. The seed decides which of them are lost, repeated, overtaken or delayed. */
+/** The messages in flight. The seed decides which of them are lost, repeated, overtaken or delayed. */
 export class RandomNetwork {
   readonly #random: SeededRandom;
   #messages: Message[] = [];
@@ -24,7 +24,7 @@ export class RandomNetwork {
     while (this.#messages.length > MESSAGES_MAX) this.drop();
   }
 
-  /** Takes mostly the oldest message, sometimes any other. Undefined when there is none or its link is cut. */
+  /** Usually takes the oldest message, sometimes any other. Undefined if there is none or its link is down. */
   take(): Message | undefined {
     const at = this.#random.chance(0.7) ? 0 : this.#random.below(this.#messages.length);
     const message = this.#messages.splice(at, 1)[0];
@@ -59,7 +59,7 @@ export class RandomNetwork {
     if (this.#messages.length > 0) this.#messages.push(this.#random.pick(this.#messages));
   }
 
-  /** Cuts some links. Each direction is cut on its own. */
+  /** Disconnects some links, each direction independently. */
   partition(ids: readonly NodeId[]): void {
     for (const from of ids) for (const to of ids) if (this.#random.chance(0.4)) this.#cutLinks.add(from * 100 + to);
   }

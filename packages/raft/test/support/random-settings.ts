@@ -43,11 +43,11 @@ export interface RandomSettings {
   readonly limits: CoreLimits;
   /** Disks lose durable entries. */
   readonly damage: boolean;
-  /** Logs are cut even if some replica still needs them. */
+  /** Logs are truncated even if some replica still needs them. */
   readonly snapshots: boolean;
   readonly membership: boolean;
   readonly reads: boolean;
-  /** Disks and state machines answer at once, so leaders replace each other faster. */
+  /** Disks and state machines answer immediately, so leaders replace each other faster. */
   readonly prompt: boolean;
   /** Elections follow each other faster than logs can be repaired. */
   readonly storm: number;
@@ -76,7 +76,8 @@ export function drawSettings(random: SeededRandom): RandomSettings {
     snapshots: random.chance(0.4),
     membership,
     reads: leases || random.chance(0.5),
-    // A lease is short. To catch a leader with a lease that it should not have, another leader must replace it at once.
+    // A lease is short. To catch a leader with a lease that it should not have, another leader must replace it
+    // immediately.
     prompt: random.chance(leases ? 0.7 : 0.2),
     storm: !leases && random.chance(0.4) ? 4 : 1,
   };

@@ -19,8 +19,8 @@ function idList(text: string): NodeId[] {
 }
 
 /**
- * Runs the commands of one scenario file. Their output is what the nodes do. Disks write at once unless they are held,
- * and messages wait until they are delivered. testdata/README.md lists the commands.
+ * Runs the commands of one scenario file. Their output is what the nodes do. Disks write immediately unless they are
+ * held, and messages wait until they are delivered. testdata/README.md lists the commands.
  */
 export class Scenario {
   readonly #nodes: SimNode[] = [];
@@ -34,7 +34,8 @@ export class Scenario {
   readonly #ticks = new Map<NodeId, number>();
   #limits: CoreLimits = defaultLimits;
   /**
-   * The entries as they were when the read was asked for. The log may be cut meanwhile, and the read still succeeds.
+   * The entries as they were when the read was asked for. The log may be truncated meanwhile, and the read still
+   * succeeds.
    */
   readonly #reads: { node: NodeId; to: NodeId; found: readonly Entry[] }[] = [];
 

@@ -62,8 +62,8 @@ export class SimNode {
   readonly id: NodeId;
   readonly disk: SimDisk = { hardState: { term: 0, vote: 0 }, firstIndex: 1, cutTerm: 0, entries: [] };
   /**
-   * The log as it was before entries were last replaced. On a real disk it stands before the replacement. Undefined
-   * after the log was cut.
+   * The log before entries were last replaced. On a real disk, those records precede their replacements. Undefined
+   * after a prefix truncation.
    */
   replaced: readonly Entry[] | undefined;
   /** The Readys that are being written. */
@@ -176,7 +176,7 @@ export class SimNode {
     this.core?.appliedTo(index);
   }
 
-  /** Cuts the log before `firstIndex`. Everything before it must be applied. */
+  /** Truncates the log before `firstIndex`. Everything before it must be applied. */
   cut(firstIndex: number): void {
     const drop = firstIndex - this.disk.firstIndex;
     if (drop <= 0) return;
