@@ -6,7 +6,7 @@ import type { Segment } from "./segment.ts";
 /** Payloads up to this size are copied next to their header. That is cheaper than another part of a gathered write. */
 const COPY_UP_TO_BYTES = 4096;
 const BUFFER_BYTES = 256 * 1024;
-/** Empty buffers that are kept for the next batch. */
+/** The maximum number of buffers that are pooled for later batches. */
 const KEPT_BUFFERS = 16;
 
 const pool: Buffer[] = [];
@@ -24,9 +24,9 @@ class StagedParts {
   #sealed = 0;
   #used = BUFFER_BYTES;
 
-  /** Reserves `length` bytes, which the caller must fill at once: in `bytes` or `view`, from `at` on. */
+  /** Reserves `length` bytes at offset `at` of `bytes` and `view`. The caller must fill them immediately. */
   reserve(length: number): { readonly bytes: Uint8Array; readonly view: DataView; readonly at: number } {
-    assert(length <= BUFFER_BYTES, "what is reserved fits into one buffer");
+    assert(length <= BUFFER_BYTES, "a reservation must fit in one buffer");
     if (this.#used + length > BUFFER_BYTES) {
       this.#seal();
       this.#buffers.push(pool.pop() ?? newBuffer());
@@ -39,7 +39,7 @@ class StagedParts {
     return { bytes, view, at };
   }
 
-  /** Adds a payload, which must not change any more. */
+  /** Adds a payload, which must not be modified afterward. */
   add(payload: Uint8Array): void {
     if (payload.length <= COPY_UP_TO_BYTES) {
       const { bytes, at } = this.reserve(payload.length);
@@ -62,7 +62,7 @@ class StagedParts {
     return this.#parts;
   }
 
-  /** Called when the parts are written and nobody reads them any more. */
+  /** Returns the buffers to the pool. Call it only when the parts are written and no longer read. */
   release(): void {
     for (const buffer of this.#buffers) if (pool.length < KEPT_BUFFERS) pool.push(buffer);
     this.#buffers.length = 0;
@@ -78,21 +78,21 @@ function newBuffer(): Buffer {
 const NO_BODY = new Uint8Array(0);
 
 /**
- * What one write and one fdatasync commit. A batch lies in one segment and begins with a mark. The mark is written only
- * after the batch before it is durable. So it tells recovery that everything before it is durable.
+ * The records that one durable write commits. A batch is stored in one segment and begins with a mark. A batch is
+ * written only after the previous one is durable, so its mark proves to recovery that everything before it is durable.
  */
 export class Batch {
   readonly segment: Segment;
-  /** The position of its first byte. */
+  /** The log position of the batch's first byte. */
   readonly start: number;
-  /** The segment's file must be created first. */
+  /** True if this is the segment's first batch, so the file must be created first. */
   readonly opensSegment: boolean;
   readonly openedMs: number;
   #end: number;
   readonly #staged = new StagedParts();
   readonly #done = Promise.withResolvers<void>();
   #carriesHardState = false;
-  /** The batch has the first record of some group. */
+  /** True if the batch contains the first record of a group. */
   beginsGroup = false;
 
   constructor(segment: Segment, identity: Uint8Array, openedMs: number) {
@@ -113,7 +113,7 @@ export class Batch {
   get carriesHardState(): boolean {
     return this.#carriesHardState;
   }
-  /** The position after its last byte. */
+  /** The log position after the batch's last byte. */
   get end(): number {
     return this.#end;
   }
@@ -156,7 +156,7 @@ export class Batch {
   }
 
   fail(error: Error): void {
-    // A failure is reported to the callers that wait, and to onFailure. If nobody waits for this batch, its rejection
+    // A failure is reported to waiting callers and to onFailure. If no caller is waiting for this batch, its rejection
     // must not count as unhandled.
     this.#done.promise.catch(() => undefined);
     this.#done.reject(error);

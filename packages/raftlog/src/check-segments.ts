@@ -2,7 +2,7 @@ import { type Compute, type ComputeTask, hasCode, type RingtideError, type TaskP
 import type { SegmentList } from "./segment.ts";
 import { damage, type Gap, scanRecords } from "./segment-walk.ts";
 
-/** A part of a segment file that begins with a record. */
+/** A byte range of a segment file that starts at a record boundary. */
 interface RecordRange {
   readonly path: string;
   readonly from: number;
@@ -11,11 +11,11 @@ interface RecordRange {
 
 interface CheckedRecords {
   readonly offset: number;
-  /** False when the record at `offset` is damaged or not whole. */
+  /** False if the record at `offset` is damaged or incomplete. */
   readonly isSound: boolean;
 }
 
-/** A worker thread reads this much at a time. Other tasks get their turns in between. */
+/** A worker thread reads this much per task, so that other tasks can run in between. */
 const STEP_BYTES = 32 * 1024 * 1024;
 
 export const CHECK_RECORDS: ComputeTask<RecordRange, CheckedRecords> = {
@@ -23,7 +23,7 @@ export const CHECK_RECORDS: ComputeTask<RecordRange, CheckedRecords> = {
   name: "checkRecords",
 };
 
-/** Compares the checksums of records, up to `to` or for one step. */
+/** Verifies record checksums, up to `to` or for STEP_BYTES, whichever comes first. */
 export async function checkRecords(
   { path, from, to }: RecordRange,
   { disk }: Pick<TaskPorts, "disk">,
@@ -45,11 +45,11 @@ export async function checkRecords(
 export interface SegmentCheck {
   readonly compute: Compute;
   readonly signal: AbortSignal;
-  /** Called after each step. It may limit the rate. */
+  /** Called after each step. The caller can delay it to limit the rate. */
   readonly passed: (bytes: number) => Promise<void>;
 }
 
-/** Reads all segments up to `durable` again. `gaps` are known, and passed over. Returns the first damage that is not. */
+/** Rereads all segments up to `durable`, skipping the known `gaps`. Returns the first new damage. */
 export async function findDamage(
   segments: SegmentList,
   gaps: readonly Gap[],
@@ -67,7 +67,7 @@ export async function findDamage(
         continue;
       }
       const checked = await compute.run(CHECK_RECORDS, { path, from, to }, { signal }).catch((error: unknown) => {
-        // The segment was cut meanwhile.
+        // The segment was unlinked by a truncation in the meantime.
         if (hasCode(error, "DISK_NOT_FOUND") && segments.first.base > base) return undefined;
         throw error;
       });

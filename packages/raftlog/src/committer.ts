@@ -32,15 +32,15 @@ export function logMetrics(metrics: Metrics) {
   };
 }
 
-/** The pauses between two attempts to write to a full disk. */
+/** The backoff between attempts to write to a full disk. */
 const FIRST_ROOM_PAUSE_MS = 200;
 const LONGEST_ROOM_PAUSE_MS = 1000;
 
-/** A batch of this size takes no further append, so that one commit stays short. */
+/** A batch of this size accepts no more appends, which bounds the duration of a commit. */
 const BATCH_BYTES = 8 * 1024 * 1024;
 /**
- * After this long without appends, a mark is written after the last batch. From then on, damage in that batch is not
- * taken for a torn tail.
+ * After this long without appends, a mark is written after the last batch. From then on, damage in that batch cannot be
+ * mistaken for a torn tail.
  */
 const IDLE_MARK_MS = 50;
 
@@ -54,16 +54,16 @@ export interface CommitterOptions {
   readonly segments: SegmentList;
   readonly truncationFile: TruncationFile;
   readonly hardStateFile: HardStateFile;
-  /** The present hard state of all groups. */
+  /** Returns the current hard state of all groups. */
   readonly hardStates: () => HardStates;
   readonly metrics: LogMetrics;
   readonly onFailure: (error: RingtideError) => void;
 }
 
 /**
- * Commits appends in groups: while one batch is written and synced, appends gather in the last batch of a queue. Only
- * one batch at a time is on its way to the disk. A write that finds the disk full waits for room. After any other error
- * the log takes nothing more, because a failed fdatasync must not be repeated.
+ * Implements group commit: while one batch is being written and synced, appends accumulate in the last batch of a
+ * queue. Only one batch is in flight at a time. On a full disk, a write waits for space. After any other error the log
+ * rejects all appends, because a failed fdatasync must not be retried.
  */
 export class Committer {
   readonly #options: CommitterOptions;
@@ -72,14 +72,14 @@ export class Committer {
   readonly #filler: FillerPlan;
   /** While the log is being opened, a full disk is an error. */
   #isOpening = true;
-  /** Aborting it ends all waiting for room. */
+  /** Aborted to stop all waiting for disk space. */
   readonly #roomEnd = new AbortController();
   readonly #waiting: Batch[] = [];
   #committing: Batch | undefined;
   #running: Promise<void> = Promise.resolve();
   #isRunning = false;
   #durable: number;
-  /** Nothing was appended after the last mark. */
+  /** True if nothing was appended after the last mark. */
   #isMarked = true;
   #idleTimer: Timer | undefined;
   #committedMs = 0;
@@ -94,7 +94,7 @@ export class Committer {
       firstPauseMs: FIRST_ROOM_PAUSE_MS,
       longestPauseMs: LONGEST_ROOM_PAUSE_MS,
       onFull: ({ message }) =>
-        options.logger.warn("the disk is full, the log waits for room", { code: "DISK_FULL", reason: message }),
+        options.logger.warn("disk full; log write is waiting for space", { code: "DISK_FULL", reason: message }),
     });
     this.#filler = new FillerPlan(options.segmentBytes);
     this.#durable = options.segments.last.end;
@@ -105,23 +105,23 @@ export class Committer {
     return this.#room.isFull;
   }
 
-  /** The log is open: from now on a write that finds the disk full waits for room. */
+  /** Called once the log is open. From then on, a write to a full disk waits for space. */
   waitForRoom(): void {
     this.#isOpening = false;
   }
 
-  /** From now on a write that finds the disk full fails with SHUTTING_DOWN, and so do the writes that wait already. */
+  /** Makes writes to a full disk fail with SHUTTING_DOWN, including those that are already waiting. */
   endWaitForRoom(): void {
     this.#isOpening = false;
     this.#roomEnd.abort(new RingtideError("SHUTTING_DOWN", "the log was closed while the disk was full"));
   }
 
-  /** Runs a write, again and again while the disk is full. The write must overwrite what a failed attempt left. */
+  /** Runs a write and retries it while the disk is full. A retry must overwrite what a failed attempt left. */
   #whenRoom(write: () => Promise<void>): Promise<void> {
     return this.#isOpening ? write() : this.#room.repeat(write, this.#roomEnd.signal);
   }
 
-  /** The log is on the disk up to this position. */
+  /** The position up to which the log is durable. */
   get durable(): number {
     return this.#durable;
   }
@@ -137,14 +137,14 @@ export class Committer {
     if (this.#isClosing) throw new RingtideError("SHUTTING_DOWN", "the log is closed");
   }
 
-  /** The batch that takes the next append. The caller must add to it at once. */
+  /** Returns the batch for the next append. The caller must add to it immediately. */
   batch(): Batch {
     this.#isMarked = false;
     const last = this.#waiting.at(-1);
     return last !== undefined && last.sizeBytes < BATCH_BYTES ? last : this.#begin();
   }
 
-  /** Writes a mark. It tells recovery that everything before it was durable. */
+  /** Writes a mark, which proves to recovery that everything before it was durable. */
   async mark(): Promise<void> {
     this.checkOpen();
     const batch = this.#begin();
@@ -152,10 +152,10 @@ export class Committer {
     await batch.done;
   }
 
-  /** Throws while appends wait for room on a full disk, because waiting for them may take long. */
+  /** Throws while appends are waiting for disk space, because waiting for them could take a long time. */
   checkRoom(): void {
     if (!this.isDiskFull) return;
-    throw new RingtideError("DISK_FULL", `${this.#options.directory}: the log waits for room on the disk`);
+    throw new RingtideError("DISK_FULL", `${this.#options.directory}: the log is waiting for disk space`);
   }
 
   /**
@@ -174,7 +174,7 @@ export class Committer {
     await (this.#waiting.at(-1) ?? this.#committing)?.done;
   }
 
-  /** Commits what is pending, and a last mark. */
+  /** Commits the pending batches and a final mark. */
   async close(): Promise<void> {
     const marked = this.#failure === undefined && !this.#isMarked ? this.mark() : undefined;
     this.#isClosing = true;
@@ -185,13 +185,13 @@ export class Committer {
     if (this.#failure === undefined && this.#filler.end > this.#durable) await this.#truncateFiller();
   }
 
-  /** A closed log ends with its last record. Earlier releases would warn of filler as of a torn tail. */
+  /** Makes a closed log end with its last record. Earlier releases would report filler as a torn tail. */
   async #truncateFiller(): Promise<void> {
     const { file, base } = this.#options.segments.last;
     try {
       await file.truncate(this.#durable - base);
     } catch (error) {
-      this.#options.logger.warn("the log's filler stays until the next start", { reason: String(error) });
+      this.#options.logger.warn("cannot remove the log's filler; the next start will", { reason: String(error) });
     }
   }
 
@@ -208,10 +208,10 @@ export class Committer {
     return batch;
   }
 
-  /** Never rejects. Failures are reported to the callers that wait, and to onFailure. */
+  /** Never rejects. Failures are reported to waiting callers and to onFailure. */
   async #run(): Promise<void> {
     while (this.#waiting.length > 0 && this.#failure === undefined) {
-      // Appends that the last commit caused, or that come in the same turn, join this batch.
+      // Yield, so that appends triggered by the last commit or made in the same tick join this batch.
       await Promise.resolve();
       const batch = this.#waiting.shift() as Batch;
       this.#committing = batch;
@@ -227,7 +227,7 @@ export class Committer {
     if (this.#idleTimer === undefined) this.#markWhenIdle();
   }
 
-  /** The timer runs on while batches come and go: to set one for each of them would cost more. */
+  /** The timer keeps running across batches, which is cheaper than setting one per batch. */
   #markWhenIdle(): void {
     this.#idleTimer = undefined;
     if (this.#isRunning || this.#isMarked || this.#isClosing || this.#failure !== undefined) return;
@@ -241,7 +241,7 @@ export class Committer {
     this.#begin();
   }
 
-  /** Most batches need only one write. It begins at once. */
+  /** Most batches need only one write, which starts synchronously. */
   #commit(batch: Batch): Promise<void> {
     const isPlain = !batch.carriesHardState && !batch.opensSegment && !batch.beginsGroup;
     return isPlain ? this.#write(batch) : this.#commitWithFiles(batch);
@@ -251,10 +251,10 @@ export class Committer {
     const { truncationFile, hardStateFile, hardStates } = this.#options;
     const steps = [batch.opensSegment ? this.#openSegment(batch) : this.#write(batch)];
     if (batch.carriesHardState) steps.push(hardStateFile.write(hardStates(), (write) => this.#whenRoom(write)));
-    // All steps must end before the files may be closed, even if one fails.
+    // All steps must finish before the files can be closed, even if one fails.
     for (const result of await Promise.allSettled(steps)) if (result.status === "rejected") throw result.reason;
     this.#noteForTruncations(batch);
-    // Without a new segment or a new group in `cuts`, a later start could not notice their loss.
+    // Unless `cuts` records a new segment or group, a later start cannot detect its loss.
     if (batch.opensSegment || batch.beginsGroup) await this.#whenRoom(() => truncationFile.write());
   }
 
@@ -265,7 +265,7 @@ export class Committer {
     await disk.syncDir(directory);
   }
 
-  /** A disk that has no room for the filler may have room for the batch alone. */
+  /** A disk without space for the filler may still have space for the batch alone. */
   #write({ segment, start, end, parts }: Batch): Promise<void> {
     const filler = this.#filler.behind(segment.base, start, end);
     const write = (all: readonly Uint8Array[]) => segment.file.writeDurably(all, start - segment.base);

@@ -1,22 +1,22 @@
 import type { DiskFile } from "@ringtide/common";
 
 /**
- * What stands in a segment where no record was written yet. It is not 0: zeros are what a damaged disk often gives, and
- * recovery has to tell the two apart.
+ * The byte that preallocates the unused end of a segment. It is not 0, because a damaged disk often returns zeros and
+ * recovery must distinguish the two.
  */
 const FILLER_BYTE = 0xa5;
 const MAX_FILLER_BYTES = 256 * 1024;
-/** For a larger batch, writing its bytes twice costs more than making the file longer. */
+/** For a larger batch, writing its bytes twice costs more than extending the file. */
 const SMALL_BATCH_BYTES = 16 * 1024;
-/** Filler pays when so many batches fit into it. */
+/** Filler is only worthwhile if at least this many batches fit in it. */
 const MIN_BATCHES = 8;
 
 const FILLER = new Uint8Array(MAX_FILLER_BYTES).fill(FILLER_BYTE);
 
 /**
- * Decides how much filler is written behind a batch. A durable write that makes a file longer has to write its size and
- * its blocks too. One that replaces filler does not, and takes about a quarter less time. There is never more filler
- * than small batches have just written, so a log of large batches has none.
+ * Decides how much filler to write after a batch. A durable write that extends a file must also write the file's size
+ * and block allocation. A write that overwrites filler does not, and takes about 25% less time. The filler never
+ * exceeds the bytes that small batches have just written, so a log of large batches has none.
  */
 export class FillerPlan {
   readonly #segmentBytes: number;
@@ -28,17 +28,17 @@ export class FillerPlan {
     this.#segmentBytes = segmentBytes;
   }
 
-  /** No filler lies behind this position. */
+  /** There is no filler after this position. */
   get end(): number {
     return this.#end;
   }
 
-  /** The filler behind the batch at the positions [start, end), in the segment that begins at `base`. */
+  /** Returns the filler to write after the batch at [start, end), in the segment that begins at `base`. */
   behind(base: number, start: number, end: number): Uint8Array | undefined {
     const batchBytes = end - start;
     this.#smallBytes = batchBytes > SMALL_BATCH_BYTES ? 0 : this.#smallBytes + batchBytes;
     if (end <= this.#end) return undefined;
-    // Records replace all filler before the next segment begins. So only the last segment can end with it.
+    // Records overwrite all filler before the next segment begins, so only the last segment can end with it.
     const bytes = Math.min(this.#smallBytes, MAX_FILLER_BYTES, base + this.#segmentBytes - end);
     if (bytes < MIN_BATCHES * batchBytes) return undefined;
     this.#end = end + bytes;
@@ -46,7 +46,7 @@ export class FillerPlan {
   }
 }
 
-/** True when the file has nothing but filler in [from, to). */
+/** True if the file contains only filler in [from, to). */
 export async function isFiller(file: DiskFile, from: number, to: number): Promise<boolean> {
   if (to - from > MAX_FILLER_BYTES) return false;
   const bytes = new Uint8Array(to - from);

@@ -6,11 +6,11 @@ import type { PositionRange } from "./position-range.ts";
 const CHUNK = 4096;
 const SMALLEST_CHUNK = 64;
 
-/** Where the entries with index in [number × CHUNK, (number + 1) × CHUNK) are. */
+/** The record positions and lengths of the entries with an index in [number × CHUNK, (number + 1) × CHUNK). */
 class Chunk {
   positions: Float64Array;
   lengths: Uint32Array;
-  /** The bytes of all records in the chunk. It speeds up sums over many chunks. */
+  /** The total size of the chunk's records, which speeds up sums over many chunks. */
   totalBytes = 0;
 
   constructor(slots: number) {
@@ -18,7 +18,7 @@ class Chunk {
     this.lengths = new Uint32Array(slots);
   }
 
-  /** Grows step by step, because a node may have many groups with few entries each. */
+  /** Grows in steps, because a node may have many groups with few entries each. */
   makeRoom(slot: number): void {
     let slots = this.positions.length;
     if (slot < slots) return;
@@ -32,7 +32,7 @@ class Chunk {
   }
 }
 
-/** Where the records of one group's entries are, in 12 bytes for each entry. Holds the indexes [first, next). */
+/** Maps one group's indexes [first, next) to the locations of their records, in 12 bytes per entry. */
 class EntryIndex {
   #chunks: Chunk[] = [];
   #firstChunk = 0;
@@ -80,7 +80,7 @@ class EntryIndex {
     return chunk;
   }
 
-  /** Forgets the entries from `index` on. */
+  /** Removes the entries from `index` on. */
   truncate(index: number): void {
     if (index >= this.#next) return;
     assert(index >= this.#first, `truncating at ${index} before ${this.#first}`);
@@ -92,11 +92,11 @@ class EntryIndex {
     this.#next = index;
   }
 
-  /** Forgets the entries below `index`. */
+  /** Removes the entries below `index`. */
   truncatePrefix(index: number): void {
     assert(
       index >= this.#first && index <= this.#next,
-      `cutting at ${index} outside of [${this.#first}, ${this.#next}]`,
+      `truncating the prefix at ${index} outside of [${this.#first}, ${this.#next}]`,
     );
     this.#first = index;
     const firstChunk = Math.floor(index / CHUNK);
@@ -104,7 +104,7 @@ class EntryIndex {
     this.#firstChunk = firstChunk;
   }
 
-  /** The bytes of the records of all entries from `index` on. */
+  /** The total record size of the entries from `index` on. */
   bytesSince(index: number): number {
     const from = Math.max(index, this.#first);
     if (from >= this.#next) return 0;
@@ -130,7 +130,7 @@ class EntryIndex {
   }
 }
 
-/** Where a group's log begins. Entries below `firstIndex` were cut, and the last of them had `termBefore`. */
+/** The start of a group's log. Entries below `firstIndex` were truncated; the last of them had `termBefore`. */
 export interface LogStart {
   readonly firstIndex: number;
   readonly termBefore: number;
@@ -145,17 +145,17 @@ export function laterHardState(a: HardState, b: HardState): HardState {
   return a.vote === 0 ? b : a;
 }
 
-/** What is in memory of one group's log: places and terms of its entries, and its hard state. */
+/** The in-memory state of one group's log: the locations and terms of its entries, and its hard state. */
 export class GroupLog {
   readonly group: GroupNumber;
   hardState: HardState = NO_HARD_STATE;
   /** The position of the last hard state record in the log; undefined when there is none. */
   hardStatePosition: number | undefined;
-  /** Durable entries of the group were lost. */
+  /** True if durable entries of the group were, or may have been, lost. */
   damaged = false;
-  /** Entries of the group at these positions do not count: they were lost behind damage, or are older than a reset. */
+  /** The group's entries at these positions are invalid: they follow damage or precede a reset. */
   ignored: readonly PositionRange[] = [];
-  /** The position after the group's last record that was appended after the log was opened. */
+  /** The end position of the last append to this group since the log was opened. */
   appendedUpTo = 0;
   /** While the group is being reset, nothing may be appended to it. */
   isResetting = false;
@@ -185,7 +185,7 @@ export class GroupLog {
     return index >= this.firstIndex && index <= this.lastIndex ? this.#terms.termOf(index) : undefined;
   }
 
-  /** Throws unless the hard state and the entries may follow what the group has. */
+  /** Throws unless the hard state and the entries are a valid continuation of the group's log. */
   check(hardState: HardState | undefined, entries: readonly Entry[]): void {
     if (this.isResetting) throw this.#invalidAppend("it is being reset");
     if (hardState !== undefined) {
@@ -203,7 +203,7 @@ export class GroupLog {
     let index = first.index;
     let term = this.term(index - 1) ?? 0;
     for (const entry of entries) {
-      if (entry.index !== index) throw this.#invalidAppend(`entry ${entry.index} in the place of ${index}`);
+      if (entry.index !== index) throw this.#invalidAppend(`entry ${entry.index} where ${index} was expected`);
       if (entry.term < term) throw this.#invalidAppend(`entry ${index} has term ${entry.term} after ${term}`);
       index++;
       term = entry.term;
@@ -214,25 +214,25 @@ export class GroupLog {
     return failedAssertion(`append to ${groupName(this.group)}: ${problem}`);
   }
 
-  /** Takes the record of an entry at `position`. The entry replaces all entries from `index` on. */
+  /** Registers an entry whose record is at `position`. The entry replaces all entries from `index` on. */
   put(index: number, term: number, position: number, length: number): void {
     this.truncate(index);
     this.#index.push(position, length);
     this.#terms.push(index, term);
   }
 
-  /** Forgets entries from `index` on. */
+  /** Removes the entries from `index` on. */
   truncate(index: number): void {
     if (index > this.lastIndex) return;
     this.#index.truncate(index);
     this.#terms.truncateFrom(index);
   }
 
-  /** Forgets entries below `index`, which may be lastIndex + 1 at most. */
+  /** Removes the entries below `index`, which is at most lastIndex + 1. */
   truncatePrefix(index: number): void {
     if (index <= this.firstIndex) return;
     const termBefore = this.term(index - 1);
-    assert(termBefore !== undefined, `cutting ${groupName(this.group)} at ${index} behind ${this.lastIndex}`);
+    assert(termBefore !== undefined, `truncating ${groupName(this.group)} at ${index} beyond ${this.lastIndex}`);
     this.#termBefore = termBefore;
     if (index > this.lastIndex) this.#terms.truncateFrom(this.firstIndex);
     else this.#terms.truncatePrefix(index);
@@ -253,7 +253,7 @@ export class GroupLog {
     return this.lastIndex < this.firstIndex ? undefined : this.position(this.firstIndex);
   }
 
-  /** Describes the group now. The log is durable up to `durablePosition`. */
+  /** Returns the group's current state, given that the log is durable up to `durablePosition`. */
   describe(durablePosition: number): RecoveredGroup {
     return {
       group: this.group,

@@ -14,10 +14,7 @@ import { laterHardState, NO_HARD_STATE } from "./group-log.ts";
 const NAME = "hardstate";
 const MAGIC = 0x53485752;
 const VERSION = 1;
-/**
- * The size of a slot. Both slots are written in full when the file is made, so that a full disk cannot prevent the
- * write of a vote.
- */
+/** Both slots are written in full when the file is created, so that a full disk cannot block the write of a vote. */
 const SLOT_BYTES = 256 * 1024;
 const RECORD_BYTES = 20;
 const FIXED_BYTES = 24;
@@ -27,9 +24,9 @@ const MAX_GROUPS = Math.floor((SLOT_BYTES - FIXED_BYTES) / RECORD_BYTES);
 export type HardStates = ReadonlyMap<GroupNumber, HardState>;
 
 /**
- * The hard states of all groups, in two slots that are written in turn. A crash during a write damages only one slot,
- * and the other still has the state before. The log has hard states too. This file keeps votes that a lost end of the
- * log would take.
+ * Stores the hard states of all groups in two slots that are written alternately. A crash during a write damages only
+ * one slot, and the other still has the previous state. The segments contain hard states too; this second copy
+ * preserves votes if the end of the log is lost.
  */
 export class HardStateFile {
   readonly #file: DiskFile;
@@ -53,8 +50,8 @@ export class HardStateFile {
   }
 
   /**
-   * Opens the file and reads the hard states. Each group gets the later state of the valid slots. DISK_CORRUPT when
-   * both slots are damaged.
+   * Opens the file and reads the hard states. Each group gets its latest state from the valid slots. Throws
+   * DISK_CORRUPT if both slots are damaged.
    */
   static async open(
     disk: Disk,
@@ -84,8 +81,8 @@ export class HardStateFile {
   }
 
   /**
-   * The states are durable on return. Only one call may run at a time. `repeat` runs the write, and repeats it while
-   * the disk is full.
+   * Writes the states durably. Only one call may run at a time. `repeat` runs the write and retries it while the disk
+   * is full.
    */
   async write(states: HardStates, repeat: (write: () => Promise<void>) => Promise<void>): Promise<void> {
     const sequence = this.#sequence + 1;
@@ -100,7 +97,7 @@ export class HardStateFile {
   }
 }
 
-/** Allocates the whole file. An earlier version left it sparse. */
+/** Allocates the entire file, which an earlier version left sparse. */
 async function allocate(disk: Disk, path: string, content: Uint8Array): Promise<void> {
   const whole = new Uint8Array(2 * SLOT_BYTES);
   whole.set(content);
@@ -124,7 +121,7 @@ interface Slot {
   readonly states: HardStates;
 }
 
-/** Undefined when the slot is damaged. FORMAT_UNKNOWN when a later version wrote it. */
+/** Returns undefined if the slot is damaged. Throws FORMAT_UNKNOWN if a later version wrote it. */
 function decodeSlot(bytes: Uint8Array, path: string): Slot | undefined {
   if (bytes.length < FIXED_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -137,7 +134,7 @@ function decodeSlot(bytes: Uint8Array, path: string): Slot | undefined {
   if (version !== VERSION)
     throw new RingtideError(
       "FORMAT_UNKNOWN",
-      `${path}: hard state of format version ${version}; this one reads ${VERSION}`,
+      `${path}: hard state has format version ${version}; this release reads ${VERSION}`,
     );
   reader.u16();
   const sequence = reader.u53();

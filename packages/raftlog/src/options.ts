@@ -1,7 +1,7 @@
 import type { Clock, Disk, GroupNumber, Logger, Metrics, RingtideError } from "@ringtide/common";
 import type { Entry, HardState, TermRun } from "@ringtide/raft";
 
-/** The smallest and the default size of a segment. Small segments make cutting slow. */
+/** The minimum and default segment size. Small segments make truncation slow. */
 export const MIN_SEGMENT_BYTES = 64 * 1024 * 1024;
 export const DEFAULT_SEGMENT_BYTES = 1024 * 1024 * 1024;
 
@@ -10,31 +10,25 @@ export interface RaftLogOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /**
-   * A directory for the log alone. It is created when it is missing. The caller must hold the lock of the data
-   * directory.
-   */
+  /** A directory used only by the log, created if missing. The caller must hold the data directory's lock. */
   readonly directory: string;
-  /** When a segment has reached this size, a new one begins. In production at least MIN_SEGMENT_BYTES. */
+  /** A new segment begins when the current one reaches this size. At least MIN_SEGMENT_BYTES in production. */
   readonly segmentBytes: number;
   /**
-   * The UUID of the node, which the log's files keep. Opening the log of another node fails with DATA_DIR_FOREIGN. If
-   * left out, this is not checked.
+   * The node's UUID, which is stored in the log's files. Opening another node's log fails with DATA_DIR_FOREIGN. If
+   * omitted, this is not checked.
    */
   readonly identity?: string;
-  /**
-   * The log must exist already. If it is gone, opening fails with DISK_CORRUPT: with a new log, the node could vote
-   * twice in a term.
-   */
+  /** If true, opening a missing log fails with DISK_CORRUPT: with a new log, the node could vote twice in a term. */
   readonly mustExist?: boolean;
   /**
-   * Called once, when a write or fdatasync has failed. The node must stop, because nobody knows what the disk holds.
-   * All pending and later appends reject with the same error.
+   * Called once, when a write or fdatasync fails. The node must stop, because the disk's contents are unknown. All
+   * pending and later appends reject with the same error.
    */
   readonly onFailure: (error: RingtideError) => void;
 }
 
-/** What the log has of one group. An empty log has lastIndex = firstIndex − 1. */
+/** The state of one group's log. An empty log has lastIndex = firstIndex − 1. */
 export interface RecoveredGroup {
   readonly group: GroupNumber;
   readonly hardState: HardState;
@@ -42,18 +36,16 @@ export interface RecoveredGroup {
   readonly lastIndex: number;
   /** Covers [firstIndex, lastIndex]. `RaftLog.term(group, firstIndex − 1)` returns the term before. */
   readonly termRuns: readonly TermRun[];
-  /** Entries up to here are on the disk. */
+  /** The index of the last durable entry. */
   readonly durableIndex: number;
   /**
-   * Durable entries of the group are lost to damage, or may be. The group must not vote or count until it has caught
-   * up. The mark stays over restarts until `RaftLog.trust` is called.
+   * True if durable entries of the group were, or may have been, lost. The replica must not vote or count toward a
+   * quorum until it has caught up. The flag persists across restarts until `RaftLog.trust` is called.
    */
   readonly damaged: boolean;
 }
 
-/**
- * What is appended together. The entries are consecutive. The first one may be anywhere in [firstIndex, lastIndex + 1].
- */
+/** The input of one append. The entries are consecutive, and start anywhere in [firstIndex, lastIndex + 1]. */
 export interface AppendBatch {
   readonly hardState?: HardState;
   readonly entries: readonly Entry[];

@@ -1,4 +1,4 @@
-/** Positions of the log in [from, to). */
+/** The log positions [from, to). */
 export interface PositionRange {
   readonly from: number;
   readonly to: number;
@@ -8,12 +8,12 @@ export function holdsPosition(ranges: readonly PositionRange[], position: number
   return ranges.some(({ from, to }) => position >= from && position < to);
 }
 
-/** True when one of the ranges holds all of [from, to). */
+/** True if a single range contains all of [from, to). */
 export function coversRange(ranges: readonly PositionRange[], from: number, to: number): boolean {
   return ranges.some((range) => from >= range.from && to <= range.to);
 }
 
-/** The ranges with `added`, in order. Ranges that touch are joined. */
+/** Returns the ranges plus `added`, sorted. Adjacent and overlapping ranges are joined. */
 export function withRange(ranges: readonly PositionRange[], added: PositionRange): readonly PositionRange[] {
   const apart = ranges.filter(({ from, to }) => to < added.from || from > added.to);
   const joined = ranges.filter((range) => !apart.includes(range));
@@ -22,7 +22,7 @@ export function withRange(ranges: readonly PositionRange[], added: PositionRange
   return [...apart, { from, to }].sort((a, b) => a.from - b.from);
 }
 
-/** The ranges that overlap [from, to). They are shortened at `to`, but not at `from`. */
+/** Returns the ranges that overlap [from, to), clipped at `to` but not at `from`. */
 export function rangesWithin(ranges: readonly PositionRange[], from: number, to: number): readonly PositionRange[] {
   return ranges
     .filter((range) => range.to > from && range.from < to)

@@ -10,9 +10,9 @@ import { type Recovered, recover } from "./recovery.ts";
 import { Reclaimer, type Segment, type SegmentList } from "./segment.ts";
 import { Truncator } from "./truncator.ts";
 
-/** Records of other groups up to this length are read along: that is cheaper than a second read. */
+/** Up to this many bytes of other groups' records are read and skipped, which is cheaper than a second read. */
 const READ_ALONG_BYTES = 16 * 1024;
-/** The most bytes of one read from a file, unless a single record is larger. */
+/** The maximum size of one file read, unless a single record is larger. */
 const READ_BYTES = 4 * 1024 * 1024;
 
 interface Place {
@@ -22,7 +22,7 @@ interface Place {
   readonly length: number;
 }
 
-/** Places in one segment that are read together. */
+/** Records in one segment that are fetched with a single read. */
 interface Run {
   readonly segment: Segment;
   readonly places: Place[];
@@ -47,7 +47,8 @@ class EntryReader {
       `reading [${fromIndex}, ${throughIndex}] outside of ${range}`,
     );
     const runs = this.#plan(placesOf(log, fromIndex, throughIndex, maxBytes));
-    // The log may be cut or overwritten while this reads. The places as of now stay valid while their files are open.
+    // The log may be truncated or overwritten during the read. The planned locations stay valid while their files are
+    // open.
     for (const { segment } of runs) segment.retain();
     try {
       if ((runs.at(-1)?.end ?? 0) > this.#committer.durable) await this.#committer.settled();
@@ -103,10 +104,10 @@ async function readRun(log: GroupLog, { segment, places, start, end }: Run, into
         `${segment.path}: at byte ${offset}: entry ${place.index} of ${groupName(log.group)}: ${problem}`,
         { details: { file: segment.path, offset, group: log.group, index: place.index }, cause },
       );
-    if (at + place.length > count) throw broken("the file ends before it");
+    if (at + place.length > count) throw broken("the file ends before the end of the record");
     const { group, entry } = decodePlace(bytes.subarray(at, at + place.length), broken);
     if (group !== log.group || entry.index !== place.index || entry.term !== place.term)
-      throw broken("another record stands there");
+      throw broken("found a different record");
     into.push(entry);
   }
 }
@@ -115,14 +116,14 @@ function decodePlace(record: Uint8Array, broken: (problem: string, cause: unknow
   try {
     return decodeEntry(record, 0);
   } catch (error) {
-    if (hasCode(error, "FRAME_MALFORMED")) throw broken("its checksum fails", error);
+    if (hasCode(error, "FRAME_MALFORMED")) throw broken("checksum mismatch", error);
     throw error;
   }
 }
 
 /**
- * The node's log: entries and hard states of all its Raft groups, in one sequence of segment files, committed together.
- * `append` takes effect in memory at once, and resolves when it is durable.
+ * The node's write-ahead log: the entries and hard states of all its Raft groups, committed together to one sequence of
+ * segment files. `append` takes effect in memory immediately, and resolves when it is durable.
  */
 export class RaftLog {
   readonly #groups: Map<GroupNumber, GroupLog>;
@@ -161,13 +162,13 @@ export class RaftLog {
   }
 
   /**
-   * Opens the log of a directory, or creates it. Cuts a torn tail. Leaves out damaged parts, each with a warning, and
-   * marks the groups that lost entries as `damaged`.
+   * Opens or creates the log in a directory. Truncates a torn tail. Skips each damaged range with a warning, and marks
+   * the groups that lost entries as `damaged`.
    * Rejects with:
-   * - DISK_CORRUPT, naming file and offset, when `cuts` is lost, or all segments, or perhaps a vote;
-   * - FORMAT_UNKNOWN when a later version wrote the log;
-   * - DATA_DIR_FOREIGN when the log belongs to another node;
-   * - DISK_FULL when there is no room.
+   * - DISK_CORRUPT, naming file and offset, if `cuts` or all segments are lost, or a vote may be;
+   * - FORMAT_UNKNOWN if a later version wrote the log;
+   * - DATA_DIR_FOREIGN if the log belongs to another node;
+   * - DISK_FULL if the disk is full.
    */
   static async open(options: RaftLogOptions): Promise<RaftLog> {
     assert(options.segmentBytes > 0, `segments of ${options.segmentBytes} bytes`);
@@ -189,31 +190,31 @@ export class RaftLog {
     return this.append(group, { hardState, entries: [] });
   }
 
-  /** Writes to `cuts` what it lacks after damage or an upgrade, so that the next start can notice a loss. */
+  /** Brings `cuts` up to date after damage or an upgrade, so that the next start can detect a loss. */
   async #register(): Promise<void> {
     const { truncationFile, restatedFrom, isRegistered } = this.#recovered;
     if (restatedFrom !== undefined) truncationFile.hardStatesFrom = restatedFrom;
     if (restatedFrom !== undefined || !isRegistered) await truncationFile.write();
   }
 
-  /** All groups that the log knows, by number. */
+  /** Returns all groups in the log, sorted by number. */
   groups(): readonly RecoveredGroup[] {
     const logs = [...this.#groups.values()].sort((a, b) => a.group - b.group);
     return logs.map((log) => log.describe(this.#committer.durable));
   }
 
-  /** The group as it is now. Undefined when the log has nothing of it. */
+  /** Returns the group's current state, or undefined if the group is not in the log. */
   group(group: GroupNumber): RecoveredGroup | undefined {
     return this.#groups.get(group)?.describe(this.#committer.durable);
   }
 
   /**
-   * Appends entries, hard state or both. Resolves when they are durable. The first entry may overwrite: the group's log
-   * is truncated from its index on.
-   * TABLET_TOO_LARGE and SHUTTING_DOWN: nothing was done. After an error of the disk the log has failed, and nobody
-   * knows what is durable.
-   * Nothing is refused because a disk is slow or full: a group cannot continue without the entries that its core handed
-   * over. The cores limit the entries that are not applied yet, and so also what waits here.
+   * Appends entries, hard state or both, and resolves when they are durable. The first entry may overwrite: the group's
+   * log is truncated from its index on.
+   * TABLET_TOO_LARGE and SHUTTING_DOWN mean that nothing was appended. After a disk error the log has failed, and it is
+   * unknown what is durable.
+   * A slow or full disk never causes a rejection, because a group cannot continue without the entries that its Raft
+   * core handed over. The cores limit their unapplied entries, which also bounds the backlog here.
    */
   append(group: GroupNumber, batch: AppendBatch): Promise<void> {
     try {
@@ -242,7 +243,7 @@ export class RaftLog {
     return batch.done;
   }
 
-  /** Begins a new group. Nothing that is in the log so far belongs to it, so damage there does not concern it. */
+  /** Adds a new group. No earlier record belongs to it, so earlier damage does not affect it. */
   #begin(log: GroupLog, batch: Batch): void {
     log.ignored = [{ from: 0, to: batch.start }];
     batch.beginsGroup = true;
@@ -250,44 +251,44 @@ export class RaftLog {
   }
 
   /**
-   * A size limit for entries applies where they are proposed. Here only a record's own limit counts, because committed
-   * entries must be taken.
+   * The configured entry size limit is enforced when entries are proposed. Only the record format's limit applies here,
+   * because committed entries must be accepted.
    */
   #checkSize(group: GroupNumber, { index, payload }: Entry): void {
     if (payload.length <= MAX_BODY_BYTES) return;
     throw new RingtideError(
       "TABLET_TOO_LARGE",
-      `entry ${index} of ${groupName(group)} has ${payload.length} bytes, a log holds at most ${MAX_BODY_BYTES}`,
+      `entry ${index} of ${groupName(group)} has ${payload.length} bytes; the log allows at most ${MAX_BODY_BYTES}`,
     );
   }
 
   /**
-   * Reads entries from `fromIndex` up to and including `throughIndex`: as many as have `maxBytes` of records, but at
-   * least one. Both indexes must be in [firstIndex, lastIndex]. Waits for entries that are not durable yet.
-   * DISK_CORRUPT when a record is not what was appended. Its `details` have file, offset, group and index.
+   * Reads entries from `fromIndex` through `throughIndex`, up to `maxBytes` of records but at least one entry. Both
+   * indexes must be in [firstIndex, lastIndex]. Waits for entries that are not durable yet.
+   * Rejects with DISK_CORRUPT if a record differs from what was appended; `details` has file, offset, group and index.
    */
   async read(group: GroupNumber, fromIndex: number, throughIndex: number, maxBytes: number): Promise<Entry[]> {
     return this.#reader.read(this.#known(group), fromIndex, throughIndex, maxBytes);
   }
 
-  /** Known for every index in [firstIndex − 1, lastIndex], and 0 for index 0 of a log that was never cut. */
+  /** Known for every index in [firstIndex − 1, lastIndex]. Index 0 of a log that was never truncated has term 0. */
   term(group: GroupNumber, index: number): number | undefined {
     return (this.#groups.get(group) ?? new GroupLog(group, NOT_TRUNCATED)).term(index);
   }
 
   /**
-   * Cuts the entries below `belowIndex`, which may be lastIndex + 1 at most. The cut is durable on return. Segments
-   * that no group needs are unlinked. After DISK_FULL nothing is broken, and a later cut finishes the work.
+   * Durably removes the entries below `belowIndex`, which is at most lastIndex + 1, and unlinks the segments that no
+   * group needs. DISK_FULL leaves the log consistent, and a later truncation finishes the work.
    */
   async truncatePrefix(group: GroupNumber, belowIndex: number): Promise<void> {
     await this.#truncator.truncatePrefix(this.#known(group).group, belowIndex);
   }
 
   /**
-   * Replaces the group's log by an empty one that begins at `firstIndex`. The entry before had `termBefore`. The group
-   * may be new. Its hard state and `damaged` stay.
-   * The reset is durable on return. After a crash, either the old log is there or the new one. After an error the old
-   * log is there. Nothing may be appended to the group meanwhile.
+   * Durably replaces the group's log with an empty one that begins at `firstIndex`, after an entry with `termBefore`.
+   * The group may be new. Its hard state and `damaged` flag are kept.
+   * A crash leaves either the old log or the new one; an error leaves the old one. Nothing may be appended to the group
+   * during the reset.
    */
   async reset(group: GroupNumber, firstIndex: number, termBefore: number): Promise<void> {
     assert(firstIndex >= 1 && termBefore >= 0, `${groupName(group)} reset to ${firstIndex} after term ${termBefore}`);
@@ -296,25 +297,22 @@ export class RaftLog {
   }
 
   /**
-   * The node has nothing of the group from now on, except its term and vote. The group may be new. A replica that begins
-   * here later may lack what an earlier one acknowledged, so the group counts as `damaged` until it has caught up.
-   * Otherwise like `reset`.
+   * Drops everything about the group except its term and vote, with the same guarantees as `reset`. The group may be
+   * new. A later replica on this node may be missing entries that an earlier one acknowledged, so the group is marked
+   * `damaged` until it has caught up.
    */
   async forget(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
     await this.#truncator.forget(group);
   }
 
-  /** The group has caught up with what it had lost, and is no longer `damaged`. Durable on return. */
+  /** Durably clears the `damaged` flag, once the group has recovered the entries that it lost. */
   async trust(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
     await this.#truncator.mark(this.#known(group).group, false);
   }
 
-  /**
-   * The group lacks entries that it had acknowledged, because its disk was set back. It counts as `damaged` until `trust`.
-   * Durable on return.
-   */
+  /** Durably marks the group `damaged` until `trust`: its disk was rolled back, so acknowledged entries are missing. */
   async distrust(group: GroupNumber): Promise<void> {
     this.#committer.checkOpen();
     await this.#truncator.mark(this.#known(group).group, true);
@@ -322,29 +320,29 @@ export class RaftLog {
 
   #known(group: GroupNumber): GroupLog {
     const log = this.#groups.get(group);
-    assert(log !== undefined, `the log has nothing of ${groupName(group)}`);
+    assert(log !== undefined, `${groupName(group)} is not in the log`);
     return log;
   }
 
-  /** Reads everything again that is durable. Returns the damage that the next start would find too. */
+  /** Rereads all durable records. Returns the first damage that the next start would also find. */
   findDamage(check: SegmentCheck): Promise<RingtideError | undefined> {
     return findDamage(this.#segments, this.#recovered.gaps, () => this.#committer.durable, check);
   }
 
-  /** Bytes of all segments. */
+  /** The total size of all segments. */
   sizeBytes(): number {
     return this.#segments.last.end - this.#segments.first.base;
   }
 
-  /** The bytes of the records of the group's entries from `index` on. */
+  /** The total record size of the group's entries from `index` on. */
   groupBytesSince(group: GroupNumber, index: number): number {
     return this.#groups.get(group)?.bytesSince(index) ?? 0;
   }
 
   /**
-   * The bytes of the whole log, of all groups, from the group's entry `index` to the end. If that entry is cut, counts
-   * from the group's first entry. A restart reads these bytes again for this group, and they cannot be unlinked before
-   * the group's log is cut. 0 when the group has no such entry.
+   * The size of the shared log, over all groups, from the group's entry `index` (or its first entry, if that one was
+   * truncated) to the end. A restart rereads these bytes for this group, and they cannot be unlinked until the group's
+   * log is truncated. Returns 0 if `index` is beyond the group's last entry.
    */
   bytesFrom(group: GroupNumber, index: number): number {
     const log = this.#groups.get(group);
@@ -352,15 +350,12 @@ export class RaftLog {
     return this.#segments.last.end - log.position(Math.max(index, log.firstIndex));
   }
 
-  /** True while appends wait because the disk is full. They continue when there is room. */
+  /** True while appends are waiting for disk space. They resume automatically. */
   get isDiskFull(): boolean {
     return this.#committer.isDiskFull;
   }
 
-  /**
-   * Called before a close. Appends that wait for room on a full disk reject with SHUTTING_DOWN, and so do those that
-   * find none later.
-   */
+  /** Prepares for `close`: current and future appends that find the disk full reject with SHUTTING_DOWN. */
   endWaitForRoom(): void {
     this.#committer.endWaitForRoom();
   }
@@ -371,8 +366,8 @@ export class RaftLog {
   }
 
   /**
-   * Commits what was appended, then closes the files. From now on appends reject. Appends that wait for room on a full
-   * disk reject with SHUTTING_DOWN. A second call waits for the first.
+   * Commits pending appends, then closes the files. Later appends reject, and those that are waiting for disk space
+   * reject with SHUTTING_DOWN. A second call waits for the first.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();

@@ -4,23 +4,23 @@ import { type DecodedEntry, decodeEntry, RecordKind, readFields } from "./record
 import { segmentSequence } from "./segment.ts";
 import { findMark, scanRecords } from "./segment-walk.ts";
 
-/** A stretch of a segment in which nothing can be read. */
+/** A byte range of a segment that cannot be read. */
 export interface Unreadable {
   readonly path: string;
   readonly fromByte: number;
   readonly toByte: number;
 }
 
-/** So many bytes of entries are in memory at once, or one larger entry. */
+/** At most this many bytes of entries are in memory at a time, or one larger entry. */
 const BATCH_BYTES = 1024 * 1024;
 
 /**
- * Reads the entries of a log in the order in which they were written, also those that were replaced or cut later. It only
- * reads: a node may be using the directory. DISK_NOT_FOUND when that has no log.
+ * Reads a log's entries in the order in which they were written, including those that were later replaced or truncated.
+ * It writes nothing, so a node may be using the directory. Throws DISK_NOT_FOUND if there is no log.
  */
 export async function* readLogDirectory(disk: Disk, directory: string): AsyncGenerator<DecodedEntry | Unreadable> {
   const names = (await disk.list(directory)).filter((name) => segmentSequence(name) !== undefined);
-  if (names.length === 0) throw new RingtideError("DISK_NOT_FOUND", `${directory} has no segment-*.log of a node`);
+  if (names.length === 0) throw new RingtideError("DISK_NOT_FOUND", `${directory} has no segment-*.log files`);
   for (const name of names) yield* readSegment(disk, `${directory}/${name}`);
 }
 
@@ -37,7 +37,7 @@ async function* readSegment(disk: Disk, path: string): AsyncGenerator<DecodedEnt
         left -= length;
         const { kind, index } = readFields(view, at);
         if (kind === RecordKind.SEGMENT) base = index;
-        // The window is used again, and entries keep their bytes.
+        // Copy the record, because the read window is reused while the entry still refers to its bytes.
         else if (kind < RecordKind.HARD_STATE)
           entries.push(decodeEntry(new Uint8Array(view.buffer, at, length).slice(), 0));
         return true;
@@ -46,7 +46,7 @@ async function* readSegment(disk: Disk, path: string): AsyncGenerator<DecodedEnt
       from = reached;
       if (left <= 0 || from >= sizeBytes) continue;
       if (await isFiller(file, from, sizeBytes)) return;
-      // A mark behind the damage proves its own position. Without the position of the segment there is no such proof.
+      // A mark after the damage is verified by its own position, which requires the segment's base position.
       const next = base === undefined ? undefined : await findMark(file, from, sizeBytes, base, -1);
       yield { path, fromByte: from, toByte: next ?? sizeBytes };
       from = next ?? sizeBytes;

@@ -2,8 +2,8 @@ import { crc32c, failedAssertion, type GroupNumber, RingtideError } from "@ringt
 import { type Entry, EntryKind, type EntryRecord, LogEntry } from "@ringtide/raft";
 
 /**
- * Layout of a record, little-endian. Magic, length and checksum stay where they are in every version, so that a record
- * of an unknown version can be told from damage.
+ * Layout of a record, little-endian. Magic, length and checksum keep their offsets in every version, so that a record
+ * of an unknown version can be distinguished from damage.
  *
  *      0  u32  CRC32C of everything after it, body included
  *      4  u16  magic
@@ -11,7 +11,7 @@ import { type Entry, EntryKind, type EntryRecord, LogEntry } from "@ringtide/raf
  *      7  u8   kind: below 128 the entry kinds of Raft, from 128 on the log's own
  *      8  u32  length of the body
  *     12  u32  group
- *     16  u53  term      in 8 bytes, as the following
+ *     16  u53  term      (each u53 takes 8 bytes)
  *     24  u53  index
  *     32  u53  session
  *     40  u53  sequence
@@ -23,8 +23,8 @@ const MAGIC = 0x5752;
 const VERSION = 1;
 
 /**
- * The longest possible body. It limits how much memory damaged bytes can make a reader allocate. `raft_log_buffer_size`
- * cannot be larger.
+ * The maximum body length. It limits how much memory a damaged length field can make a reader allocate.
+ * `raft_log_buffer_size` cannot be larger.
  */
 export const MAX_BODY_BYTES = 256 * 1024 * 1024;
 
@@ -111,12 +111,12 @@ export function recordLength(view: DataView, at: number): number {
   return view.getUint16(at + 4, true) === MAGIC && body <= MAX_BODY_BYTES ? HEADER_BYTES + body : 0;
 }
 
-/** True when the checksum of the record in bytes[at, at + length) holds. */
+/** True if the checksum of the record in bytes[at, at + length) is valid. */
 export function checksumHolds(bytes: Uint8Array, view: DataView, at: number, length: number): boolean {
   return crc32c(bytes.subarray(at + CRC_BYTES, at + length)) === view.getUint32(at, true);
 }
 
-/** True when this version can read the record. Its checksum must hold. */
+/** True if this version can read the record, whose checksum must be valid. */
 export function isKnown(view: DataView, at: number): boolean {
   const kind = readKind(view, at);
   return view.getUint8(at + 6) === VERSION && (ENTRY_KINDS.has(kind) || OWN_KINDS.has(kind));
@@ -127,7 +127,7 @@ export function unknownFormat(view: DataView, at: number, where: string): Ringti
   const version = view.getUint8(at + 6);
   return new RingtideError(
     "FORMAT_UNKNOWN",
-    `${where}: log record of format version ${version} and kind ${readKind(view, at)}, unknown to this version`,
+    `${where}: log record of format version ${version} and kind ${readKind(view, at)} is unknown to this release`,
   );
 }
 
@@ -135,7 +135,7 @@ function isEntryKind(kind: number): kind is EntryKind {
   return ENTRY_KINDS.has(kind);
 }
 
-/** Encodes a whole record into a new buffer. */
+/** Encodes header and body into a new buffer. */
 export function encodeRecord(fields: RecordFields, body: Uint8Array): Uint8Array {
   const record = new Uint8Array(HEADER_BYTES + body.length);
   const view = new DataView(record.buffer);
@@ -146,13 +146,13 @@ export function encodeRecord(fields: RecordFields, body: Uint8Array): Uint8Array
   return record;
 }
 
-/** Writes a mark, which is at `position` of the log, to into[at, at + HEADER_BYTES). */
+/** Writes the mark for log position `position` to into[at, at + HEADER_BYTES). */
 export function writeMark(into: Uint8Array, view: DataView, at: number, position: number, durableUpTo: number): void {
   writeHeader(view, at, RecordKind.MARK, 0, durableUpTo, position, 0, 0, 0);
   writeCrc(view, at, crc32c(into.subarray(at + CRC_BYTES, at + HEADER_BYTES)));
 }
 
-/** What is known of the entry's record in this group. Undefined when nothing is known. */
+/** Returns the checksum or record that is cached on the entry for this group, if any. */
 function knownRecord(group: GroupNumber, entry: Entry): EntryRecord | undefined {
   const record = entry instanceof LogEntry ? entry.record : undefined;
   return record?.group === group ? record : undefined;
@@ -168,13 +168,13 @@ function roomForHeaders() {
   return { bytes, view: new DataView(bytes.buffer), used: 0 };
 }
 
-/** Headers for messages share their memory: to allocate it costs more than to write one. No place is used twice. */
+/** Headers for messages share a buffer, because allocating one costs more than writing it. No byte is reused. */
 let headers = roomForHeaders();
 
 /**
- * The entry's record, as it is in the log and travels to followers. It comes in consecutive parts, so that the payload is
- * not copied. A node computes the checksum only once, however often it encodes the entry. The payload must not change
- * any more.
+ * Encodes the entry's record, which is the same in the log and in messages to followers. It is returned in consecutive
+ * parts, so that the payload is not copied; the payload must not be modified afterward. A node computes the checksum
+ * only once, however often it encodes the entry.
  */
 export function encodeEntryParts(group: GroupNumber, entry: Entry): readonly Uint8Array[] {
   const known = knownRecord(group, entry)?.bytes;
@@ -207,25 +207,25 @@ export function writeEntryHeader(into: Uint8Array, view: DataView, at: number, g
 
 export interface DecodedEntry {
   readonly group: GroupNumber;
-  /** Its payload is a view of the decoded bytes, which must not change. */
+  /** The entry's payload is a view of the input bytes, which must not be modified. */
   readonly entry: Entry;
   readonly nextOffset: number;
 }
 
 /**
- * Decodes the entry whose record starts at `offset`. FRAME_MALFORMED when the record is not whole or its checksum
- * fails. FORMAT_UNKNOWN when a later version wrote it.
+ * Decodes the entry whose record starts at `offset`. Throws FRAME_MALFORMED if the record is incomplete or its checksum
+ * does not match, and FORMAT_UNKNOWN if a later version wrote it.
  */
 export function decodeEntry(bytes: Uint8Array, offset: number): DecodedEntry {
   if (offset < 0 || offset > bytes.length) throw failedAssertion(`offset ${offset} outside of ${bytes.length} bytes`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const left = bytes.length - offset;
   const length = left < HEADER_BYTES ? 0 : recordLength(view, offset);
-  if (length === 0 || length > left) throw malformed("no whole record", offset);
-  if (!checksumHolds(bytes, view, offset, length)) throw malformed("the checksum fails", offset);
+  if (length === 0 || length > left) throw malformed("incomplete record", offset);
+  if (!checksumHolds(bytes, view, offset, length)) throw malformed("checksum mismatch", offset);
   if (!isKnown(view, offset)) throw unknownFormat(view, offset, `log entry at byte ${offset}`);
   const { kind, group, term, index, session, sequence } = readFields(view, offset);
-  if (!isEntryKind(kind)) throw malformed(`a record of kind ${kind} is no entry`, offset);
+  if (!isEntryKind(kind)) throw malformed(`a record of kind ${kind} is not an entry`, offset);
   const own = length === bytes.length ? bytes : bytes.subarray(offset, offset + length);
   const record = { group, checksum: view.getUint32(offset, true), bytes: own };
   const payload = record.bytes.subarray(HEADER_BYTES);

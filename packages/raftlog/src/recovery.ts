@@ -16,9 +16,9 @@ import {
 const COPY_BYTES = 1024 * 1024;
 
 /**
- * Makes the end of the log durable before anything depends on it. Everything after the last mark is written again. If
- * its fdatasync failed before the restart, the system may hold pages that it considers clean although the disk lacks
- * them.
+ * Makes the end of the log durable before anything depends on it, by rewriting everything after the last mark. If an
+ * fdatasync failed before the restart, the kernel may hold pages that it considers clean but that never reached the
+ * disk.
  */
 async function secureTail(disk: Disk, directory: string, segment: Segment, durableUpTo: number): Promise<void> {
   const { file, base, end } = segment;
@@ -49,8 +49,8 @@ interface SideFiles {
 }
 
 /**
- * Opens `cuts` and `hardstate`. A new log gets its files in this order: hard state, cuts, first segment. If a file is
- * missing while a later one exists, it was lost. Without it the node could break a promise.
+ * Opens `cuts` and `hardstate`. A new log creates its files in this order: `hardstate`, `cuts`, first segment. So a
+ * file that is missing while a later one exists was lost, and without it the node could violate Raft's guarantees.
  */
 async function openSideFiles(options: RaftLogOptions, hasSegments: boolean): Promise<SideFiles> {
   const { disk, directory, logger, identity = "" } = options;
@@ -62,7 +62,7 @@ async function openSideFiles(options: RaftLogOptions, hasSegments: boolean): Pro
   }
   const { file, states, validSlots } = await HardStateFile.open(disk, directory);
   try {
-    if (validSlots < 2) logger.warn("one slot of the hard state is damaged, the other holds", { code: "DISK_CORRUPT" });
+    if (validSlots < 2) logger.warn("one hard state slot is damaged; using the other", { code: "DISK_CORRUPT" });
     if (found === undefined && states.size > 0) throw missingFile(`${directory}/${TRUNCATION_FILE_NAME}`);
     if (found !== undefined && found.identity !== "" && identity !== "" && found.identity !== identity)
       throw new RingtideError(
@@ -101,13 +101,13 @@ export interface Recovered {
   readonly groups: Map<GroupNumber, GroupLog>;
   readonly truncationFile: TruncationFile;
   readonly hardStateFile: HardStateFile;
-  /** The hard states of these groups must be written again, because the log or the file lacks them or may lack them. */
+  /** The groups whose hard state must be rewritten, because it may be missing from the log or from `hardstate`. */
   readonly groupsToRestate: readonly GroupNumber[];
-  /** Damage may have taken records of hard state. When they are written again, all of them are after this position. */
+  /** Set if damage may have destroyed hard state records. The rewritten records all follow this position. */
   readonly restatedFrom: number | undefined;
-  /** `cuts` names the last segment and every group. */
+  /** True if `cuts` already names the last segment and every group. */
   readonly isRegistered: boolean;
-  /** What was lost before. Groups that needed it have caught up, or will. */
+  /** The lost ranges of the log. Groups that needed them have caught up, or will. */
   readonly gaps: readonly Gap[];
 }
 
@@ -128,7 +128,7 @@ export async function recover(options: RaftLogOptions): Promise<Recovered> {
   }
 }
 
-/** Unlinks segments that a cut had declared unneeded before a crash. */
+/** Unlinks segments that a truncation had declared unneeded before a crash. */
 async function unlinkUnneeded(
   { disk, directory }: RaftLogOptions,
   { firstSegment }: Truncations,
@@ -140,7 +140,7 @@ async function unlinkUnneeded(
   return sequences.filter((sequence) => sequence >= firstSegment).sort((a, b) => a - b);
 }
 
-/** Single segments may be lost, like parts of one. Without any segment the log is lost. */
+/** The log survives the loss of some segments, but not of all of them. */
 function checkAnyLeft(directory: string, { truncations, hardStates }: SideFiles, kept: readonly number[]): void {
   const { firstSegment, lastSegment } = truncations;
   if (kept.length === 0 && (hardStates.size > 0 || firstSegment > 1 || lastSegment > 0))
@@ -169,7 +169,7 @@ async function recoverSegments(options: RaftLogOptions, side: SideFiles, kept: r
       groups: replay.groups,
     });
     truncationFile.durable = walked.end;
-    // This comes before any other change of the log. From here on, no restart forgets that these groups lost entries.
+    // This must precede any other change to the log, so that no restart can forget that these groups lost entries.
     if (affected.length > 0) await truncationFile.write();
     const differing = mergeHardStates(replay.groups, hardStates);
     const withHardState = [...replay.groups.values()].filter(({ hardState }) => hardState.term > 0);
@@ -197,7 +197,11 @@ function isRegistered({ lastSegment, groups }: Truncations, segments: SegmentLis
 
 function votesLost(directory: string, { gaps }: Walked): RingtideError {
   const { path, offset } = gaps[0] ?? { path: directory, offset: 0 };
-  return damage(path, offset, "the damage may have taken a vote, for one of the two slots of hardstate is damaged too");
+  return damage(
+    path,
+    offset,
+    "a vote may be lost, because both the log and one of the two hardstate slots are damaged",
+  );
 }
 
 async function replaySegments(
@@ -229,7 +233,7 @@ async function replaySegments(
   return walked;
 }
 
-/** Lists the segments to continue with. A damaged file is not written to again: the log continues in a new one. */
+/** Lists the segments to continue with. A damaged file is never appended to: the log continues in a new one. */
 function segmentsOf(
   directory: string,
   { firstSegment, lastSegment }: Truncations,
@@ -245,7 +249,7 @@ function segmentsOf(
 function warnOfDamage({ logger }: RaftLogOptions, { gaps, end }: Walked, affected: readonly GroupNumber[]): void {
   const groups = affected.map(groupName);
   for (const { path: file, offset, from, to } of gaps)
-    logger.warn("a stretch of the log is damaged or missing", {
+    logger.warn("part of the log is damaged or missing", {
       code: "DISK_CORRUPT",
       file,
       offset,
@@ -253,10 +257,10 @@ function warnOfDamage({ logger }: RaftLogOptions, { gaps, end }: Walked, affecte
       groups,
     });
   if (gaps.length === 0 && groups.length > 0)
-    logger.warn("entries are missing in the log", { code: "DISK_CORRUPT", groups });
+    logger.warn("entries are missing from the log", { code: "DISK_CORRUPT", groups });
 }
 
-/** Gives each group the later hard state of the log and the file `hardstate`. Returns the groups where they differ. */
+/** Gives each group the later of its hard states in the log and in `hardstate`. Returns the groups that differed. */
 function mergeHardStates(groups: ReadonlyMap<GroupNumber, GroupLog>, inFile: HardStates): GroupNumber[] {
   const differing: GroupNumber[] = [];
   for (const log of groups.values()) {

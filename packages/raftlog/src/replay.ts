@@ -6,18 +6,15 @@ import { isKnown, type RecordFields, RecordKind, readFields, unknownFormat } fro
 import type { Segment } from "./segment.ts";
 import type { Truncations } from "./truncation-file.ts";
 
-/** The most ignored ranges that `cuts` keeps for a group. Beyond that, the group's whole log is given up. */
+/** The maximum number of ignored ranges per group in `cuts`. Beyond that, the group's entire log is discarded. */
 const MAX_IGNORED = 16;
 
-/** A group during the replay. */
+/** The state of a group during replay. */
 interface Replayed {
   readonly log: GroupLog;
-  /** Entries of the group may have been acknowledged. */
+  /** True if entries of the group may have been acknowledged. */
   readonly mayCount: boolean;
-  /**
-   * Records of the group may be missing from this position on. Its log is frozen as it was there. Undefined: nothing is
-   * missing.
-   */
+  /** The position from which records of the group may be missing, if any. Its log is frozen at that position. */
   lostFrom: number | undefined;
   /** The term of the entry before the first, if its record was found. */
   termBefore: number | undefined;
@@ -28,12 +25,12 @@ export class Replay {
   readonly groups = new Map<GroupNumber, GroupLog>();
   readonly #replayed = new Map<GroupNumber, Replayed>();
   readonly #truncations: Truncations;
-  /** The start of the first lost stretch. A group that appears after it may have begun in it. */
+  /** The start of the first gap. A group that first appears after it may have begun inside it. */
   #firstGap: number | undefined;
   #durableUpTo = 0;
   #entries = 0;
 
-  /** `known`: further groups that may have records in the log. */
+  /** `known` lists groups that may have records in the log, in addition to those in `truncations`. */
   constructor(truncations: Truncations, known: Iterable<GroupNumber>) {
     this.#truncations = truncations;
     for (const [group, start] of truncations.groups) {
@@ -52,13 +49,13 @@ export class Replay {
     return this.#entries;
   }
 
-  /** The records of [from, to) are lost. Groups that ignore all of that range are not concerned. */
+  /** Registers the loss of the records in [from, to). Groups that ignore that entire range are not affected. */
   gap(from: number, to: number): void {
     this.#firstGap ??= from;
     for (const each of this.#replayed.values()) if (!coversRange(each.log.ignored, from, to)) each.lostFrom ??= from;
   }
 
-  /** Takes the record at `offset` of the segment. Returns false when the record cannot belong there. */
+  /** Replays the record at `offset` of the segment. Returns false if the record is not valid at that offset. */
   record(segment: Segment, view: DataView, at: number, offset: number, length: number): boolean {
     if (!isKnown(view, at)) throw unknownFormat(view, at, `${segment.path} at byte ${offset}`);
     const fields = readFields(view, at);
@@ -97,14 +94,14 @@ export class Replay {
     this.#entries++;
     if (holdsPosition(log.ignored, position)) return;
     if (each.lostFrom !== undefined) {
-      // An entry replaces everything from its index on. So an entry at or below the first index, with the entries after
-      // it, determines everything that the group has.
+      // An entry replaces everything from its index on. So an entry at or below the first index, together with the
+      // entries after it, determines the group's entire log.
       if (index > log.firstIndex) return;
       each.lostFrom = undefined;
       log.truncate(log.firstIndex);
     }
     if (index < log.firstIndex) {
-      // This entry was cut later. The entries that it replaced are gone nevertheless.
+      // This entry was truncated later, but the entries that it replaced must still be dropped.
       log.truncate(log.firstIndex);
       each.termBefore = index === log.firstIndex - 1 ? term : undefined;
     } else if (index > log.lastIndex + 1) each.lostFrom = position;
@@ -112,9 +109,9 @@ export class Replay {
   }
 
   /**
-   * Ends the replay. The log continues at position `end`. Returns the groups that lost entries, and marks them as
-   * damaged. They keep what they had where their records began to be missing. Their records from there up to `end` will
-   * not count at the next start either.
+   * Ends the replay; the log continues at position `end`. Marks the groups that lost entries as damaged, and returns
+   * them. They keep the entries that they had before the loss. Their records from there up to `end` become an ignored
+   * range, so that the next start skips them too.
    */
   finish(end: number): readonly GroupNumber[] {
     const damaged: GroupNumber[] = [];
@@ -133,8 +130,8 @@ export class Replay {
 }
 
 /**
- * True when the frozen entries continue the entry before the group's first index. That entry may have been replaced
- * between the frozen entries and a later cut. Then the frozen entries belong to another history.
+ * True if the frozen entries continue the entry before the group's first index. That entry may have been replaced
+ * between the frozen entries and a later truncation, in which case the frozen entries belong to a different history.
  */
 function continuesLogStart({ log, termBefore }: Replayed): boolean {
   const start = log.logStart;

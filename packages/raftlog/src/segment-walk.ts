@@ -22,20 +22,20 @@ export function damage(file: string, offset: number, problem: string, cause?: un
   });
 }
 
-/** The most bytes that the first record of a segment can have, including the identity. */
+/** The maximum size of a segment's first record, including the identity. */
 const FIRST_RECORD_BYTES = 4096;
 
-/** The file of a segment, as it was found. */
+/** A segment file that was found at startup. */
 interface SegmentFile {
   readonly sequence: number;
   readonly path: string;
   readonly file: DiskFile;
   readonly sizeBytes: number;
-  /** The position of its first byte, from its first record. Undefined when that record is damaged or not whole. */
+  /** The position of its first byte, from its first record. Undefined if that record is damaged or incomplete. */
   readonly base: number | undefined;
 }
 
-/** Opens the segments and reads their first records. DATA_DIR_FOREIGN when a segment belongs to another node. */
+/** Opens the segments and reads their first records. Throws DATA_DIR_FOREIGN if one belongs to another node. */
 export async function openSegmentFiles(
   disk: Disk,
   directory: string,
@@ -81,8 +81,8 @@ async function readBase(
 }
 
 /**
- * The positions of the segments' first bytes. If a first record is damaged, `cuts` and the neighbours give the expected
- * position, and marks in the segment confirm it. Undefined when nothing gives it.
+ * Returns the base position of each segment, or undefined where it cannot be determined. If a first record is damaged,
+ * the position is derived from `cuts` or the neighboring segments, and marks in the segment confirm it.
  */
 function expectedBases(
   found: readonly SegmentFile[],
@@ -104,13 +104,13 @@ function expectedBases(
 
 const WINDOW_BYTES = 2 * 1024 * 1024;
 
-/** Reads a file from front to back, a window at a time. */
+/** Reads a file sequentially through a buffer. */
 class Window {
   readonly #file: DiskFile;
   readonly #sizeBytes: number;
   bytes: Uint8Array;
   view: DataView;
-  /** The bytes that are read and not processed yet: bytes[at, filled). */
+  /** bytes[at, filled) have been read but not yet processed. */
   at = 0;
   filled = 0;
   #nextOffset: number;
@@ -127,7 +127,7 @@ class Window {
   get offset(): number {
     return this.#nextOffset - (this.filled - this.at);
   }
-  /** How many bytes the file has from bytes[at] on. */
+  /** The number of bytes in the file from bytes[at] on. */
   get left(): number {
     return this.#sizeBytes - this.offset;
   }
@@ -135,7 +135,7 @@ class Window {
     return this.filled - this.at >= length;
   }
 
-  /** Reads on until at least `length` bytes are there, if the file has them. */
+  /** Reads until at least `length` bytes are buffered or the file ends. */
   async fill(length: number): Promise<void> {
     const old = this.bytes;
     if (length > old.length) {
@@ -153,14 +153,14 @@ class Window {
 }
 
 /**
- * Called for each record, in order. The record is at `at` in the view, and at `offset` in the file. Returns false when
- * the record cannot belong there although its checksum holds.
+ * Called for each record, in order. The record is at `at` in the view, and at `offset` in the file. Returns false if
+ * the record is not valid at that offset despite a correct checksum.
  */
 type Visit = (view: DataView, at: number, offset: number, length: number) => boolean;
 
 /**
- * Checks the records of a file in [from, to), one after the other. Returns the offset of the first record that is
- * damaged or not whole; `to` when there is none.
+ * Checks the records in [from, to) of a file, in order. Returns the offset of the first damaged or incomplete record,
+ * or `to` if there is none.
  */
 export async function scanRecords(file: DiskFile, from: number, to: number, visit: Visit): Promise<number> {
   const window = new Window(file, from, to);
@@ -178,9 +178,9 @@ export async function scanRecords(file: DiskFile, from: number, to: number, visi
 }
 
 /**
- * The offset of the first whole mark in [from, to) that says that the log was durable beyond `durableBeyond`. Undefined
- * when there is none. `base` is the position of the file's first byte. A mark names its own position, so bytes in a
- * payload that look like a mark are not taken for one.
+ * Returns the offset of the first intact mark in [from, to) that shows that the log was durable beyond `durableBeyond`,
+ * if any. `base` is the position of the file's first byte. A mark contains its own position, so payload bytes that look
+ * like a mark are not mistaken for one.
  */
 export async function findMark(
   file: DiskFile,
@@ -204,13 +204,13 @@ export async function findMark(
   return undefined;
 }
 
-/** A stretch of the log whose records are lost. */
+/** A range of the log whose records are lost. */
 export interface Gap {
   /** The file that is damaged or missing. */
   readonly path: string;
   readonly offset: number;
   readonly from: number;
-  /** Infinity at the end of the log, where the end of the loss is unknown. */
+  /** Infinity for a gap at the end of the log, whose extent is unknown. */
   readonly to: number;
 }
 
@@ -219,7 +219,7 @@ export interface Walked {
   readonly gaps: readonly Gap[];
   /** The position where the log continues. */
   readonly end: number;
-  /** The last segment is whole and ends at `end`, so it can be written to. */
+  /** True if the last segment is intact and ends at `end`, so it can be appended to. */
   readonly canContinueLast: boolean;
 }
 
@@ -229,14 +229,14 @@ export interface WalkOptions {
   readonly logger: Logger;
   readonly truncations: Truncations;
   readonly replay: Replay;
-  /** Nothing was acknowledged yet, so the first segment may be torn. */
+  /** True if nothing was acknowledged yet, so the first segment may be torn. */
   readonly isNew: boolean;
 }
 
 /**
- * Replays the segments in order. If records are damaged or missing, it tells the replay of the gap and continues at
- * the next mark or segment. Damage at the end of the log, after everything that is known to be durable, is a torn tail,
- * which is cut. So is filler there, without a warning.
+ * Replays the segments in order. Where records are damaged or missing, it reports the gap to the replay and continues
+ * at the next mark or segment. Damage after everything that is known to be durable is a torn tail, which is truncated
+ * with a warning. Trailing filler is truncated silently.
  */
 export class SegmentWalk {
   readonly #options: WalkOptions;
@@ -244,9 +244,9 @@ export class SegmentWalk {
   readonly #bases: readonly (number | undefined)[];
   readonly #segments: Segment[] = [];
   readonly #gaps: Gap[] = [];
-  /** The position after the last record that was taken. */
+  /** The position after the last replayed record. */
   #reached: number;
-  /** Where the open gap begins: in this file, at the position #reached. */
+  /** The file and offset of the gap that begins at #reached and has no end yet. */
   #openGap: { readonly path: string; readonly offset: number } | undefined;
 
   constructor(options: WalkOptions, found: readonly SegmentFile[]) {
@@ -281,7 +281,7 @@ export class SegmentWalk {
     return { segments: this.#segments, gaps: this.#gaps, end, canContinueLast: isSound };
   }
 
-  /** If the next record follows at once, nothing is lost. That happens when a segment's number was never used. */
+  /** If the next record follows immediately, nothing is lost. That happens when a segment number was skipped. */
   #closeGap(to: number): void {
     if (this.#openGap !== undefined && to > this.#reached) {
       this.#options.replay.gap(this.#reached, to);
@@ -295,7 +295,11 @@ export class SegmentWalk {
     const { path, file, sizeBytes } = found;
     if (found.base !== undefined) {
       if (found.base < this.#reached)
-        throw damage(path, 0, `it begins at position ${found.base}, the one before it ends at ${this.#reached}`);
+        throw damage(
+          path,
+          0,
+          `segment begins at position ${found.base}, but the previous one ends at ${this.#reached}`,
+        );
       const before = this.#segments.at(-1);
       if (found.base > this.#reached && before !== undefined)
         this.#openGap ??= { path: before.path, offset: this.#reached - before.base };
@@ -305,7 +309,7 @@ export class SegmentWalk {
     const segment = new Segment(this.#options.directory, found.sequence, this.#bases[i] ?? this.#reached);
     const limit = Math.min(sizeBytes, this.#nextBase(i) - segment.base);
     const soundEnd = await this.#records(segment, found, Math.max(0, limit), isLast);
-    // After a gap the file stays. It proves that the segment before it was durable to its end.
+    // After a gap the file is kept, because it proves that the previous segment was durable to its end.
     if (soundEnd === 0 && isLast && this.#openGap === undefined) {
       await this.#removeTorn(found);
       return;
@@ -320,7 +324,7 @@ export class SegmentWalk {
     return next?.base ?? Number.MAX_SAFE_INTEGER;
   }
 
-  /** Replays the records in the file's first `limit` bytes. Returns where the segment ends. A torn tail is left out. */
+  /** Replays the records in the file's first `limit` bytes. Returns the segment's end, excluding a torn tail. */
   async #records(segment: Segment, found: SegmentFile, limit: number, isLast: boolean): Promise<number> {
     const { replay } = this.#options;
     const { file, path, base: ownBase } = found;
@@ -346,7 +350,7 @@ export class SegmentWalk {
     }
   }
 
-  /** True when a crash may have torn the last segment here: nothing says that the log was durable beyond `offset`. */
+  /** True if a crash may have torn the last segment here: nothing proves that the log was durable beyond `offset`. */
   async #isTorn(found: SegmentFile, { base }: Segment, offset: number, limit: number): Promise<boolean> {
     const { truncations, isNew } = this.#options;
     if (base + offset < truncations.durable) return false;
@@ -356,7 +360,7 @@ export class SegmentWalk {
   }
 
   #warnOfTail(file: string, offset: number, sizeBytes: number): void {
-    this.#options.logger.warn("torn tail of the log cut", {
+    this.#options.logger.warn("torn tail of the log truncated", {
       code: "DISK_CORRUPT",
       file,
       offset,
@@ -364,9 +368,7 @@ export class SegmentWalk {
     });
   }
 
-  /**
-   * Removes the last file when not even its first record is whole. The crash came before its first batch was durable.
-   */
+  /** Removes a last segment whose first record is incomplete: the crash came before its first batch was durable. */
   async #removeTorn({ file, path, sizeBytes }: SegmentFile): Promise<void> {
     const { disk, directory, logger } = this.#options;
     await file.close();

@@ -9,8 +9,8 @@ export interface ReclaimerOptions {
 }
 
 /**
- * Frees the disk space of unlinked files, in small steps, one file after the other. If a file system frees a gigabyte
- * at once and tells the device, syncs of other files may wait for seconds. For a MiB they wait 2 ms.
+ * Frees the disk space of unlinked files in small steps, one file at a time. If a file system frees and discards a
+ * gigabyte at once, syncs of other files can stall for seconds. For 1 MiB they stall for 2 ms.
  */
 export class Reclaimer {
   readonly #options: ReclaimerOptions;
@@ -21,12 +21,12 @@ export class Reclaimer {
     this.#options = options;
   }
 
-  /** Takes over an open file, and closes it in the end. */
+  /** Takes ownership of an open file, and closes it when its space is freed. */
   take(file: DiskFile): void {
     this.#last = this.#last.then(() => this.#reclaim(file));
   }
 
-  /** Frees the rest at once. Resolves when all files are closed. */
+  /** Frees the remaining space immediately. Resolves when all files are closed. */
   close(): Promise<void> {
     this.#isClosing = true;
     return this.#last;
@@ -37,8 +37,10 @@ export class Reclaimer {
     try {
       await this.#shorten(file).finally(() => file.close());
     } catch (error) {
-      // Some file systems fail like this when the disk is full. Closing the file has freed the rest.
-      this.#options.logger.warn("a log segment could not be shortened before it went", { reason: String(error) });
+      // Some file systems fail here when the disk is full. Closing the file has freed the rest.
+      this.#options.logger.warn("cannot shrink an unlinked log segment; freed it in one step", {
+        reason: String(error),
+      });
     }
   }
 
@@ -56,15 +58,15 @@ export function segmentName(sequence: number): string {
   return `segment-${String(sequence).padStart(10, "0")}.log`;
 }
 
-/** The number of a segment file. Undefined when the name is not one of a segment. */
+/** Returns the sequence number in a segment's file name, or undefined for any other name. */
 export function segmentSequence(name: string): number | undefined {
   const match = NAME.exec(name);
   return match === null ? undefined : Number(match[1]);
 }
 
 /**
- * One file of the log. Positions count the bytes of the whole log from its beginning. The segment's first byte is at
- * `base`, where the segment before it ended.
+ * One file of the log. A position is a byte offset from the beginning of the entire log. The segment's first byte is at
+ * position `base`, where the previous segment ended.
  */
 export class Segment {
   readonly sequence: number;
@@ -109,13 +111,13 @@ export class Segment {
     if (this.#dropped && this.#uses === 0) await this.#close();
   }
 
-  /** Closes the file as soon as nobody uses it. */
+  /** Closes the file once it is no longer in use. */
   async drop(): Promise<void> {
     this.#dropped = true;
     if (this.#uses === 0) await this.#close();
   }
 
-  /** Called after the file is unlinked. `reclaimer` frees its space when nobody uses it any more. */
+  /** Called after the file is unlinked. `reclaimer` frees its space once it is no longer in use. */
   discard(reclaimer: Reclaimer): Promise<void> {
     this.#reclaimer = reclaimer;
     return this.drop();
@@ -154,7 +156,7 @@ export class SegmentList {
   /** The segment that holds the byte at `position`. */
   holding(position: number): Segment {
     const found = this.#segments.findLast((segment) => segment.base <= position);
-    assert(found !== undefined, `position ${position} before the log's first, ${this.first.base}`);
+    assert(found !== undefined, `position ${position} is before the start of the log at ${this.first.base}`);
     return found;
   }
 

@@ -8,37 +8,37 @@ const MAGIC = 0x54435752;
 const VERSION = 2;
 const GROUP_BYTES = { 1: 20, 2: 22 } as const;
 
-/** What the file `cuts` says of one group. */
+/** One group's record in the file `cuts`. */
 interface GroupTruncation {
-  /** Entries below `firstIndex` were cut. The last of them had `termBefore`. */
+  /** Entries below `firstIndex` were truncated. The last of them had `termBefore`. */
   readonly firstIndex: number;
   readonly termBefore: number;
-  /** Durable entries of the group were lost. */
+  /** True if durable entries of the group were, or may have been, lost. */
   readonly damaged: boolean;
-  /** Entries of the group at these positions do not count. */
+  /** The group's entries at these positions are skipped during replay. */
   readonly ignored: readonly PositionRange[];
 }
 
-/** Where the log begins, where each group's part of it begins, and which parts do not count. */
+/** The contents of `cuts`: where the log begins, where each group's log begins, and which ranges to ignore. */
 export interface Truncations {
-  /** The UUID of the node that the log belongs to; empty when the log was made without one. */
+  /** The UUID of the node that owns the log; empty if the log was created without one. */
   readonly identity: string;
   /** Earlier segments are not needed and are unlinked. All segments from this one on should exist. */
   readonly firstSegment: number;
   /** The position of that segment's first byte; undefined when it is not known. */
   readonly firstBase: number | undefined;
-  /** The last segment that is known to have been made; 0: none is known. */
+  /** The last segment that is known to have been created, or 0 if none is known. */
   readonly lastSegment: number;
   /** The log was durable up to this position when the file was written. */
   readonly durable: number;
-  /** The hard states of all groups were written again at or after this position. */
+  /** The hard states of all groups were rewritten at or after this position. */
   readonly hardStatesFrom: number;
   readonly groups: ReadonlyMap<GroupNumber, GroupTruncation>;
-  /** True: no entry of a group that is missing here was ever acknowledged. */
+  /** If true, a group that is not listed here has no acknowledged entries. */
   readonly namesAllGroups: boolean;
 }
 
-/** Undefined when the file does not exist. DISK_CORRUPT when it is damaged. */
+/** Returns undefined if the file does not exist. Throws DISK_CORRUPT if it is damaged. */
 export async function readTruncations(disk: Disk, directory: string): Promise<Truncations | undefined> {
   const path = `${directory}/${TRUNCATION_FILE_NAME}`;
   if ((await disk.stat(path)) === undefined) return undefined;
@@ -51,14 +51,17 @@ function decodeTruncations(bytes: Uint8Array, path: string): Truncations {
   if (end < 6)
     throw new RingtideError("DISK_CORRUPT", `${path} has only ${bytes.length} bytes`, { details: { file: path } });
   if (new ByteReader(bytes.subarray(end), path).u32() !== crc32c(bytes.subarray(0, end)))
-    throw new RingtideError("DISK_CORRUPT", `${path}: the checksum over bytes 0 to ${end} fails`, {
+    throw new RingtideError("DISK_CORRUPT", `${path}: checksum mismatch in bytes 0 to ${end}`, {
       details: { file: path, offset: 0 },
     });
   const reader = new ByteReader(bytes.subarray(0, end), path);
   const magic = reader.u32();
   const version = reader.u16();
   if (magic !== MAGIC || (version !== 1 && version !== VERSION))
-    throw new RingtideError("FORMAT_UNKNOWN", `${path}: format version ${version}; this one reads 1 and ${VERSION}`);
+    throw new RingtideError(
+      "FORMAT_UNKNOWN",
+      `${path}: format version ${version}; this release reads 1 and ${VERSION}`,
+    );
   const firstSegment = reader.u53();
   const firstBase = version === 1 ? undefined : reader.u53();
   const known = () => (version === 1 ? 0 : reader.u53());
@@ -119,7 +122,7 @@ export async function writeTruncations(
 export interface TruncationFileOptions {
   readonly disk: Disk;
   readonly directory: string;
-  /** The contents that were read at the start. */
+  /** The contents that were read at startup. */
   readonly truncations: Truncations;
   /** The first segment that exists. */
   readonly first: Segment;
@@ -127,12 +130,12 @@ export interface TruncationFileOptions {
 }
 
 /**
- * The file `cuts`. Each write replaces the whole file with what memory has at that moment. Only one write runs at a
- * time.
+ * Writes the file `cuts`. Each write replaces the entire file with the current in-memory state. Only one write runs at
+ * a time.
  */
 export class TruncationFile {
   readonly #options: TruncationFileOptions;
-  /** The contents of the next write. A caller changes them before it calls `write`. */
+  /** The contents of the next write. Callers update them before calling `write`. */
   #firstSegment: number;
   #firstBase: number;
   lastSegment: number;
@@ -150,16 +153,13 @@ export class TruncationFile {
     this.hardStatesFrom = hardStatesFrom;
   }
 
-  /** The log begins with this segment. */
+  /** Makes this segment the first of the log. */
   beginWith({ sequence, base }: Segment): void {
     this.#firstSegment = sequence;
     this.#firstBase = base;
   }
 
-  /**
-   * The file is durable on return. After an error the old file is still there, and the next call writes everything
-   * again.
-   */
+  /** Writes the file durably. An error leaves the old file in place, and the next call writes everything again. */
   write(): Promise<void> {
     const written = this.#last.then(() => this.#write());
     this.#last = written.catch(() => undefined);
@@ -181,7 +181,7 @@ export class TruncationFile {
     });
   }
 
-  /** No range may reach beyond what is durable: after a crash, other records could be written at those positions. */
+  /** Ranges must not extend past the durable end: after a crash, other records could be written at those positions. */
   #groupTruncations(): ReadonlyMap<GroupNumber, GroupTruncation> {
     return new Map(
       [...this.#options.groups.values()].map((log) => {

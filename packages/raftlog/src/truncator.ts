@@ -29,8 +29,8 @@ interface TruncationRequest {
 }
 
 /**
- * Changes of one kind. Those that wait one behind the other run together and share a write, because many groups may
- * change at the same moment, and a busy disk takes long for each write.
+ * Batches changes of one type. Consecutive queued changes run together and share a write, because many groups may
+ * change at the same moment and each write is slow on a busy disk.
  */
 class Batches<T> {
   readonly #run: (changes: readonly T[]) => Promise<void>;
@@ -57,22 +57,22 @@ class Batches<T> {
     return { changes, done };
   }
 
-  /** What is added from now on comes after a change of another kind. */
+  /** Ends the open batch, so that later changes run after a change of another type. */
   end(): void {
     this.#waiting = undefined;
   }
 }
 
 /**
- * Changes where the groups' logs begin, and unlinks segments that no group needs. Changes run one at a time, beside the
- * appends. None overtakes another one.
+ * Changes where the groups' logs begin, and unlinks segments that no group needs. Changes run one at a time and in
+ * order, concurrently with appends.
  */
 export class Truncator {
   readonly #options: TruncatorOptions;
   #last: Promise<void> = Promise.resolve();
   /**
-   * A group's log was cut in memory, but the files could not be changed, for example on a full disk. The next cut of
-   * any group finishes that.
+   * True if a group's log was truncated in memory but the files could not be updated, for example on a full disk. The
+   * next truncation of any group finishes the work.
    */
   #isUnfinished = false;
   readonly #truncations = new Batches<TruncationRequest>(
@@ -101,12 +101,12 @@ export class Truncator {
     return this.reset(group, NOT_TRUNCATED, true);
   }
 
-  /** Sets or ends the mark `damaged` of a group. */
+  /** Sets or clears a group's `damaged` flag. */
   mark(group: GroupNumber, isDamaged: boolean): Promise<void> {
     return this.#inTurn(() => this.#mark(group, isDamaged));
   }
 
-  /** Resolves when no change is under way. */
+  /** Resolves when no change is in progress. */
   settled(): Promise<void> {
     return this.#last;
   }
@@ -115,7 +115,7 @@ export class Truncator {
     this.#truncations.end();
     this.#resets.end();
     const changed = this.#last.then(change);
-    // The caller is told of a failure. The next change writes everything again.
+    // The caller gets the failure. The next change writes everything again.
     this.#last = changed.catch(() => undefined);
     return changed;
   }
@@ -140,16 +140,15 @@ export class Truncator {
   async #truncateInMemory(log: GroupLog, belowIndex: number): Promise<void> {
     const { committer } = this.#options;
     requireEntryBefore(log, belowIndex);
-    // The log must be durable up to the cut. Otherwise a crash could leave a log that ends before it begins.
+    // The log must be durable up to the truncation point, or a crash could leave a log that ends before it begins.
     await committer.settledTo(log.position(belowIndex - 1) + log.length(belowIndex - 1));
     requireEntryBefore(log, belowIndex);
     log.truncatePrefix(belowIndex);
   }
 
   /**
-   * Replaces the logs of groups by empty ones. A single write of `cuts` does it: all old entries of these groups stop
-   * counting. After a crash before that write, the old logs are there. The next cut unlinks segments that are no longer
-   * needed.
+   * Replaces the logs of groups with empty ones. A single write of `cuts` invalidates all their old entries, so a crash
+   * before that write leaves the old logs. The next truncation unlinks the segments that are no longer needed.
    */
   async #reset(resets: readonly Reset[]): Promise<void> {
     const { groups } = this.#options;
@@ -168,7 +167,7 @@ export class Truncator {
     for (const [fresh] of replaced) fresh.isResetting = false;
   }
 
-  /** Waits until all that was appended to these logs is durable. */
+  /** Waits until everything appended to these logs is durable. */
   async #settle(logs: readonly GroupLog[]): Promise<void> {
     for (const log of logs) log.isResetting = true;
     try {
@@ -178,7 +177,7 @@ export class Truncator {
     }
   }
 
-  /** Takes no entries yet. */
+  /** The new log rejects appends until the reset is durable. */
   #emptyLog({ group, mark, isDistrusted }: Reset, old: GroupLog | undefined): GroupLog {
     const log = new GroupLog(group, mark);
     log.hardState = old?.hardState ?? NO_HARD_STATE;
@@ -207,7 +206,7 @@ export class Truncator {
     }
   }
 
-  /** The first segment with an entry that some group needs, but no later than the segment that is written to. */
+  /** Returns the first segment with an entry that some group needs, or the last durable segment if that is earlier. */
   #firstNeeded(): Segment {
     const { groups, segments, committer } = this.#options;
     let oldest = segments.holding(committer.durable - 1).base;
@@ -215,7 +214,7 @@ export class Truncator {
     return segments.holding(oldest);
   }
 
-  /** Appends the hard states again whose records are about to be unlinked. */
+  /** Appends again the hard states whose records are about to be unlinked. */
   async #restate(firstKept: Segment): Promise<void> {
     const { groups, committer, restateHardState } = this.#options;
     const isOld = ({ hardState, hardStatePosition = 0 }: GroupLog) =>
@@ -239,5 +238,5 @@ export class Truncator {
 }
 
 function requireEntryBefore({ group, lastIndex }: GroupLog, index: number): void {
-  assert(index <= lastIndex + 1, `cutting ${groupName(group)} at ${index} behind ${lastIndex}`);
+  assert(index <= lastIndex + 1, `truncating ${groupName(group)} at ${index} beyond ${lastIndex}`);
 }

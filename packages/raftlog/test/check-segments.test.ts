@@ -30,7 +30,7 @@ function flipIn(path: string, text: string): number {
   return at;
 }
 
-it("reads all of an open log again, and finds a flipped bit where it is", async () => {
+it("rereads an open log, and reports the offset of a flipped bit", async () => {
   const directory = await freshDirectory();
   const log = await openLog(directory, { segmentBytes: 1000 });
   await fill(log);

@@ -24,7 +24,7 @@ const SECOND_SLOT = 256 * 1024;
 const FIRST = segmentName(1);
 const SECOND = segmentName(2);
 
-/** The distance between two places that are tried. */
+/** The distance between the offsets that are tested. */
 const BYTES_APART = amount(5, 1);
 
 /** What a crash may do to the bytes from `from` on. */
@@ -35,8 +35,8 @@ const TEARS: Readonly<Record<string, (content: Uint8Array, from: number) => Uint
 };
 
 /**
- * Expects the entries of groups 16 and 32 and the hard state that `log` has after a crash that spared only the first
- * append.
+ * Checks the entries of groups 16 and 32 and the hard state after a crash in which only the first append is sure to
+ * survive.
  */
 async function expectPrefix(log: RaftLog): Promise<void> {
   const first = await contentOf(log, 16);
@@ -96,7 +96,7 @@ describe("a crash in the middle of a write", () => {
       }
     });
 
-  it("is not taken for damage because of a payload that looks like the log", async () => {
+  it("is not mistaken for damage because of a payload that looks like the log", async () => {
     const directory = await freshDirectory();
     const log = await openLog(directory);
     await log.append(16, { entries: entries(1, 2) });
@@ -110,7 +110,7 @@ describe("a crash in the middle of a write", () => {
     expect((await openLog(await directoryOf(torn))).group(16)?.lastIndex).toBe(2);
   });
 
-  it("logs the cut with code, file, offset and bytes", async () => {
+  it("logs the truncation with code, file, offset and bytes", async () => {
     const { acknowledged, written } = await lastAppend(1e6);
     const kept = fileIn(acknowledged, FIRST).length;
     const directory = await directoryOf(withFile(written, FIRST, flipped(fileIn(written, FIRST), kept)));
@@ -145,7 +145,7 @@ describe("a crash in the middle of a write", () => {
     expect(fileIn(acknowledged, FIRST).length).toBeLessThan(fileIn(written, FIRST).length);
   });
 
-  it("does no harm at any step of making a new log", async () => {
+  it("does no harm at any step of creating a new log", async () => {
     const directory = await freshDirectory();
     let cutsAtFirst: Uint8Array | undefined;
     const write = async (path: string) => {
@@ -194,7 +194,7 @@ describe("hard state", () => {
     await expect(openLog(none)).rejects.toMatchObject(refusal);
   });
 
-  it("is written to the slots in turn, so that a torn write leaves the previous state", async () => {
+  it("is written to the slots alternately, so that a torn write leaves the previous state", async () => {
     const directory = await freshDirectory();
     const log = await openLog(directory);
     const halves = async () => {

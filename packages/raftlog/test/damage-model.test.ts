@@ -12,9 +12,7 @@ const ROUNDS = 6;
 const DIRECTORY = "/log";
 const GROUPS = [0, 16, 33, 48];
 
-/**
- * What a group's log had at some time: entries by index − 1, including entries below its first index if they are known.
- */
+/** A group's log at some point in time: entries by index − 1, including any known entries below its first index. */
 type State = readonly (Entry | undefined)[];
 
 interface Model {
@@ -49,7 +47,7 @@ class World {
   readonly #models = new Map<GroupNumber, Model>(GROUPS.map((group) => [group, newModel()]));
   #log: RaftLog | undefined;
   #payloads = 0;
-  /** The disk was damaged after the log was last opened. */
+  /** True if the disk was damaged after the log was last opened. */
   #isHit = false;
   #isSlotHit = false;
   readonly seen = { damaged: 0, spared: 0, refused: 0 };
@@ -261,7 +259,7 @@ function bytesOf(found: Entry | undefined): Uint8Array {
   return found?.payload ?? new Uint8Array(0);
 }
 
-/** The offset of the last whole mark of a segment. */
+/** The offset of the last intact mark of a segment. */
 function lastMark(content: Uint8Array): number {
   const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
   let last = 0;

@@ -124,7 +124,7 @@ describe("damage before the end of the log", () => {
     expect(await contentOf(log, 16)).toEqual(entries(1, 10, 1));
   });
 
-  it("leaves nothing of a group that was cut later, if the entry before the cut may have been replaced", async () => {
+  it("leaves nothing of a group that was truncated later, if the last truncated entry may have been replaced", async () => {
     const directory = await freshDirectory();
     const written = await openLog(directory);
     await written.append(16, { entries: entries(1, 10, 1) });
@@ -136,7 +136,7 @@ describe("damage before the end of the log", () => {
     expect(log.term(16, 7)).toBe(2);
   });
 
-  it("does not concern a group that was cut later and has appended more", async () => {
+  it("does not affect a group that was truncated later and has appended more", async () => {
     const directory = await freshDirectory();
     const written = await openLog(directory);
     for (let i = 1; i <= 20; i++) await written.append(16, { entries: entries(i, i) });
@@ -170,7 +170,7 @@ describe("damage before the end of the log", () => {
     expect(await contentOf(trusted, 16)).toEqual(entries(8, 8, 3));
   });
 
-  it("is recognised even in the last batch, after the log was idle or closed", async () => {
+  it("is recognized even in the last batch, after the log was idle or closed", async () => {
     const directory = await freshDirectory();
     const clock = new ManualClock();
     const log = await openLog(directory, { clock });
@@ -189,7 +189,7 @@ describe("damage before the end of the log", () => {
       expect(damagedGroups(await openLog(await directoryOf(damagedAt(files, payload))))).toEqual([16]);
   });
 
-  it("is recognised at the end of a segment that has a successor", async () => {
+  it("is recognized at the end of a segment that has a successor", async () => {
     const files = await twoGroups(100);
     const name = [...files.keys()].sort().find((each) => placeIn(files, each, "a6.") >= 0) ?? "";
     const content = fileIn(files, name);
@@ -223,7 +223,7 @@ describe("damage before the end of the log", () => {
   });
 });
 
-describe("damage that may have taken a vote", () => {
+describe("damage that may have destroyed a vote", () => {
   it("keeps the log from opening if a slot of hard state is damaged too, but a damaged slot alone is repaired", async () => {
     const files = await twoGroups();
     const oneSlot = withFile(files, HARD_STATE, flipped(fileIn(files, HARD_STATE), SECOND_SLOT + 20));

@@ -25,7 +25,7 @@ async function fullLog(segmentBytes = 1e6) {
 }
 
 describe("a full disk", () => {
-  it("makes appends wait, is shown by `isDiskFull`, and lets them continue when there is room", async () => {
+  it("makes appends wait, is shown by `isDiskFull`, and lets them continue when there is space", async () => {
     const { disk, clock, failures, warnings, log } = await fullLog();
     let isDone = false;
     const append = log.append(16, { entries: entries(4, 6) }).then(() => (isDone = true));
@@ -44,7 +44,7 @@ describe("a full disk", () => {
     await log.append(16, { entries: entries(7, 7) });
   });
 
-  it("still takes a hard state if the log has room for its record, because both slots are allocated", async () => {
+  it("still accepts a hard state if the log has space for its record, because both slots are allocated", async () => {
     const { disk, log } = await fullLog();
     disk.budgetBytes = usedBytes(disk) + 2 * 48;
     await log.append(16, { hardState: { term: 2, vote: 3 }, entries: [] });
@@ -57,7 +57,7 @@ describe("a full disk", () => {
     const append = log.append(32, { entries: entries(1, 2) });
     await clock.pass(300);
     expect(log.isDiskFull).toBe(true);
-    // There is room for the batch, but not for the new `cuts`.
+    // There is space for the batch, but not for the new `cuts`.
     disk.budgetBytes = usedBytes(disk) + 300;
     await clock.pass(1000);
     expect([log.isDiskFull, log.group(32)?.durableIndex]).toEqual([true, 0]);
@@ -67,7 +67,7 @@ describe("a full disk", () => {
     expect(failures).toEqual([]);
   });
 
-  it("makes a cut and a reset fail without harm, and both can be repeated later", async () => {
+  it("makes a truncation and a reset fail without harm, and both can be retried later", async () => {
     const { disk, clock, failures, log } = await fullLog();
     const append = log.append(16, { entries: entries(4, 6) });
     await clock.pass(10);
@@ -83,11 +83,11 @@ describe("a full disk", () => {
     expect(failures).toEqual([]);
   });
 
-  it("leaves a cut unfinished, and repeating the same cut finishes it", async () => {
+  it("leaves a truncation unfinished, and a retry finishes it", async () => {
     const { disk, log } = await fullLog(100);
     disk.budgetBytes = Number.POSITIVE_INFINITY;
     for (let index = 4; index <= 20; index++) await log.append(16, { entries: entries(index, index) });
-    // With this, the cut has no hard state to append again. That append would wait for room.
+    // This leaves the truncation no hard state to rewrite. That append would wait for disk space.
     await log.append(16, { hardState: { term: 2, vote: 1 }, entries: [] });
     const { length } = disk.paths();
     disk.budgetBytes = usedBytes(disk);
@@ -128,7 +128,7 @@ describe("a full disk", () => {
   });
 });
 
-/** Appends to two groups while the disk fills up and gets room again. In the end the power fails. */
+/** Appends to two groups while the disk fills up and is freed again. Finally the power fails. */
 async function fillAndCrash(seed: number): Promise<void> {
   const random = new Seeded(seed);
   const disk = new MemoryDisk(random);

@@ -25,7 +25,7 @@ async function smallBatches(seed = 1, segmentBytes = 1e7) {
   return { disk, clock, log, fillerBytes: () => disk.contentOf(FIRST).length - log.sizeBytes() };
 }
 
-/** What a start finds in the files as they are now, or with another first segment. */
+/** Returns what recovery finds in the current files, optionally with a different first segment. */
 async function restarted(disk: MemoryDisk, first = disk.contentOf(FIRST)) {
   const copy = new MemoryDisk(new Seeded(1));
   for (const path of disk.paths()) copy.damage(path, (path === FIRST ? first : disk.contentOf(path)).slice());
@@ -36,7 +36,7 @@ async function restarted(disk: MemoryDisk, first = disk.contentOf(FIRST)) {
 }
 
 describe("filler", () => {
-  it("spares most small batches to make the file longer, and is never more than they have written", async () => {
+  it("saves most small batches from extending the file, and never exceeds what they have written", async () => {
     const { disk, log, fillerBytes } = await smallBatches();
     const sizes = new Set<number>();
     for (let index = 21; index <= 200; index++) {
@@ -67,7 +67,7 @@ describe("filler", () => {
     expect(fileBytes()).toBe(log.sizeBytes());
   });
 
-  it("is no damage, neither for a start nor for who reads the directory", async () => {
+  it("is not reported as damage, by recovery or by readLogDirectory", async () => {
     const { disk, fillerBytes } = await smallBatches();
     expect(fillerBytes()).toBeGreaterThan(0);
     expect(await restarted(disk)).toEqual({ content: upTo(20), damaged: false, warnings: [] });
@@ -81,7 +81,10 @@ describe("filler", () => {
       .contentOf(FIRST)
       .slice()
       .fill(0, log.sizeBytes() - BATCH_BYTES, log.sizeBytes());
-    expect(await restarted(disk, zeroed)).toMatchObject({ content: upTo(19), warnings: ["torn tail of the log cut"] });
+    expect(await restarted(disk, zeroed)).toMatchObject({
+      content: upTo(19),
+      warnings: ["torn tail of the log truncated"],
+    });
   });
 
   it("does not hide damage before the last mark", async () => {
@@ -91,7 +94,7 @@ describe("filler", () => {
     expect(found).toMatchObject({ content: upTo(19), damaged: true });
   });
 
-  it("is damage where `cuts` knows of records, because the disk has lost a write", async () => {
+  it("is damage where `cuts` shows that records were durable, because the disk has lost a write", async () => {
     const { disk, log } = await smallBatches();
     const earlier = disk.contentOf(FIRST).slice();
     await appendEach(log, 21, 22);
@@ -99,7 +102,7 @@ describe("filler", () => {
     expect((await restarted(disk, earlier)).damaged).toBe(true);
   });
 
-  it("does not keep a batch from a disk that has room for it alone", async () => {
+  it("is omitted if the disk has space only for the batch", async () => {
     const { disk, log, fillerBytes } = await smallBatches();
     const batches = Math.ceil(fillerBytes() / BATCH_BYTES) + 2;
     disk.budgetBytes = disk.paths().reduce((sum, path) => sum + disk.contentOf(path).length, 3 * BATCH_BYTES);

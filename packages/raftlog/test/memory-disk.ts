@@ -43,9 +43,9 @@ export class MemoryDisk implements Disk {
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
   readonly #random: Seeded;
-  /** The most bytes that all files together may have. */
+  /** The maximum total size of all files. */
   budgetBytes = Number.POSITIVE_INFINITY;
-  /** The power fails at the changing operation that brings this to 0. */
+  /** The power fails during the mutating operation that brings this to 0. */
   operationsLeft = Number.POSITIVE_INFINITY;
 
   constructor(random: Seeded) {
@@ -105,7 +105,7 @@ export class MemoryDisk implements Disk {
     return inode;
   }
 
-  /** Counts a changing operation. Returns true when the power fails during it. */
+  /** Counts a mutating operation. Returns true if the power fails during it. */
   #goes(): boolean {
     if (this.operationsLeft <= 0) throw new RingtideError("DISK_IO", "the power is gone");
     return --this.operationsLeft === 0;

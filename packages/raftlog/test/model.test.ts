@@ -150,7 +150,7 @@ class World {
     this.#takePrefix(model, before, group, count);
   }
 
-  /** Of the last append, with `count` entries, only the first ones may have survived. */
+  /** Only a prefix of the last append, which had `count` entries, may have survived. */
   #takePrefix(model: Model, before: Pick<Model, "terms" | "entries">, group: GroupNumber, count: number): void {
     const lastIndex = this.log.group(group)?.lastIndex ?? 0;
     const isNew = this.log.term(group, lastIndex) === model.terms.at(-1);
@@ -207,7 +207,7 @@ class World {
 }
 
 describe("the log", () => {
-  it("has the same entries as a plain model, whatever is appended, overwritten, cut, restarted and torn", async () => {
+  it("has the same entries as a plain model, whatever is appended, overwritten, truncated, restarted and torn", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(anyStep, { minLength: 1, maxLength: 60 }), async (steps) => {
         const directory = await freshDirectory();

@@ -6,7 +6,7 @@ import { directoryOf, entries, fileIn, filesOf, flipped, freshDirectory, openLog
 const GROUP = 16;
 const FIRST = "segment-0000000001.log";
 
-/** What a directory has: the index of each entry, or the file in which a stretch cannot be read. */
+/** Lists the index of each entry in a directory, or the file name for each unreadable range. */
 async function found(directory: string): Promise<(number | string)[]> {
   const all: (number | string)[] = [];
   for await (const one of readLogDirectory(createDisk(), directory))
@@ -35,7 +35,7 @@ it("reads all entries of a log that is in use, and changes nothing", async () =>
   for (const [name, content] of before) expect(Buffer.compare(fileIn(after, name), content), name).toBe(0);
 });
 
-it("names what cannot be read, and goes on behind it", async () => {
+it("reports an unreadable range, and continues after it", async () => {
   const files = await filesOf(await writtenLog());
   const damaged = flipped(fileIn(files, FIRST), 70_000);
   const inFirst = await found(await directoryOf(withFile(files, FIRST, damaged)));
@@ -45,7 +45,7 @@ it("names what cannot be read, and goes on behind it", async () => {
   expect(torn.slice(0, 2)).toEqual([1, `unreadable: ${FIRST}`]);
 });
 
-it("says so when a directory has no log", async () => {
+it("fails when a directory has no log", async () => {
   const directory = await directoryOf(new Map([["notes.txt", new Uint8Array(3)]]));
   await expect(found(directory)).rejects.toMatchObject({ code: "DISK_NOT_FOUND" });
 });

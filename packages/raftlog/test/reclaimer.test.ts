@@ -35,7 +35,7 @@ async function unlinkedFile(sizeBytes: number, name = "long", truncate?: () => P
   });
 }
 
-it("frees at most a MiB at once, one file after the other", async () => {
+it("frees at most 1 MiB per step, one file at a time", async () => {
   const reclaimer = new Reclaimer({ clock: systemClock, logger: nullLogger });
   reclaimer.take(await unlinkedFile(4.5 * MIB, "first"));
   reclaimer.take(await unlinkedFile(2.5 * MIB, "second"));
@@ -43,7 +43,7 @@ it("frees at most a MiB at once, one file after the other", async () => {
   expect(sizes).toEqual([3.5, 2.5, 1.5, 0.5, 1.5, 0.5].map((mib) => mib * MIB));
 });
 
-it("frees the rest at once when the log is closed", async () => {
+it("frees the rest immediately when the log is closed", async () => {
   const clock = new ManualClock();
   const reclaimer = new Reclaimer({ clock, logger: nullLogger });
   reclaimer.take(await unlinkedFile(100 * MIB, "first"));

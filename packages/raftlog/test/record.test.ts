@@ -58,7 +58,7 @@ describe("the record of an entry", () => {
     );
   });
 
-  it("is refused when cut or changed anywhere", () => {
+  it("is refused when truncated or changed anywhere", () => {
     const record = encodeEntry(16, entry(1));
     for (let length = 0; length < record.length; length++)
       expect(() => decodeEntry(record.subarray(0, length), 0)).toThrow(

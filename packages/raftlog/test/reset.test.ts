@@ -56,7 +56,7 @@ describe("resetting a group", () => {
     expect([again.term(48, 7), again.group(48)?.lastIndex]).toEqual([4, 9]);
   });
 
-  it("lets the next cut unlink segments that only the old entries needed", async () => {
+  it("lets the next truncation unlink segments that only the old entries needed", async () => {
     const log = await openLog(await freshDirectory(), SMALL);
     await log.append(16, { entries: entries(1, 1) });
     for (let i = 1; i <= 40; i++) await log.append(32, { entries: entries(i, i) });
@@ -116,7 +116,7 @@ describe("resetting a group", () => {
     const log = await openLog(await freshDirectory());
     await log.append(16, { entries: entries(1, 3) });
     await log.forget(16);
-    // The replica has caught up, and is removed at once: the next one here must not count as caught up.
+    // The replica catches up and is removed immediately. The next replica on this node must not count as caught up.
     await Promise.all([log.reset(32, 10, 1), log.trust(16), log.forget(16)]);
     expect(log.group(16)?.damaged).toBe(true);
   });

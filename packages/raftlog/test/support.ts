@@ -105,7 +105,7 @@ export class Warnings {
   readonly logger: Logger = { ...nullLogger, warn: (message, fields) => void this.lines.push({ message, ...fields }) };
 }
 
-/** Time that passes only when the test says so. */
+/** A clock that only the test advances. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
@@ -131,7 +131,7 @@ export class ManualClock implements Clock {
     return false;
   }
 
-  /** Lets time pass, and lets everything happen that follows from it. */
+  /** Advances the clock, and waits for the work that this triggers. */
   async pass(ms: number): Promise<void> {
     await turn();
     this.#nowMs += ms;
@@ -144,7 +144,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** Resolves when everything has happened that needs no time and no real disk. */
+/** Resolves when all work that needs no timer and no real disk has run. */
 async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }

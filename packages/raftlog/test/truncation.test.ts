@@ -12,7 +12,7 @@ async function segmentsIn(directory: string): Promise<string[]> {
   return [...(await filesOf(directory)).keys()].filter((name) => name.endsWith(".log"));
 }
 
-describe("cutting", () => {
+describe("prefix truncation", () => {
   it("is remembered over a restart, with the term before", async () => {
     const directory = await freshDirectory();
     const log = await openLog(directory);
@@ -60,7 +60,7 @@ describe("cutting", () => {
     expect(log.group(16)?.firstIndex).toBe(8);
   });
 
-  it("takes one write for several groups that wait one behind the other", async () => {
+  it("needs one write for several queued groups", async () => {
     let writes = 0;
     const directory = await freshDirectory();
     const log = await openLog(directory, { disk: observedDisk({ afterReplace: () => writes++ }) });
@@ -74,7 +74,7 @@ describe("cutting", () => {
     expect(groups.map((group) => again.group(group)?.firstIndex)).toEqual(groups.map(() => 5));
   });
 
-  it("is refused beyond the last entry, and entries that were cut cannot be read", async () => {
+  it("is refused beyond the last entry, and truncated entries cannot be read", async () => {
     const log = await openLog(await freshDirectory());
     await log.append(16, { entries: entries(1, 5) });
     await expect(log.truncatePrefix(16, 7)).rejects.toMatchObject({ code: "INTERNAL" });
@@ -83,7 +83,7 @@ describe("cutting", () => {
     await expect(log.append(16, { entries: entries(3, 5) })).rejects.toMatchObject({ code: "INTERNAL" });
   });
 
-  it("does not bring back what a cut entry had replaced", async () => {
+  it("does not bring back what a truncated entry had replaced", async () => {
     const directory = await freshDirectory();
     const log = await openLog(directory);
     await log.append(16, { entries: entries(1, 20, 1) });
