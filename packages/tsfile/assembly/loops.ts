@@ -1,6 +1,6 @@
 /*
- * The loops over the numbers of a block, as WebAssembly with vector instructions. This is AssemblyScript: TypeScript's
- * syntax with machine types. `npm run generate -- wasm` compiles it.
+ * The numeric loops of block encoding and decoding, as WebAssembly with SIMD instructions. This is AssemblyScript:
+ * TypeScript's syntax with machine types. `npm run generate -- wasm` compiles it.
  *
  * The functions read and write fixed areas of memory. Arithmetic on i32 is modulo 2^32.
  */
@@ -10,27 +10,27 @@ const FRAME_VALUES = 1024;
 /** Vector loads and stores may touch this many bytes after the last value. */
 const SLACK = 16;
 
-/** Whole numbers. */
+/** 32-bit integers. */
 export const NUMBERS: usize = memory.data(4 * ROWS + SLACK);
 export const DOUBLES: usize = memory.data(8 * ROWS + SLACK);
 /** Packed bits of one frame. */
 export const PACKED: usize = memory.data(4 * FRAME_VALUES + SLACK);
 /** Positions of patched values, as u16. */
 export const POSITIONS: usize = memory.data(2 * ROWS + SLACK);
-/** How many values need which width. */
+/** The number of values that need each bit width. */
 export const HISTOGRAM: usize = memory.data(4 * 33);
-/** Least and greatest number. */
+/** The minimum and maximum of the integers. */
 export const RANGE: usize = memory.data(4 * 2);
-/** Least, greatest and sum of doubles. */
+/** The minimum, maximum and sum of the doubles. */
 export const SUMMARY: usize = memory.data(8 * 3);
 
-/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest whole number. */
+/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest integer. */
 const ROUNDER: f64 = 6755399441055744;
 
 /**
- * Writes round(double × power) of each double to NUMBERS. Where number / power is not the same double bit for bit, the
- * position is noted, and the number repeats the one before it, which packs well. For FLOAT, the division is rounded to
- * 32 bits. Returns how many positions there are.
+ * Writes round(double × power) of each double to NUMBERS. Where number / power does not reproduce the double bit for
+ * bit, the position goes to POSITIONS and the previous number is repeated, which packs well. For FLOAT, the quotient is
+ * rounded to 32 bits. Returns the number of positions.
  */
 export function findDigits(count: i32, power: f64, isFloat: bool): i32 {
   const powers = f64x2.splat(power);
@@ -67,7 +67,7 @@ export function findDigits(count: i32, power: f64, isFloat: bool): i32 {
   return found;
 }
 
-/** Replaces the first `count` numbers by the `count` − 1 differences between neighbours. */
+/** Replaces the first `count` numbers by the `count` − 1 differences between neighbors. */
 export function differentiate(count: i32): void {
   for (let at = NUMBERS, end = NUMBERS + ((count - 1) << 2); at < end; at += 16)
     v128.store(at, i32x4.sub(v128.load(at, 4), v128.load(at)));
@@ -93,7 +93,7 @@ export function countWidths(from: i32, count: i32, center: i32): void {
   }
 }
 
-/** Writes the least and the greatest number to RANGE. */
+/** Writes the minimum and maximum number to RANGE. */
 export function findRange(from: i32, count: i32): void {
   let at = NUMBERS + (from << 2);
   const end = at + (count << 2);
@@ -147,7 +147,9 @@ export function unpack(from: i32, count: i32, base: i32, width: i32): void {
   }
 }
 
-/** Notes the positions, counted from `from`, of the numbers that `width` bits above the base do not hold. */
+/**
+ * Writes to POSITIONS the positions, relative to `from`, of the numbers that do not fit in `width` bits above `base`.
+ */
 export function findOutliers(from: i32, count: i32, base: i32, width: i32): void {
   // This loop has no branch, because a branch would often be mispredicted.
   let found = 0;
@@ -166,7 +168,7 @@ export function divide(count: i32, power: f64): void {
   }
 }
 
-/** Adds the doubles to the SUMMARY of those before them. The sum is taken in their order. NaN counts only for the sum. */
+/** Accumulates the doubles into SUMMARY, summing in order. NaN counts only for the sum. */
 export function summarize(count: i32): void {
   let min = v128.load64_splat(SUMMARY);
   let max = v128.load64_splat(SUMMARY, 8);

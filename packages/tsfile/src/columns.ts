@@ -80,7 +80,7 @@ export function presentRows(present: Uint8Array, rows: number): Uint32Array {
 /** Values of all types but TEXT and BLOB. */
 export type FixedValues = Exclude<ColumnValues["values"], TextVector>;
 
-/** By type code. */
+/** Value widths in bytes, indexed by type code. */
 const WIDTHS: readonly number[] = [1, 4, 8, 4, 8, 4, 0, 0, 0, 0, 4];
 
 // `ignoreBOM` keeps a byte order mark: it is part of the text.
@@ -88,12 +88,12 @@ const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 const WIDER: Partial<Record<DataTypeName, readonly DataTypeName[]>> = { INT32: ["INT64", "DOUBLE"], FLOAT: ["DOUBLE"] };
 
-/** True when another type has every value of this one. */
+/** True if every value of type `have` can be represented in the wider type `want`. */
 export function canWiden(have: DataTypeName, want: DataTypeName): boolean {
   return WIDER[have]?.includes(want) === true;
 }
 
-/** The column with values of a wider type. Undefined when the series has none that is wider. */
+/** Converts a column to the series type `want`. Returns undefined if there is no such conversion. */
 export function castColumn(column: Column, want: string | undefined): Column | undefined {
   const { type, values, present } = column;
   if (type === DataType.TEXT && want === "BLOB") return { type: DataType.BLOB, values, present };
@@ -108,12 +108,12 @@ export function castColumn(column: Column, want: string | undefined): Column | u
   return undefined;
 }
 
-/** Bytes that a value takes in memory. For TEXT that is the offset alone; the text's bytes come on top. */
+/** The size of a value in memory. For TEXT and BLOB, this counts only the offset, not the bytes. */
 export function widthOf(type: DataType): number {
   return WIDTHS[type] as number;
 }
 
-/** Values that are all zero. TEXT gets `textBytes` bytes, and the caller sets its offsets. */
+/** Allocates zeroed values. TEXT and BLOB get `textBytes` bytes, and the caller sets their offsets. */
 export function allocateValues(type: DataType, rows: number, textBytes = 0): ColumnValues {
   switch (type) {
     case DataType.BOOLEAN:
@@ -132,10 +132,7 @@ export function allocateValues(type: DataType, rows: number, textBytes = 0): Col
   }
 }
 
-/**
- * Values that use `memory` without copying, from byte `start` (a multiple of 8) on. There are `rows` values, or as many
- * as fit.
- */
+/** Returns a view of `memory` as values, from byte `start` (a multiple of 8): `rows` values, or as many as fit. */
 export function valuesOver(type: FixedType, memory: ArrayBuffer, rows?: number, start = 0): ColumnValues {
   switch (type) {
     case DataType.BOOLEAN:
@@ -181,7 +178,7 @@ export function wordsOf(values: Exclude<FixedValues, Uint8Array>): Int32Array {
   return new Int32Array(values.buffer, values.byteOffset, values.byteLength >>> 2);
 }
 
-/** A column of `rows` rows without a value. */
+/** Returns a column of `rows` nulls. */
 export function emptyColumn(type: SeriesType, rows: number): Column {
   return {
     ...allocateValues(storedType(type), rows),
@@ -199,7 +196,7 @@ export function bytesAt(values: TextVector, i: number): Uint8Array {
   return values.bytes.subarray(values.offsets[i], values.offsets[i + 1]);
 }
 
-/** The text of row `i`; BLOCK_MALFORMED when it is not UTF-8. */
+/** Returns the text of row `i`. Throws BLOCK_MALFORMED if it is not UTF-8. */
 export function textAt(values: TextVector, i: number): string {
   try {
     return textDecoder.decode(bytesAt(values, i));
@@ -260,15 +257,14 @@ function asciiOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Rows of a column. */
 export function rowsOf(column: Column): number {
   return hasBytes(column) ? column.values.offsets.length - 1 : column.values.length;
 }
 
 /**
- * Makes a column of JavaScript values. Null and undefined mean that the row has no value. INT32 and INT64 take whole
- * numbers and bigints, FLOAT rounds to the nearest float. TYPE_MISMATCH for a value of another type, VALUE_OUT_OF_RANGE
- * for a value that does not fit; both name the row.
+ * Builds a column from JavaScript values; null and undefined mean no value. INT32 and INT64 accept integers and
+ * bigints, and FLOAT rounds to the nearest float. Throws TYPE_MISMATCH for a value of another type, and
+ * VALUE_OUT_OF_RANGE for one that does not fit; both name the row.
  */
 export function columnFromValues(
   seriesType: SeriesType,
@@ -281,7 +277,7 @@ export function columnFromValues(
   return { ...filled, present: presenceOf(values) };
 }
 
-/** Like columnFromValues for a BLOB, which may be given as bytes, too. */
+/** Like columnFromValues for BLOB, but also accepts byte arrays. */
 export function blobColumn(values: readonly (Value | Uint8Array | null | undefined)[]): Column {
   const blobs = values.map((value, i) => {
     if (value === null || value === undefined) return NO_BYTES;
@@ -295,7 +291,7 @@ export function blobColumn(values: readonly (Value | Uint8Array | null | undefin
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The values as a TEXT, each written by `textOf`. */
+/** Converts a column to TEXT, formatting each value with `textOf`. */
 export function textsFor(column: Column, textOf: (value: Value) => string = String): Column {
   return columnFromValues(
     DataType.TEXT,
@@ -390,7 +386,7 @@ function mismatch(type: DataType, row: number, value: Value): RingtideError {
 }
 
 function outOfRange(type: DataType, row: number, value: Value): RingtideError {
-  return new RingtideError("VALUE_OUT_OF_RANGE", `row ${row}: ${shown(value)} does not fit ${typeName(type)}`);
+  return new RingtideError("VALUE_OUT_OF_RANGE", `row ${row}: ${shown(value)} cannot be stored as ${typeName(type)}`);
 }
 
 function shown(value: Value): string {

@@ -37,12 +37,14 @@ export function longestText(blocks: readonly NamedBlock[]): LargeText | undefine
   return longest;
 }
 
-/** A TABLET_TOO_LARGE error for a write of `sizeBytes`. It asks for fewer rows, unless a single text is too long. */
+/**
+ * Returns the TABLET_TOO_LARGE error for a write of `sizeBytes`. It suggests fewer rows, unless one text is too long.
+ */
 export function writeTooLarge(sizeBytes: number, limitBytes: number, text: LargeText | undefined): RingtideError {
   const longestBytes = Math.floor(limitBytes / COPIES);
   const message =
     text !== undefined && text.sizeBytes > longestBytes
-      ? `${text.series}: a text of ${text.sizeBytes} bytes is too long, one may have ${longestBytes} (a third of raft_log_buffer_size)`
-      : `a write of ${sizeBytes} bytes is above raft_log_buffer_size, ${limitBytes}: send fewer rows at once`;
+      ? `${text.series}: a text of ${text.sizeBytes} bytes is too long; the limit is ${longestBytes} (a third of raft_log_buffer_size)`
+      : `a write of ${sizeBytes} bytes exceeds raft_log_buffer_size (${limitBytes}): send fewer rows per write`;
   return new RingtideError("TABLET_TOO_LARGE", message);
 }

@@ -7,24 +7,24 @@ import { type Column, type ColumnBatch, DataType, type Point } from "./types.ts"
 import { valueNumber, valueText, valueTexts } from "./value-texts.ts";
 
 /*
- * The rows of SELECT LAST in two halves with the same rows, as they travel between nodes and to clients. The names are
- * mostly the same from one query to the next, so a receiver that has them gets only the points.
+ * The wire format of SELECT LAST results, between nodes and to clients. Each row is split into two halves: names and
+ * points. The names rarely change from one query to the next, so a receiver that has cached them gets only the points.
  */
 
 export interface LastNames {
-  /** Made of the names themselves. So it holds at any replica, in any cluster and after any restart. */
+  /** A hash of the names alone, so it is valid at any replica, in any cluster and after any restart. */
   readonly digest: bigint;
-  /** Path and type as TEXT. Between nodes, the numbers of the series may follow. */
+  /** The path and type as TEXT. Between nodes, the series numbers may follow. */
   readonly batch: ColumnBatch;
   /** The SeriesType of each row. */
   readonly types: Uint8Array;
 }
 
-/** FRAME_MALFORMED for other columns, TYPE_MISMATCH for a type that is none. */
+/** Throws FRAME_MALFORMED if the columns are not path and type, and TYPE_MISMATCH for an unknown type name. */
 export function lastNamesOf(digest: bigint, { rows, columns }: ColumnBatch): LastNames {
   const [paths, typeNames] = columns;
   if (paths?.type !== DataType.TEXT || typeNames?.type !== DataType.TEXT)
-    throw new RingtideError("FRAME_MALFORMED", "the names of last points lack paths or types");
+    throw new RingtideError("FRAME_MALFORMED", "the names of last points are missing paths or types");
   const types = new Uint8Array(rows);
   const names = valuesIn(typeNames);
   for (let row = 0; row < rows; row++)
@@ -32,7 +32,7 @@ export function lastNamesOf(digest: bigint, { rows, columns }: ColumnBatch): Las
   return { digest, batch: { rows, times: undefined, columns }, types };
 }
 
-/** Times as INT64, values as DOUBLE, and, only if some values are no such numbers, their texts. */
+/** Encodes the points: times as INT64, values as DOUBLE, and a TEXT column only if some value is not such a number. */
 export function lastPointsOf(series: readonly { readonly type: SeriesType }[], points: readonly Point[]): ColumnBatch {
   const rows = points.length;
   const times = new BigInt64Array(rows);
@@ -56,7 +56,7 @@ export function lastPointsOf(series: readonly { readonly type: SeriesType }[], p
 
 const WITH_TEXTS = 3;
 
-/** Several batches of `lastPointsOf` as one. */
+/** Concatenates batches from `lastPointsOf`. */
 export function concatLastPoints(parts: readonly ColumnBatch[]): ColumnBatch {
   if (parts.every(({ columns }) => columns.length < WITH_TEXTS)) return concatBatches(parts);
   const withTexts = ({ rows, times, columns }: ColumnBatch) => {
@@ -66,20 +66,20 @@ export function concatLastPoints(parts: readonly ColumnBatch[]): ColumnBatch {
 }
 
 /**
- * Joins the halves: path, value and type as TEXT, the time as INT64, and what else the names have. FRAME_MALFORMED when
- * they do not fit.
+ * Joins the two halves into path, value and type as TEXT, the time as INT64, and any further columns of the names.
+ * Throws FRAME_MALFORMED if they do not match.
  */
 export function lastRowsOf({ batch, types }: LastNames, { rows, columns }: ColumnBatch): ColumnBatch {
   const [times, numbers, texts] = columns;
   const fits = rows === batch.rows && times?.type === DataType.INT64 && numbers?.type === DataType.DOUBLE;
   if (!fits || (texts !== undefined && texts.type !== DataType.TEXT))
-    throw new RingtideError("FRAME_MALFORMED", "last points do not fit their names");
+    throw new RingtideError("FRAME_MALFORMED", "last points do not match their names");
   const [paths, typeNames, ...others] = batch.columns as [Column, Column, ...Column[]];
   const values = valueTexts(types, numbers.values, texts?.values);
   return { rows, times: undefined, columns: [paths, values, typeNames, times, ...others] };
 }
 
-/** Gives rows these times, which may be in any order. A batch has times of one era: the rows are cut where it changes. */
+/** Attaches times, in any order, to rows. A batch cannot span eras, so a new one begins wherever the era changes. */
 export function withTimesOf(times: BigInt64Array, columns: readonly Column[]): ColumnBatch[] {
   const rows = times.length;
   if (rows === 0) return [];

@@ -3,8 +3,8 @@ import { type Areas, type Loops, PlainLoops } from "./plain-loops.ts";
 import { MAX_BLOCK_ROWS } from "./types.ts";
 
 /*
- * The loops over numbers that encoding and checking spend most of their time in. They are WebAssembly, because
- * JavaScript has no vector instructions. `assembly/loops.ts` is their source.
+ * Loads the numeric loops in which encoding and validation spend most of their time. They are WebAssembly, because
+ * JavaScript has no SIMD instructions. Their source is `assembly/loops.ts`.
  */
 
 /** Where an area of the module's memory begins, in bytes. */
@@ -30,7 +30,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object) => { readonly exports: unknown };
 };
 
-/** A frame has at most so many numbers. */
+/** The maximum number of values in a frame. */
 export const FRAME_VALUES = 1024;
 const WIDTHS = 33;
 
@@ -69,8 +69,8 @@ function plainLoops(): LoopsWithAreas {
 }
 
 /**
- * WebAssembly fails on processors without SSE4.1, which some virtual machines have, and where the address space is
- * limited. Everything works there, too, only slower.
+ * Falls back to the slower JavaScript loops where WebAssembly fails: on CPUs without SSE4.1, as in some virtual
+ * machines, and where the address space is limited.
  */
 function bestLoops(): LoopsWithAreas {
   try {

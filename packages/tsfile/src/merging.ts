@@ -26,22 +26,21 @@ interface Version extends Place {
 
 /**
  * Merges versions of the same columns, oldest first. For equal times the newest non-null value wins, column by column.
- * All versions must lie in one era, and each must ascend in time. A column costs little where a version has no values
- * of it.
+ * All versions must be in one era, and each must ascend in time. A column that is empty in a version costs little.
  */
 export function mergeBatches(batches: readonly ColumnBatch[]): ColumnBatch {
   const filled = batches.filter((batch) => batch.rows > 0);
   const [first] = filled;
   if (first === undefined) {
     const [empty] = batches;
-    assert(empty !== undefined, "at least one batch");
+    assert(empty !== undefined, "there must be at least one batch");
     return sliceBatch(empty, 0, 0);
   }
   const byStart = filled.toSorted((a, b) => (offsetsOf(a)[0] as number) - (offsetsOf(b)[0] as number));
   if (!byStart.some((batch, i) => i > 0 && overlaps(byStart[i - 1] as ColumnBatch, batch)))
     return concatBatches(byStart);
   const base = first.times?.base;
-  assert(base !== undefined && filled.every(({ times }) => times?.base === base), "batches of one era");
+  assert(base !== undefined && filled.every(({ times }) => times?.base === base), "batches must be in one era");
   const offsets = unionOfTimes(filled.map(offsetsOf));
   const places = filled.map((batch) => placeIn(offsetsOf(batch), offsets));
   const blanks = new Map<DataType, Column>();
@@ -51,7 +50,7 @@ export function mergeBatches(batches: readonly ColumnBatch[]): ColumnBatch {
       .filter(({ column }) => hasValues(column));
     assert(
       versions.every(({ column }) => column.type === type),
-      "batches have the same columns",
+      "batches must have the same columns",
     );
     if (versions.length > 0) return mergeColumn(type, versions, offsets.length);
     const blank = blanks.get(type) ?? emptyColumn(type, offsets.length);
@@ -62,7 +61,7 @@ export function mergeBatches(batches: readonly ColumnBatch[]): ColumnBatch {
 }
 
 function offsetsOf({ times }: ColumnBatch): Float64Array {
-  assert(times !== undefined, "a batch with times");
+  assert(times !== undefined, "the batch must have times");
   return times.offsets;
 }
 
@@ -107,7 +106,7 @@ function mergeColumn(type: DataType, versions: readonly Version[], rows: number)
 
 function mergeFixed(type: DataType, versions: readonly Version[], rows: number, present: Uint8Array) {
   const out = allocateValues(type, rows);
-  assert(!hasBytes(out), "texts are merged by themselves");
+  assert(!hasBytes(out), "texts must be merged by mergeTexts");
   const target = out.values instanceof Uint8Array ? out.values : wordsOf(out.values);
   for (const { column, targets, bits } of versions) {
     if (hasBytes(column)) continue;
@@ -187,7 +186,7 @@ function mergeTexts(type: BytesType, versions: readonly Version[], rows: number,
     length += textOf(row)?.length ?? 0;
     offsets[row + 1] = length;
   }
-  assert(length < 2 ** 32, "offsets of texts have 32 bits");
+  assert(length < 2 ** 32, "text offsets must fit in 32 bits");
   const bytes = new Uint8Array(length);
   for (let row = 0; row < rows; row++) {
     const text = textOf(row);

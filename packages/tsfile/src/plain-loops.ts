@@ -1,20 +1,20 @@
 /** The memory that the loops read and write. */
 export interface Areas {
-  /** Whole numbers. */
+  /** 32-bit integers. */
   readonly numbers: Int32Array;
   readonly doubles: Float64Array;
   /** The packed bits of one frame. */
   readonly packed: Uint8Array;
   readonly positions: Uint16Array;
-  /** How many numbers need which width. */
+  /** The number of values that need each bit width. */
   readonly histogram: Int32Array;
-  /** Least and greatest. */
+  /** The minimum and maximum of the integers. */
   readonly range: Int32Array;
-  /** Least, greatest, sum. */
+  /** The minimum, maximum and sum of the doubles. */
   readonly summary: Float64Array;
 }
 
-/** `assembly/loops.ts` says what each does. Positions and counts are those of numbers, not of bytes. */
+/** See `assembly/loops.ts` for each function. Positions and counts are in numbers, not bytes. */
 export interface Loops {
   findDigits(count: number, power: number, isFloat: boolean): number;
   differentiate(count: number): void;
@@ -28,14 +28,16 @@ export interface Loops {
   summarize(count: number): void;
 }
 
-/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest whole number. */
+/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest integer. */
 const ROUNDER = 6755399441055744;
 
 function maskOf(width: number): number {
   return width === 32 ? -1 : (1 << width) - 1;
 }
 
-/** The loops of `assembly/loops.ts` in JavaScript, for machines that cannot run these. The results are the same. */
+/**
+ * The loops of `assembly/loops.ts` in JavaScript, with identical results, for machines that cannot run the WebAssembly.
+ */
 export class PlainLoops implements Loops {
   readonly #areas: Areas;
   readonly #packed: DataView;

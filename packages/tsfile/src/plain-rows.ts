@@ -7,12 +7,13 @@ import { timeAt, timesFromBigints } from "./times.ts";
 import type { ColumnBatch, Value } from "./types.ts";
 
 /*
- * A single row as a block would have a column and statistics for each value. As a plain row it has only
- *   text device, u32 length and bytes of its layout (none: as in the row before), i64 time, the values.
+ * The unencoded wire format for single rows ("plain rows"). A one-row block would need a column and statistics for each
+ * value. A plain row has only:
+ *   text device, u32 length and bytes of its layout (length 0: same as the previous row), i64 time, the values.
  * A BOOLEAN is a u8, a number is as wide as its type, a text has a u32 length. A list of rows begins with a u32 count.
  */
 
-/** One row of a device, with a value for each measurement. Rows with a null, a NaN or a BLOB travel in blocks. */
+/** One row of a device, with a value for each measurement. A row with a null, NaN or BLOB is sent as a block. */
 export interface PlainRow {
   readonly device: string;
   readonly time: bigint;
@@ -22,18 +23,18 @@ export interface PlainRow {
 
 /** A larger row gains nothing from being plain. */
 const MAX_ROW_BYTES = 64 * 1024;
-/** The most bytes of the plain rows of one insert, and of one log entry: they are read without a pause. */
+/** The byte limit for the plain rows of one insert or log entry, which are parsed without yielding. */
 export const MAX_PLAIN_BYTES = 1024 * 1024;
-/** For the same reason, an insert with more rows has blocks. */
+/** For the same reason, an insert with more rows uses blocks. */
 export const MAX_PLAIN_ROWS = 2000;
 
 /** Two lengths and the time. */
 const FIXED_BYTES = 16;
-/** A number, or the length of a text. */
+/** The maximum size of a number, or of a text's length prefix. */
 const VALUE_BYTES = 8;
 const UTF8_BYTES_PER_UNIT = 3;
 
-/** The most bytes that the rows take. */
+/** Returns an upper bound on the encoded size of the rows. */
 export function plainBytes(rows: readonly PlainRow[]): number {
   let bytes = 0;
   for (const { device, layout, values } of rows) {
@@ -43,24 +44,24 @@ export function plainBytes(rows: readonly PlainRow[]): number {
   return bytes;
 }
 
-/** As a block, a row takes less than this many times its bytes. */
+/** A row's size as a block is less than this multiple of its plain size. */
 const BLOCK_FACTOR = 8;
 
-/** True when an insert can have these rows. Where they are declined, their blocks have to fit in a write too. */
+/** True if one insert can carry these rows. If a node declines them, their blocks must also fit in a write. */
 export function fitsPlain(rows: readonly PlainRow[], maxWriteBytes: number): boolean {
   return (
     rows.length <= MAX_PLAIN_ROWS && plainBytes(rows) <= Math.min(MAX_PLAIN_BYTES / 2, maxWriteBytes / BLOCK_FACTOR)
   );
 }
 
-/** The names of a row, and the types of its values. */
+/** The device and measurement names of a row, and the types of its values. */
 export interface RowNames {
   readonly device: string;
   readonly measurements: readonly string[];
   readonly types: readonly SeriesType[];
 }
 
-/** Undefined when the row has to travel in a block. The values have to be of the stored types. */
+/** Returns undefined if the row must be sent as a block. The values must be of the stored types. */
 export function plainRow(names: RowNames, time: bigint, values: readonly (Value | null)[]): PlainRow | undefined {
   const { device, measurements, types } = names;
   const layout = layoutOf(measurements, types);
@@ -77,7 +78,7 @@ function isPlain(value: Value | null, type: SeriesType): boolean {
   return value !== null;
 }
 
-/** The row of a batch that has only one. Undefined when it has to travel in a block. */
+/** Converts a one-row batch to a plain row. Returns undefined if it must be sent as a block. */
 export function onlyRowOf(names: RowNames, { rows, times, columns }: ColumnBatch): PlainRow | undefined {
   if (rows !== 1 || times === undefined) return undefined;
   const values = columns.map((column) => valueAt(column, 0));
@@ -96,13 +97,13 @@ export function encodePlainRows(rows: readonly PlainRow[]): Uint8Array {
   return writer.view();
 }
 
-/** FRAME_MALFORMED when the bytes are no list of plain rows. */
+/** Throws FRAME_MALFORMED if the bytes are not a valid list of plain rows. */
 export function decodePlainRows(bytes: Uint8Array): readonly PlainRow[] {
   const reader = new ByteReader(bytes, "plain rows");
   if (bytes.length > 4 + MAX_PLAIN_BYTES) reader.fail(`more than ${MAX_PLAIN_BYTES} bytes`);
   const rows = readPlainRows(reader, undefined);
   reader.end();
-  // A few bytes can stand for much, because rows share their layout, and blocks do not.
+  // A few bytes can expand to many, because plain rows share their layout and blocks do not.
   if (rows.length > MAX_PLAIN_ROWS || plainBytes(rows) > MAX_PLAIN_BYTES)
     reader.fail(`${rows.length} rows that count as ${plainBytes(rows)} bytes: send fewer at a time, or blocks`);
   return rows;
@@ -134,14 +135,14 @@ function writeValue(writer: ByteWriter, type: SeriesType, value: Value): void {
 /** `before` is the row that was read last. A list has at least one row. */
 export function readPlainRows(reader: ByteReader, before: PlainRow | undefined): readonly PlainRow[] {
   const count = reader.count(FIXED_BYTES);
-  if (count === 0) reader.fail("no row");
+  if (count === 0) reader.fail("empty list of rows");
   const rows: PlainRow[] = [];
   let layout = before?.layout;
   for (let i = 0; i < count; i++) {
     const device = reader.text();
     const layoutBytes = reader.u32();
     if (layoutBytes > 0) layout = readLayout(reader.raw(layoutBytes));
-    if (layout === undefined) reader.fail("a first row without a layout");
+    if (layout === undefined) reader.fail("the first row has no layout");
     const time = reader.i64();
     const values = layout.types.map((type) => readValue(reader, type));
     rows.push({ device, time, layout, values });
@@ -154,32 +155,32 @@ function readValue(reader: ByteReader, type: SeriesType): Value {
     case SeriesType.DOUBLE:
     case SeriesType.FLOAT: {
       const value = type === SeriesType.DOUBLE ? reader.f64() : reader.f32();
-      return Number.isNaN(value) ? reader.fail("a NaN, which travels in a block") : value;
+      return Number.isNaN(value) ? reader.fail("a NaN must be sent in a block") : value;
     }
     case SeriesType.INT32:
       return reader.u32() | 0;
     case SeriesType.DATE: {
       const value = reader.u32() | 0;
-      return isDate(value) ? value : reader.fail(`${value}, which is no day`);
+      return isDate(value) ? value : reader.fail(`invalid date ${value}`);
     }
     case SeriesType.INT64:
     case SeriesType.TIMESTAMP:
       return reader.i64();
     case SeriesType.BOOLEAN: {
       const value = reader.u8();
-      return value <= 1 ? value === 1 : reader.fail(`boolean ${value}`);
+      return value <= 1 ? value === 1 : reader.fail(`invalid boolean ${value}`);
     }
     case SeriesType.TEXT:
     case SeriesType.STRING:
       return readText(reader);
     case SeriesType.BLOB:
-      return reader.fail("a BLOB, which travels in a block");
+      return reader.fail("a BLOB must be sent in a block");
   }
 }
 
 function readText(reader: ByteReader): string {
   const bytes = reader.bytes();
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
-    reader.fail("a text with a byte order mark, which travels in a block");
+    reader.fail("a text with a byte order mark must be sent in a block");
   return utf8Text(bytes);
 }

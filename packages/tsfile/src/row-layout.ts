@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, equalBytes } from "@ringtide/common";
 import { isSeriesType, SeriesType } from "./series-types.ts";
 
-/** The measurements of a plain row, each once, and their types. Devices of one kind share one layout. */
+/** The distinct measurement names of a plain row, and their types. Devices of the same model share one layout. */
 export interface RowLayout {
   readonly measurements: readonly string[];
   readonly types: readonly SeriesType[];
@@ -9,18 +9,18 @@ export interface RowLayout {
   readonly bytes: Uint8Array;
 }
 
-/** So a layout has fewer measurements than a block may have columns. */
+/** This limit keeps a layout's measurement count below a block's column limit. */
 const MAX_LAYOUT_BYTES = 16 * 1024;
-/** The layouts are forgotten at this size, because those that do not repeat would pile up. */
+/** The cache is cleared at this size, because layouts that never repeat would accumulate. */
 const MAX_KEPT_BYTES = 2 * 1024 * 1024;
-/** What a layout takes beside its names. */
+/** The memory overhead of a cached layout, in addition to its names. */
 const ENTRY_BYTES = 512;
 
-/** Layouts that were read before, by a hash of their bytes. They say nothing about any series, so none gets outdated. */
+/** Caches decoded layouts by a hash of their bytes. They refer to no series, so they never become stale. */
 const kept = new Map<number, RowLayout>();
 let keptBytes = 0;
 
-/** FRAME_MALFORMED when the bytes are no layout. */
+/** Throws FRAME_MALFORMED if the bytes are not a valid layout. */
 export function readLayout(bytes: Uint8Array): RowLayout {
   let hash = bytes.length;
   for (let i = 0; i < bytes.length; i++) hash = (Math.imul(hash, 31) + (bytes[i] as number)) & 0x3fffffff;
@@ -44,15 +44,15 @@ function decode(bytes: Uint8Array): RowLayout {
   while (reader.remaining > 0) {
     measurements.push(reader.text());
     const type = reader.u8();
-    if (!isSeriesType(type) || type === SeriesType.BLOB) reader.fail(`type ${type}`);
+    if (!isSeriesType(type) || type === SeriesType.BLOB) reader.fail(`invalid type ${type}`);
     types.push(type);
   }
-  if (new Set(measurements).size < measurements.length) reader.fail("a measurement that is there twice");
+  if (new Set(measurements).size < measurements.length) reader.fail("duplicate measurement");
   // A view would keep its whole message in memory.
   return { measurements, types, bytes: Uint8Array.from(bytes) };
 }
 
-/** The layout that was made last. Most programs write the same measurements again and again. */
+/** The most recently built layout. Most applications write the same measurements repeatedly. */
 let last: RowLayout | undefined;
 
 /** Undefined when plain rows cannot have these measurements. */
@@ -71,7 +71,7 @@ function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {
   return a.length === b.length && a.every((one, i) => one === b[i]);
 }
 
-/** False for a text that UTF-8 changes, or that loses a byte order mark when it is read. */
+/** True if the text survives a UTF-8 round trip: it is well formed and has no leading byte order mark. */
 export function isReadBack(text: string): boolean {
   return !text.startsWith("\uFEFF") && text.isWellFormed();
 }

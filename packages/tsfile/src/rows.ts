@@ -46,10 +46,10 @@ function sliceColumn(column: Column, from: number, to: number): Column {
 
 /** Rows [from, to) of a batch. Shares the values instead of copying them. */
 export function sliceBatch(batch: ColumnBatch, from: number, to: number): ColumnBatch {
-  assert(0 <= from && from <= to && to <= batch.rows, "slice within the batch");
+  assert(0 <= from && from <= to && to <= batch.rows, "the slice must be within the batch");
   if (from === 0 && to === batch.rows) return batch;
   const { times } = batch;
-  // Neighbouring columns without values are often the same object: slice it once.
+  // Neighboring columns without values are often the same object: slice it once.
   let before: Column | undefined;
   let slice: Column | undefined;
   const columns = batch.columns.map((column) => {
@@ -94,7 +94,7 @@ export function reverseBatch(batch: ColumnBatch): ColumnBatch {
  */
 export function concatBatches(batches: readonly ColumnBatch[]): ColumnBatch {
   const [first] = batches;
-  assert(first !== undefined, "at least one batch");
+  assert(first !== undefined, "there must be at least one batch");
   if (batches.length === 1) return first;
   const rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
   return {
@@ -107,7 +107,7 @@ export function concatBatches(batches: readonly ColumnBatch[]): ColumnBatch {
 /** Column `c`. Asserts that it exists. */
 export function columnOf(batch: ColumnBatch, c: number): Column {
   const column = batch.columns[c];
-  assert(column !== undefined, "batches have the same columns");
+  assert(column !== undefined, "batches must have the same columns");
   return column;
 }
 
@@ -117,7 +117,7 @@ function concatTimes(batches: readonly ColumnBatch[], rows: number): TimeVector 
   const offsets = new Float64Array(rows);
   let at = 0;
   for (const { times } of batches) {
-    assert(times?.base === base, "batches of one era");
+    assert(times?.base === base, "batches must be in one era");
     offsets.set(times.offsets, at);
     at += times.offsets.length;
   }
@@ -130,11 +130,11 @@ function concatColumns(columns: readonly Column[]): Column {
   let rows = 0;
   let textBytes = 0;
   for (const column of columns) {
-    assert(column.type === type, "columns of one type");
+    assert(column.type === type, "columns must have the same type");
     rows += rowsOf(column);
     if (hasBytes(column)) textBytes += textBytesOf(column.values);
   }
-  assert(textBytes < 2 ** 32, "offsets of texts have 32 bits");
+  assert(textBytes < 2 ** 32, "text offsets must fit in 32 bits");
   const out = allocateValues(type, rows, textBytes);
   let at = 0;
   for (const column of columns) {

@@ -1,16 +1,16 @@
 import { RingtideError } from "@ringtide/common";
 import { DataType } from "./types.ts";
 
-/** What the values of a series stand for, where its stored type does not say it. Blocks and files know nothing of it. */
+/** The logical type of a series whose stored type does not imply it. Blocks and files do not record it. */
 export type Meaning = "TIMESTAMP" | "DATE" | "STRING";
 
-/** A series or a column: how it is stored, and what that means. */
+/** The stored type and logical type of a series or column. */
 export interface Typed {
   readonly type: DataType;
   readonly meaning?: Meaning | undefined;
 }
 
-/** Stored type and meaning as one code, that of the IoTDB client protocol: the types as users know them. */
+/** The types that users see: stored type and meaning as one code, the same as in the IoTDB client protocol. */
 export const SeriesType = { ...DataType, TIMESTAMP: 8, DATE: 9, STRING: 11 } as const;
 export type SeriesTypeName = keyof typeof SeriesType;
 export type SeriesType = (typeof SeriesType)[SeriesTypeName];
@@ -18,7 +18,7 @@ export type SeriesType = (typeof SeriesType)[SeriesTypeName];
 const STORED = { TIMESTAMP: DataType.INT64, DATE: DataType.INT32, STRING: DataType.TEXT } as const;
 
 const CODES: ReadonlyMap<string, SeriesType> = new Map(Object.entries(SeriesType));
-/** By code. */
+/** Indexed by type code. */
 const NAMES: SeriesTypeName[] = [];
 const TYPED: Typed[] = [];
 for (const [name, code] of Object.entries(SeriesType) as [SeriesTypeName, SeriesType][]) {
@@ -34,7 +34,7 @@ export function isSeriesType(code: number): code is SeriesType {
   return TYPED[code] !== undefined;
 }
 
-/** True for a code that blocks may have. */
+/** True for a type code that can occur in a block. */
 export function isDataType(code: number): code is DataType {
   return TYPED[code]?.type === code;
 }
@@ -52,21 +52,21 @@ export function storedType(type: SeriesType): DataType {
   return typedAs(type).type;
 }
 
-/** `DOUBLE` for 4. */
+/** Returns the name of a type code, such as `DOUBLE` for 4. */
 export function typeName(type: DataType): keyof typeof DataType;
 export function typeName(type: SeriesType): SeriesTypeName;
 export function typeName(type: SeriesType): SeriesTypeName {
   return NAMES[type] as SeriesTypeName;
 }
 
-/** The type with this name, in upper or lower case. TYPE_MISMATCH when there is none. */
+/** Looks up a type by name, ignoring case. Throws TYPE_MISMATCH for an unknown name. */
 export function seriesTypeNamed(name: string): SeriesType {
   const code = CODES.get(name) ?? CODES.get(name.toUpperCase());
   if (code !== undefined) return code;
-  throw new RingtideError("TYPE_MISMATCH", `no data type '${name}': expected one of ${Object.keys(SeriesType)}`);
+  throw new RingtideError("TYPE_MISMATCH", `unknown data type '${name}': expected one of ${Object.keys(SeriesType)}`);
 }
 
-/** How the type with this name is stored. Errors as those of `seriesTypeNamed`. */
+/** Returns the stored type for a type name. Throws like `seriesTypeNamed`. */
 export function typeOf(name: string): DataType {
   return storedType(seriesTypeNamed(name));
 }

@@ -40,7 +40,7 @@ export function greater<T extends number | bigint>(a: T | undefined, b: T | unde
   return b > a || Object.is(a, -0) ? b : a;
 }
 
-/** Statistics of two adjacent spans of one column together. */
+/** Combines the statistics of two adjacent spans of one column. */
 export function joinStatistics(earlier: ColumnStatistics, later: ColumnStatistics): ColumnStatistics {
   if (earlier.count === 0) return later;
   if (later.count === 0) return earlier;
@@ -126,7 +126,7 @@ function numbersOf(column: Column, from: number, to: number): Numbers {
 
 type SmallNumbers = Float64Array | Float32Array | Int32Array;
 
-/** Up to so many values, a plain loop is faster. */
+/** Up to this many values, a plain loop is faster. */
 const FEW = 16;
 
 /** Min, max and sum of `values[from, to)`, of which there is at least one. */
@@ -136,14 +136,14 @@ function allNumbers(values: SmallNumbers, from: number, to: number): Numbers {
   summary[2] = 0;
   for (let at = from; at < to; at += MAX_BLOCK_ROWS) {
     const end = Math.min(to, at + MAX_BLOCK_ROWS);
-    doubles.set(values.subarray(at, end)); // makes doubles of the other types, which is exact
+    doubles.set(values.subarray(at, end)); // an exact conversion for all three types
     loops.summarize(end - at);
   }
   const [min, max, sum] = summary as unknown as readonly [number, number, number];
   return signed(min, max, sum, values, undefined, from, to);
 }
 
-/** The same where some may have no value. */
+/** Like allNumbers, for a range that may contain nulls. */
 function presentNumbers(values: SmallNumbers, present: Uint8Array | undefined, from: number, to: number): Numbers {
   // One loop over one type of array serves all types.
   const isDouble = values instanceof Float64Array;
@@ -163,7 +163,7 @@ function presentNumbers(values: SmallNumbers, present: Uint8Array | undefined, f
   return signed(min, max, sum, values, present, from, to);
 }
 
-/** The comparisons took −0 and +0 for equal, but the statistics distinguish them. */
+/** Corrects the sign of a zero min or max: comparisons treat −0 and +0 as equal, but statistics distinguish them. */
 function signed(
   min: number,
   max: number,
@@ -191,9 +191,7 @@ function hasZero(
   return false;
 }
 
-/**
- * The same for 64-bit integers, compared by their 32-bit halves. The sum adds each value rounded to the nearest double.
- */
+/** Min, max and sum of 64-bit integers, compared by 32-bit halves. The sum rounds each value to the nearest double. */
 function longNumbers(values: BigInt64Array, present: Uint8Array | undefined, from: number, to: number): Numbers {
   const words = wordsOf(values);
   let min = from;

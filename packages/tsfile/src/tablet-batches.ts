@@ -11,7 +11,7 @@ import { type Column, type ColumnBatch, MAX_BLOCK_ROWS, MAX_INSERT_DECODED_BYTES
  */
 export function sortBatchByTime(batch: ColumnBatch): ColumnBatch {
   const { times } = batch;
-  assert(times !== undefined, "a batch with times");
+  assert(times !== undefined, "the batch must have times");
   const runs = ascendingRuns(times.offsets);
   if (runs.length === 1) return batch;
   return dedupe(batch, mergeRuns(times.offsets, runs));
@@ -28,7 +28,7 @@ function ascendingRuns(offsets: Float64Array): Uint32Array {
 }
 
 /**
- * Row numbers in order of time; rows with equal times keep their order. This is a stable merge sort that begins with
+ * Row numbers in time order; rows with equal times keep their order. This is a stable merge sort that begins with
  * the runs.
  */
 function mergeRuns(offsets: Float64Array, starts: Uint32Array): Uint32Array {
@@ -76,7 +76,7 @@ function mergeTwo(
 
 /** Takes the rows in the given order and keeps one row per time. */
 function dedupe(batch: ColumnBatch, order: Uint32Array): ColumnBatch {
-  assert(batch.times !== undefined, "a batch with times");
+  assert(batch.times !== undefined, "the batch must have times");
   const { offsets } = batch.times;
   // ends[g] is the position in `order` after the last row of the g-th time.
   const ends = new Uint32Array(order.length);
@@ -111,9 +111,9 @@ function lastValues(column: Column, order: Uint32Array, ends: Uint32Array, group
 }
 
 /**
- * Turns a caller's rows, in any order, into batches that each fit a block. The batches are in order of time, with one
- * row per time: the later row wins, column by column. No batch spans two eras or is too large. Throws what
- * timesFromNumbers and timesFromBigints throw.
+ * Turns a caller's rows, in any order, into batches that each fit in a block. The batches are in time order, with one
+ * row per time: the later row wins, column by column. No batch spans two eras. Throws like timesFromNumbers and
+ * timesFromBigints.
  */
 export function* tabletBatches(times: Times, columns: readonly Column[]): Generator<ColumnBatch> {
   const all = { rows: times.length, times: undefined, columns };

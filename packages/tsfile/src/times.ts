@@ -2,9 +2,9 @@ import { RingtideError } from "@ringtide/common";
 import type { TimeVector } from "./types.ts";
 
 /**
- * Ticks of one era: 142,000 years of milliseconds, 142 years of microseconds, or 52 days of nanoseconds. A JavaScript
- * number cannot hold every signed 64-bit time, but it holds differences below 2^53 exactly. So all work on times
- * happens within one era, on offsets from its start.
+ * The length of an era in ticks: 142,000 years of milliseconds, 142 years of microseconds, or 52 days of nanoseconds. A
+ * JavaScript number cannot hold every signed 64-bit time, but it holds differences below 2^53 exactly. So all time
+ * arithmetic happens within one era, on offsets from its start.
  */
 export const ERA_SPAN = 2n ** 52n;
 
@@ -30,8 +30,8 @@ export function timeAt(times: TimeVector, i: number): bigint {
 }
 
 /**
- * Makes a time vector of times in any order. TIME_OUT_OF_RANGE when a time does not fit 64 bits or the times span eras:
- * split them with splitByEra first.
+ * Builds a time vector from times in any order. Throws TIME_OUT_OF_RANGE if a time does not fit in 64 bits, or if the
+ * times span eras: split them with splitByEra first.
  */
 export function timesFromBigints(values: ArrayLike<bigint>): TimeVector {
   if (values instanceof BigInt64Array) return timesFromInt64(values);
@@ -129,18 +129,18 @@ function offsetIn(base: bigint, time: bigint, row: number): number {
 
 function checkTime(time: bigint, row: number): bigint {
   if (time < MIN_TIME || time > MAX_TIME)
-    throw new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time ${time} does not fit signed 64 bits`);
+    throw new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time ${time} does not fit in signed 64 bits`);
   return time;
 }
 
 function checkNumber(time: number, row: number): number {
   if (!Number.isSafeInteger(time))
-    throw new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time ${time} is no safe integer; give it as bigint`);
+    throw new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time ${time} is not a safe integer; pass it as a bigint`);
   return time;
 }
 
 function spansEras(row: number): RingtideError {
-  return new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: its time lies in another era than that of row 0`);
+  return new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time is not in the same era (2^52 ticks) as row 0`);
 }
 
 /** All times of the lists, each once, in ascending order. Either all lists ascend or all descend. */

@@ -1,11 +1,13 @@
 import { RingtideError } from "@ringtide/common";
 
-/** Type codes on the wire and on disk. They are those of the IoTDB client protocol; the others up to 11 are reserved. */
+/**
+ * Type codes on the wire and on disk. They are those of the IoTDB client protocol; the others up to 11 are reserved.
+ */
 export const DataType = { BOOLEAN: 0, INT32: 1, INT64: 2, FLOAT: 3, DOUBLE: 4, TEXT: 5, BLOB: 10 } as const;
 export type DataType = (typeof DataType)[keyof typeof DataType];
 export type DataTypeName = keyof typeof DataType;
 
-/** The types whose values differ in length. They lie in a TextVector. */
+/** The variable-length types. Their values are stored in a TextVector. */
 export type BytesType = typeof DataType.TEXT | typeof DataType.BLOB;
 export type FixedType = Exclude<DataType, BytesType>;
 
@@ -29,8 +31,8 @@ export interface TimeVector {
 }
 
 /**
- * UTF-8 texts, or the bytes of BLOBs, one after the other. Text i is bytes[offsets[i], offsets[i+1]), so there is one
- * offset more than there are rows.
+ * Concatenated UTF-8 texts or BLOBs. Text i is bytes[offsets[i], offsets[i+1]), so there is one more offset than there
+ * are rows.
  */
 export interface TextVector {
   readonly offsets: Uint32Array;
@@ -58,8 +60,8 @@ export type ColumnValues =
 export type Column = ColumnValues & { readonly present: Uint8Array | undefined };
 
 /**
- * Rows of several columns. `times` strictly ascends; in results that say so, it descends. Undefined for results without
- * times.
+ * Rows of several columns. `times` strictly ascends, except in results that are declared descending. It is undefined
+ * for results without times.
  */
 export interface ColumnBatch {
   readonly rows: number;
@@ -67,7 +69,7 @@ export interface ColumnBatch {
   readonly columns: readonly Column[];
 }
 
-/** One value as JavaScript has it. INT64 is a bigint. A BLOB is its `blobText`, so that all values compare with `===`. */
+/** One value in JavaScript. INT64 is a bigint. A BLOB is its `blobText`, so that all values compare with `===`. */
 export type Value = boolean | number | bigint | string;
 
 /** A timestamp with its value. */
@@ -79,8 +81,8 @@ export interface Point {
 /**
  * Statistics of the present values of one column in a block or file.
  * - `first` and `last` are those by time. `firstTime` and `lastTime` are offsets from the block's base.
- * - `sum` is the float64 sum in row order; INT64 values are summed as float64. It is 0 for what is no number.
- * - `min` and `max` ignore NaN, and −0 < +0. They are undefined for what is no number, and when all values are NaN.
+ * - `sum` is the float64 sum in row order; INT64 values are summed as float64. It is 0 for non-numeric types.
+ * - `min` and `max` ignore NaN, and −0 < +0. They are undefined for non-numeric types, and when all values are NaN.
  */
 export interface ColumnStatistics {
   readonly count: number;
@@ -100,16 +102,15 @@ export function malformed(problem: string): RingtideError {
   return new RingtideError("BLOCK_MALFORMED", `malformed block: ${problem}`);
 }
 
-/** A TABLET_TOO_LARGE error. `what` says what the block has, and the limit. */
+/** A TABLET_TOO_LARGE error. `what` gives the block's size and the limit. */
 export function tooLarge(what: string): RingtideError {
   return new RingtideError("TABLET_TOO_LARGE", `a block has ${what}`);
 }
 
-/** The most rows of a block. Positions within a block fit 16 bits. */
+/** The maximum rows per block, so that positions within a block fit in 16 bits. */
 export const MAX_BLOCK_ROWS = 65_536;
-/** The most columns of a block. */
 export const MAX_BLOCK_COLUMNS = 4_096;
-/** The most memory that a decoded block may take. It bounds what a few malicious bytes can expand to. */
+/** The maximum size of a decoded block. It bounds what a few malicious bytes can expand to. */
 export const MAX_BLOCK_DECODED_BYTES = 64 * 1024 * 1024;
 /**
  * The same limit for inserted blocks of more than one row. It is lower, because a read that merges many overlapping

@@ -4,10 +4,12 @@ import { textBytesOf } from "./rows.ts";
 import { SeriesType } from "./series-types.ts";
 import { type Column, DataType, type TextVector, type Value } from "./types.ts";
 
-/** From here on JavaScript writes whole numbers with an exponent. */
+/** From this value on, JavaScript formats integers with an exponent. */
 const EXPONENT_FROM = 1e21;
 
-/** A value as text. Decimals always have a point. A FLOAT has only the digits that tell it from its neighbours. */
+/**
+ * Formats a value. Floating-point values have a point or an exponent; a FLOAT gets only the digits that identify it.
+ */
 export function valueText(type: SeriesType, value: Value): string {
   if (type === SeriesType.DATE) return dateText(Number(value));
   if (typeof value !== "number" || type === DataType.INT32) return String(value);
@@ -23,19 +25,19 @@ function floatText(value: number): string {
   return String(Number(value.toPrecision(9)));
 }
 
-/** The number that stands for a value in `valueTexts`. NaN: it needs its text. */
+/** Returns the number that represents a value in `valueTexts`, or NaN if the value must be passed as text. */
 export function valueNumber(value: Value): number {
   if (typeof value === "string") return Number.NaN;
   const number = Number(value);
   return typeof value !== "bigint" || Number.isSafeInteger(number) ? number : Number.NaN;
 }
 
-/** No number has a longer text. */
+/** The maximum length of a formatted number. */
 const MAX_NUMBER_BYTES = 26;
 
 /**
- * The `valueText` of values of several types, as a column. `numbers` has the `valueNumber` of each row, and `texts` the
- * texts of the rows where that is NaN.
+ * Returns the `valueText` of values of mixed types, as a column. `numbers` has the `valueNumber` of each row, and
+ * `texts` has the texts of the rows where that is NaN.
  */
 export function valueTexts(types: Uint8Array, numbers: Float64Array, texts: TextVector | undefined): Column {
   const offsets = new Uint32Array(numbers.length + 1);
@@ -58,8 +60,8 @@ const SHORT_BELOW = 1e9;
 const [MINUS, POINT, ZERO] = [0x2d, 0x2e, 0x30];
 
 /**
- * Returns the end of the text. Most measured values have few digits, and are written without a string: of the decimals
- * with up to 15 digits only one gives a DOUBLE, so that one is its shortest text.
+ * Formats a number into `bytes` and returns the end offset. Most measurements have few digits and are written without
+ * creating a string: at most one decimal of up to 15 digits maps to a given DOUBLE, so that is its shortest text.
  */
 function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, number: number): number {
   const isWhole = type === DataType.INT32 || type === DataType.INT64 || type === SeriesType.TIMESTAMP;
@@ -84,7 +86,7 @@ function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, number:
   return at;
 }
 
-/** The decimal of up to six digits that gives this FLOAT: there is at most one. NaN when none is found. */
+/** Returns the only decimal of up to six digits that rounds to this FLOAT, or NaN if none is found. */
 function shortFloat(size: number): number {
   let scale = MILLION;
   while (size * scale >= MILLION && scale > 1) scale /= 10;

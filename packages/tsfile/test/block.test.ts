@@ -81,7 +81,7 @@ describe("a block", () => {
     block[block.length - 1] = (block[block.length - 1] as number) ^ 1;
     const view = openBlock(block);
     expect(bitsOf(view.column(0))).toEqual(bitsOf(values));
-    expect(() => view.column(1)).toThrow("the checksum of column 1 (INT32) fails");
+    expect(() => view.column(1)).toThrow("checksum mismatch in column 1 (INT32)");
   });
 
   it("can have the largest number of rows, of every type, with outliers anywhere", () => {

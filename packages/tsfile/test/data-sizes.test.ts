@@ -4,8 +4,8 @@ import { COLUMNS, makeBatches, ROWS } from "../../../bench/support/batches.ts";
 import { KINDS } from "../../../bench/support/data-kinds.ts";
 
 /**
- * Largest number of bytes that a value may take, by kind of data: the measured size and 2 % more. A change that needs
- * more has to explain why.
+ * The maximum bytes per value for each kind of data: the measured size plus 2%. A change that needs more must be
+ * justified.
  */
 const MOST_BYTES: Readonly<Record<string, number>> = {
   walk: 1.26,

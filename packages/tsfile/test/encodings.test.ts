@@ -156,7 +156,7 @@ describe("each encoding preserves every bit", () => {
   });
 });
 
-/** Quiet and signalling NaNs with payloads, −0, infinities, the least subnormal, a long fraction. */
+/** Quiet and signaling NaNs with payloads, −0, infinities, the least subnormal, a long fraction. */
 const ODD_DOUBLES = [
   0x7ff8000000000001n,
   0xfff0000000000abcn,
@@ -193,7 +193,7 @@ describe("typical data takes little space", () => {
     expect(word.sizeBytes).toBeLessThan(40);
   });
 
-  it("a random walk of two decimals: near its entropy of 1.09 bytes a value", () => {
+  it("a random walk of two decimals: near its entropy of 1.09 bytes per value", () => {
     const { encoding, sizeBytes } = encodingOf(columnFromValues(DataType.DOUBLE, gaussianWalk(1, rows, 2)));
     expect(encoding).toBe(Encoding.DECIMAL);
     expect(sizeBytes / rows).toBeLessThan(1.2);

@@ -96,7 +96,7 @@ describe("a data file", () => {
     await reader.close();
   });
 
-  it("reads blocks of a device one after the other with few calls to the disk", async () => {
+  it("reads blocks of a device sequentially with few disk reads", async () => {
     const blocks = Array.from({ length: 300 }, (_, b) => blockAt(b * 300, 300));
     const writer = await FileWriter.create(disk, directory, "long", META);
     await writer.addDevice(1, 1, [1, 2, 3], TYPES, blocks);
@@ -122,7 +122,7 @@ describe("a data file", () => {
     expect(paused.reduce((sum, bytes) => sum + bytes, 0)).toBe(a.sizeBytes);
   });
 
-  it("does not exist before it is finished, and leaves nothing when given up", async () => {
+  it("does not exist before it is finished, and leaves nothing when aborted", async () => {
     const writer = await FileWriter.create(disk, directory, "a", META);
     await writer.addDevice(5, 9, [1, 2, 3], TYPES, FIRST_BLOCKS);
     expect(await disk.list(directory)).toEqual(["a.tmp"]);
@@ -147,7 +147,7 @@ describe("a data file", () => {
     }
   });
 
-  it("is refused if it is cut at any byte", async () => {
+  it("is refused if it is truncated at any byte", async () => {
     const { sizeBytes } = await writeFileOf("a");
     const whole = await readFile(join(directory, "a"));
     for (let length = 0; length < sizeBytes; length += 1 + (length % 211)) {

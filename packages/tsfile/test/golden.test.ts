@@ -217,7 +217,7 @@ const GOLDEN: Readonly<Record<string, string>> = {
 };
 
 describe("the bytes of a block", () => {
-  it.each(CASES)("are what they were, in each version: %s", (name, times, column) => {
+  it.each(CASES)("are unchanged in each version: %s", (name, times, column) => {
     for (const version of [1, 2] as const) {
       const block = encodeBlock({ rows: times.offsets.length, times, columns: [column] }, version);
       expect(Buffer.from(block).toString("hex")).toBe(GOLDEN[name]);
@@ -225,7 +225,7 @@ describe("the bytes of a block", () => {
     }
   });
 
-  it.each(REALS)("are what they were since version 2: %s", (name, column) => {
+  it.each(REALS)("are unchanged since version 2: %s", (name, column) => {
     const batch = { rows: 30, times: timesFromNumbers(Array.from({ length: 30 }, (_, i) => i)), columns: [column] };
     const block = encodeBlock(batch, 2);
     expect(Buffer.from(block).toString("hex")).toBe(GOLDEN[name]);

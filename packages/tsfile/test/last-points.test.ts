@@ -15,7 +15,7 @@ import { expect, it } from "vitest";
 
 const typed = <T extends Value>(type: SeriesType, values: fc.Arbitrary<T>) => values.map((value) => ({ type, value }));
 
-/** Few digits at any place, and the numbers around those at which texts are written in another way. */
+/** Short decimals of any magnitude, and numbers near the thresholds at which formatting changes. */
 const decimals = fc.oneof(
   fc.tuple(fc.integer(), fc.integer({ min: -12, max: 12 })).map(([digits, power]) => Number(`${digits}e${power}`)),
   fc.tuple(fc.nat(1_000_001), fc.nat(9)).map(([digits, power]) => digits / 10 ** power),
@@ -54,8 +54,8 @@ it("last points that travel as numbers have the texts of their values", () => {
   );
 });
 
-it("points that do not fit their names are refused", () => {
+it("points that do not match their names are refused", () => {
   const points = lastPointsOf([{ type: SeriesType.INT32 }], [{ time: 1n, value: 1 }]);
-  expect(() => lastRowsOf(namesOf([SeriesType.INT32, SeriesType.INT32]), points)).toThrow(/do not fit/);
-  expect(() => lastNamesOf(0n, points)).toThrow(/lack paths/);
+  expect(() => lastRowsOf(namesOf([SeriesType.INT32, SeriesType.INT32]), points)).toThrow(/do not match/);
+  expect(() => lastNamesOf(0n, points)).toThrow(/missing paths/);
 });

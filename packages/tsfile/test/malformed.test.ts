@@ -145,7 +145,7 @@ describe("the full check", () => {
 
   it("says what is wrong, and where", () => {
     const min = entryAt(2) + 12 + 8;
-    expect(() => checkBlock(changed(min, 1))).toThrow("min of column 2 is 2, its statistics say 1");
+    expect(() => checkBlock(changed(min, 1))).toThrow("min of column 2 is 2, but its statistics say 1");
     expect(() => checkBlock(changed(1, 9))).toThrow("unknown version 9");
     expect(() => checkBlock(changed(entryAt(2), 7))).toThrow("column 2 has the unknown type 7");
     expect(() => checkBlock(changed(entryAt(2) + 1, 99))).toThrow("column 2 (INT32): unknown encoding 99");

@@ -46,7 +46,7 @@ const row = fc
   .map((parts) => rowOf(...parts) as PlainRow);
 const rows = fc.array(row, { minLength: 1 });
 
-it("rows of all types come back as they were, from their bytes and from a batch", () => {
+it("rows of all types round-trip through bytes and through a batch", () => {
   fc.assert(
     fc.property(rows, (sent) => {
       const bytes = encodePlainRows(sent);
@@ -124,14 +124,14 @@ it.each([
   expect(() => decodePlainRows(bytes)).toThrow(/send fewer at a time/);
 });
 
-it("what a list may have is read also without the row before, which the leader may leave out", () => {
+it("a list within the limits can be read without the previous row, which the leader may omit", () => {
   const names = ["s".repeat(16_000)];
   const small = rowOf("root.a", 1n, [[TEXT, ""]], names) as PlainRow;
   const [, large] = decodePlainRows(encodePlainRows([small, { ...small, values: ["a".repeat(65_000)] }]));
   expect(decodePlainRows(encodePlainRows([large as PlainRow]))).toEqual([large]);
 });
 
-it("changed bytes are refused, or are rows of which a block can be made", () => {
+it("changed bytes are refused, or are rows that can be encoded as a block", () => {
   fc.assert(
     fc.property(rows, fc.nat(), fc.nat(255), (sent, place, byte) => {
       const bytes = encodePlainRows(sent);

@@ -44,7 +44,7 @@ function blockAt(start: number): Uint8Array {
   return encodeBlock(batch);
 }
 
-/** A whole file, and where its parts begin and end. */
+/** Writes an intact file, and returns where its parts begin and end. */
 async function written() {
   const directory = mkdtempSync(join(tmpdir(), "tsfile-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -95,7 +95,7 @@ async function columnsIn(path: string): Promise<ReadonlySet<string>> {
   return columns;
 }
 
-/** What was salvaged is in the whole file, too, and the lost rows are the others. */
+/** Checks that the salvaged rows are in the intact file, and that exactly the others are reported as lost. */
 async function expectHonest(whole: string, made: string, { file, points, lost }: Salvaged, all: number): Promise<void> {
   const there = await columnsIn(whole);
   const kept = file === undefined ? new Set<string>() : await columnsIn(made);
@@ -117,7 +117,7 @@ async function expectHonest(whole: string, made: string, { file, points, lost }:
   expect(missing.length * BLOCK_ROWS).toBe(all - points);
 }
 
-it.each(["header", "directory", "trailer"] as const)("loses nothing by a byte changed in the %s", async (part) => {
+it.each(["header", "directory", "trailer"] as const)("loses nothing to a byte changed in the %s", async (part) => {
   const { made, whole, parts, points, damagedCopy, salvage } = await written();
   for (let at = parts[part][0]; at < parts[part][1]; at++) {
     const damaged = damagedCopy("damaged", (copy) => copy.writeUInt8((copy[at] as number) ^ 4, at));
@@ -127,7 +127,7 @@ it.each(["header", "directory", "trailer"] as const)("loses nothing by a byte ch
   }
 });
 
-it.each(["blocks", "index"] as const)("names what it loses by a byte changed in the %s", async (part) => {
+it.each(["blocks", "index"] as const)("reports what it loses to a byte changed in the %s", async (part) => {
   const { made, whole, parts, points, damagedCopy, salvage } = await written();
   for (let at = parts[part][0]; at < parts[part][1]; at += 31) {
     const damaged = damagedCopy("damaged", (copy) => copy.writeUInt8((copy[at] as number) ^ 16, at));
@@ -137,7 +137,7 @@ it.each(["blocks", "index"] as const)("names what it loses by a byte changed in 
   }
 });
 
-it("takes from each copy what is whole", async () => {
+it("combines the intact parts of all copies", async () => {
   const { made, whole, parts, points, damagedCopy, salvage } = await written();
   const [from, to] = [parts.blocks[0], parts.index[1] - 3];
   const half = Math.floor((to - from) / 2);
@@ -150,7 +150,7 @@ it("takes from each copy what is whole", async () => {
   }
 });
 
-it("takes what can be proven of a file that was cut, and nothing of one that is missing", async () => {
+it("salvages the verifiable part of a truncated file, and nothing of a missing one", async () => {
   const { directory, made, whole, parts, points, bytes, salvage } = await written();
   const cut = join(directory, "cut");
   for (const to of [bytes.length - 1, parts.trailer[0], parts.directory[1] - 20, parts.directory[0] + 32]) {

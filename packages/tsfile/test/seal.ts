@@ -1,8 +1,8 @@
 import { crc32c } from "@ringtide/common";
 
 /**
- * A copy of a block with valid checksums, whatever was changed in it: what a malicious sender could make. Returns
- * without them if lengths in the header are wrong.
+ * Returns a copy of a modified block with valid checksums, as a malicious sender could craft. The checksums stay
+ * unfixed if lengths in the header are wrong.
  */
 export function sealed(block: Uint8Array): Uint8Array {
   const out = Uint8Array.from(block);

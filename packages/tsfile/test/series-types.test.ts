@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { blobBytes, blobText, dateText, isDate, parseDate, SeriesType, seriesTypeOf, typedAs } from "../src/index.ts";
 
-it("knows the days that the calendar has", () => {
+it("accepts only valid calendar dates", () => {
   for (const year of [1000, 1900, 2000, 2024, 2026, 9999])
     for (let monthAndDay = 0; monthAndDay < 1400; monthAndDay++) {
       const date = year * 10_000 + monthAndDay;

@@ -43,7 +43,7 @@ describe("columns of JavaScript values", () => {
     expectCode(
       () => columnFromValues(DataType.INT32, [1, 2 ** 31]),
       "VALUE_OUT_OF_RANGE",
-      "row 1: 2147483648 does not fit INT32",
+      "row 1: 2147483648 cannot be stored as INT32",
     );
     expectCode(() => columnFromValues(DataType.INT32, [1.5]), "VALUE_OUT_OF_RANGE", "1.5");
     expectCode(() => columnFromValues(DataType.INT64, [2n ** 63n]), "VALUE_OUT_OF_RANGE", "INT64");
@@ -62,7 +62,7 @@ describe("columns of JavaScript values", () => {
 
   it("have named types", () => {
     for (const type of Object.values(DataType)) expect(typeOf(typeName(type).toLowerCase())).toBe(type);
-    expectCode(() => typeOf("OBJECT"), "TYPE_MISMATCH", "no data type 'OBJECT'");
+    expectCode(() => typeOf("OBJECT"), "TYPE_MISMATCH", "unknown data type 'OBJECT'");
   });
 });
 
@@ -79,7 +79,7 @@ describe("times", () => {
     expect([timeAt(numbers, 0), timeAt(numbers, 1)]).toEqual([-1n, -5n]);
   });
 
-  it("of one vector must lie in one era", () => {
+  it("of one vector must be in one era", () => {
     expectCode(() => timesFromBigints([0n, -1n]), "TIME_OUT_OF_RANGE", "row 1");
     expectCode(() => timesFromBigints(BigInt64Array.of(0n, 2n ** 52n)), "TIME_OUT_OF_RANGE", "row 1");
     expectCode(() => timesFromNumbers([0, 2 ** 52]), "TIME_OUT_OF_RANGE", "row 1");

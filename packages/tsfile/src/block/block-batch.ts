@@ -6,17 +6,19 @@ import type { Column, ColumnBatch, DataType, TimeVector } from "../types.ts";
 import { columnIn, encodeBlock, openHeader, timesIn } from "./block.ts";
 import { BlockHeader, FIXED_BYTES } from "./header.ts";
 
-/** True when these are all columns of a batch or block, in their order. */
+/** True if `columns` selects all columns of a batch or block, in their original order. */
 export function areAllColumns(columns: readonly number[], columnCount: number): boolean {
   return columns.length === columnCount && columns.every((column, i) => column === i);
 }
 
-/** Makes a block with only these columns, in this order. Copies the encoded times and columns without decoding them. */
+/**
+ * Builds a block with only these columns, in this order. Copies the encoded times and columns without decoding them.
+ */
 export function selectColumns(bytes: Uint8Array, columns: readonly number[]): Uint8Array {
   const header = new BlockHeader(bytes, true);
   const body = bytes.subarray(header.sizeBytes);
   const pieces = columns.map((c) => {
-    assert(c >= 0 && c < header.columnCount, "a column of the block");
+    assert(c >= 0 && c < header.columnCount, "the column must exist in the block");
     return body.subarray(header.columnStart(c), header.columnStart(c) + header.columnBytes(c));
   });
   return concatBytes([selectHeader(bytes, header, columns), body.subarray(0, header.timeBytes), ...pieces]);
@@ -38,7 +40,7 @@ interface BlockRows {
   readonly hasTimes: boolean;
   readonly columnCount: number;
   readonly decodedBytes: number;
-  /** The first encoder version that can have written the original block. */
+  /** The oldest encoder version that could have written the original block. */
   readonly encoderVersion: EncoderVersion;
   type(column: number): DataType;
   /** The number of rows that have a value. */
@@ -48,8 +50,7 @@ interface BlockRows {
 }
 
 /**
- * Some columns of a block that were read from a data file and have passed their checksums. `toBytes` makes a block of
- * them.
+ * Some columns of a block, read from a data file and verified by their checksums. `toBytes` turns them into a block.
  */
 export class BlockPart implements BlockRows {
   readonly decodedBytes: number;
@@ -111,7 +112,7 @@ export class BlockPart implements BlockRows {
     return this.#pieces.reduce((bytes, piece) => bytes + piece.length, 0);
   }
 
-  /** The same part with bytes of its own, which do not hold the whole read in memory. */
+  /** Returns a copy with its own bytes, so that it does not keep the entire read buffer in memory. */
   copy(): BlockPart {
     const pieces = this.#pieces.map((piece) => piece.slice());
     return new BlockPart(this.#header, this.#headerBytes, this.#columns, pieces);
@@ -174,9 +175,9 @@ class BlockBatch implements ColumnBatch {
 }
 
 /**
- * A batch of the rows of a block. Each part is decoded at its first use, and an unchanged batch can travel on as the
- * original bytes. `failed` converts the error when a part turns out to be damaged. BLOCK_MALFORMED when the header is
- * wrong.
+ * Wraps a block as a batch. Each part is decoded on first use, and an unchanged batch can be forwarded as the original
+ * bytes. `failed` converts the error if a part turns out to be damaged. Throws BLOCK_MALFORMED if the header is
+ * invalid.
  */
 export function blockBatch(bytes: Uint8Array, failed = (error: unknown): unknown => error): ColumnBatch {
   return new BlockBatch(openHeader(bytes), () => bytes, failed);
@@ -193,8 +194,8 @@ export function isBlock(batch: ColumnBatch): boolean {
 }
 
 /**
- * True when the batch can be a block as it is: its times ascend, or it has none. Those of an encoded block ascend, and
- * are not decoded for this.
+ * True if the batch's times strictly ascend, or it has none, so that it can be encoded as it is. The times of an
+ * encoded block always ascend and are not decoded for this check.
  */
 export function timesAscend(batch: ColumnBatch): boolean {
   if (isBlock(batch) || batch.times === undefined) return true;
@@ -204,8 +205,8 @@ export function timesAscend(batch: ColumnBatch): boolean {
 }
 
 /**
- * The batch as a block of encoder version `newest` or older. It is encoded only if it is not such a block yet. Throws
- * what encodeBlock throws.
+ * Returns the batch as a block of encoder version `newest` or older, encoding it only if necessary. Throws the same
+ * errors as encodeBlock.
  */
 export function blockOf(
   batch: ColumnBatch,
@@ -217,7 +218,7 @@ export function blockOf(
   return isKnown ? batch.bytes : encodeBlock(batch, newest, effort);
 }
 
-/** One column. Of an encoded block, only this column is decoded. */
+/** Returns one column. For an encoded block, only this column is decoded. */
 export function columnAt(batch: ColumnBatch, i: number): Column {
   return batch instanceof BlockBatch ? batch.column(i) : (batch.columns[i] as Column);
 }

@@ -54,9 +54,9 @@ let headScratch = new Sink(SCRATCH_BYTES);
 let bodyScratch = new Sink(SCRATCH_BYTES);
 
 /**
- * Encodes a batch as one block. The same batch and version give the same bytes on every machine. TABLET_SHAPE when the
- * times do not strictly ascend. TABLET_TOO_LARGE when the batch has more rows, columns or bytes than a block may have:
- * cut it first. With `isReadOnce`, time counts more than size.
+ * Encodes a batch as one block. The same batch and version give the same bytes on every machine. Throws TABLET_SHAPE if
+ * the times do not strictly ascend, and TABLET_TOO_LARGE if the batch exceeds a block's row, column or byte limit:
+ * split it first. `isReadOnce` favors speed over size.
  */
 export function encodeBlock(
   batch: ColumnBatch,
@@ -83,13 +83,14 @@ export function encodeBlock(
 
 function checkShape(batch: ColumnBatch): void {
   const { rows, columns, times } = batch;
-  if (rows > MAX_BLOCK_ROWS) throw tooLarge(`${rows} rows, at most ${MAX_BLOCK_ROWS}`);
-  if (columns.length > MAX_BLOCK_COLUMNS) throw tooLarge(`${columns.length} columns, at most ${MAX_BLOCK_COLUMNS}`);
+  if (rows > MAX_BLOCK_ROWS) throw tooLarge(`${rows} rows; the limit is ${MAX_BLOCK_ROWS}`);
+  if (columns.length > MAX_BLOCK_COLUMNS)
+    throw tooLarge(`${columns.length} columns; the limit is ${MAX_BLOCK_COLUMNS}`);
   if (decodedBytesOf(batch) > MAX_BLOCK_DECODED_BYTES) throw tooLarge(`more than ${MAX_BLOCK_DECODED_BYTES} bytes`);
-  for (const column of columns) assert(rowsOf(column) === rows, "columns have as many rows as their batch");
+  for (const column of columns) assert(rowsOf(column) === rows, "columns must have as many rows as their batch");
   if (times === undefined) return;
   const { offsets } = times;
-  assert(offsets.length === rows, "as many times as rows");
+  assert(offsets.length === rows, "each row must have a time");
   for (let i = 1; i < rows; i++)
     if (!((offsets[i] as number) > (offsets[i - 1] as number)))
       throw new RingtideError("TABLET_SHAPE", `times do not ascend at row ${i}: sort the batch first`);
@@ -132,16 +133,13 @@ function writeColumn(head: Sink, body: Sink, column: Column, batch: ColumnBatch,
 /** A block whose header has been checked. Each call decodes the times or a column again. */
 export interface BlockView extends BlockFacts {
   readonly hasTimes: boolean;
-  /** BLOCK_MALFORMED when the block has none. */
+  /** Throws BLOCK_MALFORMED if the block has no times. */
   times(): TimeVector;
   column(column: number): Column;
   batch(): ColumnBatch;
 }
 
-/**
- * Parses and checks the header and the directory. BLOCK_MALFORMED says what is wrong. Keeps `bytes` without copying
- * them.
- */
+/** Parses and checks the header and the directory, or throws BLOCK_MALFORMED. Keeps `bytes` without copying them. */
 export function openBlock(bytes: Uint8Array): BlockView {
   return openHeader(bytes);
 }
@@ -150,7 +148,7 @@ export function openBlock(bytes: Uint8Array): BlockView {
 export function openHeader(bytes: Uint8Array): OpenBlock {
   const header = new BlockHeader(bytes, true);
   if (header.sizeBytes + header.bodyBytes !== bytes.length)
-    throw malformed(`${bytes.length} bytes where its header says ${header.sizeBytes + header.bodyBytes}`);
+    throw malformed(`${bytes.length} bytes, but its header says ${header.sizeBytes + header.bodyBytes}`);
   return new OpenBlock(header, bytes.subarray(header.sizeBytes));
 }
 
@@ -162,9 +160,9 @@ class OpenBlock extends HeaderFacts implements BlockView {
     this.#body = new Source(body);
   }
 
-  /** Sets the source's window to a part of the body. BLOCK_MALFORMED when its checksum fails. */
+  /** Sets the source's window to a part of the body. Throws BLOCK_MALFORMED on a checksum mismatch. */
   #part(start: number, end: number, crc: number, nameOf: () => string): Source {
-    if (crc32c(this.#body.bytes.subarray(start, end)) !== crc) throw malformed(`the checksum of ${nameOf()} fails`);
+    if (crc32c(this.#body.bytes.subarray(start, end)) !== crc) throw malformed(`checksum mismatch in ${nameOf()}`);
     return this.#body.open(start, end, nameOf);
   }
 
@@ -224,8 +222,8 @@ const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const scratch = new Sink(1024);
 
 /**
- * Reused memory for the columns that checkBlock decodes, one after the other. With new memory for each column, garbage
- * collection would stop the node about once a second under load.
+ * A buffer that checkBlock reuses for each column that it decodes. With an allocation per column, garbage collection
+ * would pause the node about once per second under load.
  */
 const decoded = new ArrayBuffer(MAX_BLOCK_ROWS * 8);
 const decodedBytes = new Uint8Array(decoded);
@@ -237,16 +235,18 @@ function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnVa
 }
 
 /**
- * Checks a block from outside completely before it may enter the log. Decodes every column once. The block must have
- * rows, columns, strictly ascending times of one era, valid UTF-8, and statistics that equal the recomputed ones.
- * BLOCK_MALFORMED says what is wrong and where. TABLET_TOO_LARGE when it has more than one row and takes more than
- * MAX_INSERT_DECODED_BYTES of memory.
+ * Fully validates an untrusted block before it enters the log, decoding every column once. The block must have rows,
+ * columns, strictly ascending times in one era, valid UTF-8, and statistics that equal the recomputed ones. Otherwise
+ * this throws BLOCK_MALFORMED. Throws TABLET_TOO_LARGE if the block has more than one row and decodes to more than
+ * MAX_INSERT_DECODED_BYTES.
  */
 export function checkBlock(bytes: Uint8Array): BlockView {
   const block = openHeader(bytes);
   if (!block.hasTimes || block.rows === 0 || block.columnCount === 0) throw malformed("no times, rows or columns");
   if (block.rows > 1 && block.decodedBytes > MAX_INSERT_DECODED_BYTES)
-    throw tooLarge(`${block.rows} rows of ${block.decodedBytes} bytes, at most ${MAX_INSERT_DECODED_BYTES}: cut it`);
+    throw tooLarge(
+      `${block.rows} rows with ${block.decodedBytes} bytes; the limit is ${MAX_INSERT_DECODED_BYTES}: split it`,
+    );
   const times = block.times();
   checkTimes(times, block);
   for (let i = 0; i < block.columnCount; i++) checkColumn(block, i, times);
@@ -256,12 +256,12 @@ export function checkBlock(bytes: Uint8Array): BlockView {
 function checkTimes(times: TimeVector, block: BlockView): void {
   const { offsets } = times;
   if (offsets[0] !== block.firstTime || offsets[offsets.length - 1] !== block.lastTime)
-    throw malformed("first and last time are not those of its header");
-  // First and last time lie within the era, so ascending times do too. That leaves the check for whole numbers.
+    throw malformed("first and last time do not match its header");
+  // The first and last time are within the era, so ascending times are too. They must also be integers.
   for (let i = 1; i < offsets.length; i++) {
     const offset = offsets[i] as number;
     if (!(offset > (offsets[i - 1] as number))) throw malformed(`times do not ascend at row ${i}`);
-    if (Math.floor(offset) !== offset) throw malformed(`time of row ${i} is no whole number`);
+    if (Math.floor(offset) !== offset) throw malformed(`time of row ${i} is not an integer`);
   }
 }
 
@@ -275,8 +275,8 @@ function checkColumn(block: OpenBlock, i: number, times: TimeVector): void {
   const claimed = block.statistics(i);
   for (const field of FIELDS)
     if (!Object.is(claimed[field], expected[field]))
-      throw malformed(`${field} of column ${i} is ${expected[field]}, its statistics say ${claimed[field]}`);
-  throw malformed(`statistics of column ${i} are not written as they have to be`);
+      throw malformed(`${field} of column ${i} is ${expected[field]}, but its statistics say ${claimed[field]}`);
+  throw malformed(`statistics of column ${i} are not in canonical form`);
 }
 
 const FIELDS = [
@@ -290,7 +290,7 @@ const FIELDS = [
   "sum",
 ] as const satisfies readonly (keyof ColumnStatistics)[];
 
-/** Checks that each text is UTF-8: all bytes together are, and no text begins within a character. */
+/** Checks that each text is UTF-8: the concatenation must be, and no text may begin inside a character. */
 function checkTexts(values: TextVector, i: number): void {
   const { offsets, bytes } = values;
   let isAscii = true;

@@ -86,7 +86,7 @@ function writeText(sink: Sink, type: BytesType, text: string): void {
   sink.raw(bytes);
 }
 
-/** Size in bytes of the statistics at `at`. BLOCK_MALFORMED when they end past `end`. */
+/** Returns the size in bytes of the statistics at `at`. Throws BLOCK_MALFORMED if they extend past `end`. */
 function statisticsBytes(view: DataView, at: number, end: number, type: DataType, isPartial: boolean): number {
   let length = (isPartial ? PARTIAL_BYTES : 0) + (VALUE_BYTES[type] ?? 0);
   if (isBytesType(type))
@@ -98,7 +98,7 @@ function statisticsBytes(view: DataView, at: number, end: number, type: DataType
   return length;
 }
 
-/** Rows and times of a whole block. They also hold for a column in which all rows have a value. */
+/** The row count and time range of a block. They also apply to a column that has a value in every row. */
 interface BlockSpan {
   readonly rows: number;
   readonly firstTime: number;
@@ -170,7 +170,7 @@ function readText(view: DataView, type: BytesType, at: number, length: number): 
   }
 }
 
-/** What the header says about a block. Available without the body, for blocks in memory and in files alike. */
+/** The metadata in a block's header. It is available without the body, for blocks in memory and in files alike. */
 export interface BlockFacts {
   readonly rows: number;
   /** Start of the era of the times. */
@@ -179,13 +179,11 @@ export interface BlockFacts {
   readonly firstTime: number;
   readonly lastTime: number;
   readonly columnCount: number;
-  /**
-   * `sizeBytes` is the size of the encoded block, `decodedBytes` the memory that the whole block takes when decoded.
-   */
+  /** `sizeBytes` is the size of the encoded block, and `decodedBytes` its size in memory once decoded. */
   readonly sizeBytes: number;
   readonly decodedBytes: number;
   type(column: number): DataType;
-  /** The first encoder version that can have written the block. */
+  /** The oldest encoder version that could have written the block. */
   readonly encoderVersion: EncoderVersion;
   /** The number of rows that have a value. */
   count(column: number): number;
@@ -287,12 +285,12 @@ export class BlockHeader implements BlockSpan {
   constructor(bytes: Uint8Array, crc: boolean) {
     if (bytes.length < FIXED_BYTES + 4) throw malformed(`${bytes.length} bytes are too few for a header`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    if (view.getUint8(0) !== BLOCK_MAGIC) throw malformed("it does not begin like one");
+    if (view.getUint8(0) !== BLOCK_MAGIC) throw malformed("wrong magic number");
     if (view.getUint8(1) !== BLOCK_VERSION) throw malformed(`unknown version ${view.getUint8(1)}`);
     const directoryEnd = FIXED_BYTES + view.getUint32(12, true);
-    if (directoryEnd + 4 > bytes.length) throw malformed("its directory ends past its end");
+    if (directoryEnd + 4 > bytes.length) throw malformed("its directory extends past the end of the block");
     if (crc && crc32c(bytes.subarray(0, directoryEnd)) !== view.getUint32(directoryEnd, true))
-      throw malformed("the checksum of its header fails");
+      throw malformed("checksum mismatch in its header");
     const flags = view.getUint8(2);
     if ((flags & ~HAS_TIMES) !== 0 || view.getUint16(10, true) !== 0) throw malformed("unknown flags");
     this.#view = view;
@@ -316,10 +314,10 @@ export class BlockHeader implements BlockSpan {
 
   #checkSpan(): void {
     const { base, firstTime, lastTime, rows } = this;
-    if (base % ERA_SPAN !== 0n) throw malformed(`base ${base} is no start of an era`);
+    if (base % ERA_SPAN !== 0n) throw malformed(`base ${base} is not the start of an era`);
     const isOrdered = 0 <= firstTime && firstTime <= lastTime && lastTime < ERA_TICKS;
     if (!isOrdered || !Number.isInteger(firstTime) || !Number.isInteger(lastTime))
-      throw malformed(`first and last time ${firstTime} and ${lastTime} are no offsets in an era`);
+      throw malformed(`first and last time ${firstTime} and ${lastTime} are not valid offsets in an era`);
     if (rows > 0 && this.hasTimes && lastTime - firstTime < rows - 1)
       throw malformed(`${rows} rows cannot have ascending times from ${firstTime} to ${lastTime}`);
     if ((!this.hasTimes || rows === 0) && (this.timeBytes !== 0 || lastTime !== 0 || base !== 0n))
@@ -344,7 +342,7 @@ export class BlockHeader implements BlockSpan {
       if (this.presence(i) !== Presence.NONE && this.rows > 0)
         at += statisticsBytes(this.#view, at, end, this.type(i), this.#isPartial(i));
     }
-    if (at !== end) throw malformed("its directory has bytes left over");
+    if (at !== end) throw malformed("its directory has trailing bytes");
     this.#columns.push(body);
     return decoded;
   }
@@ -389,7 +387,7 @@ export class BlockHeader implements BlockSpan {
   presence(i: number): number {
     return this.#view.getUint8((this.#entries[i] as number) + 2);
   }
-  /** The first encoder version that can have written the block. */
+  /** The oldest encoder version that could have written the block. */
   get encoderVersion(): EncoderVersion {
     for (let i = 0; i < this.columnCount; i++) {
       const type = this.type(i);
@@ -442,7 +440,7 @@ export class BlockHeader implements BlockSpan {
   #entryEnd(i: number): number {
     return i + 1 < this.columnCount ? (this.#entries[i + 1] as number) : this.sizeBytes - 4;
   }
-  /** For messages, like `column 3 (DOUBLE)`. */
+  /** Names a column for error messages, as in `column 3 (DOUBLE)`. */
   columnName(i: number): string {
     return `column ${i} (${typeName(this.type(i))})`;
   }

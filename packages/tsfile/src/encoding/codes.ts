@@ -5,26 +5,23 @@ import { RingtideError } from "@ringtide/common";
  * version. What a version writes never changes. Decoders read all versions.
  *
  * - 1: FLOAT and DOUBLE are stored as decimals or plain.
- * - 2: FLOAT and DOUBLE that are no short decimals may also be packed, where that saves enough.
+ * - 2: FLOAT and DOUBLE that are not short decimals may also be packed, if that saves enough space.
  */
 export type EncoderVersion = 1 | 2;
 
 export const NEWEST_ENCODER_VERSION: EncoderVersion = 2;
 
-/** Checks a version number. FORMAT_UNKNOWN when it is newer than this program. */
+/** Validates a version number. Throws FORMAT_UNKNOWN if this release does not know it. */
 export function knownEncoderVersion(version: number): EncoderVersion {
   if (version !== 1 && version !== 2)
     throw new RingtideError(
       "FORMAT_UNKNOWN",
-      `blocks of encoder version ${version}, this program knows those up to ${NEWEST_ENCODER_VERSION}`,
+      `blocks have encoder version ${version}; this release supports versions up to ${NEWEST_ENCODER_VERSION}`,
     );
   return version;
 }
 
-/**
- * The newest version that both this program and another program know. `newest` is the other program's newest version; 0
- * stands for 1.
- */
+/** Returns the newest version that both sides support. `newest` is the peer's newest version; 0 means 1. */
 export function commonEncoderVersion(newest: number): EncoderVersion {
   return knownEncoderVersion(Math.min(Math.max(1, newest), NEWEST_ENCODER_VERSION));
 }
@@ -36,8 +33,8 @@ export const Encoding = {
   /** All values are equal, and one is stored. Not used for TEXT, where DICTIONARY covers this case. */
   CONSTANT: 1,
   /**
-   * Whole numbers, as differences in packed frames with patches. For FLOAT and DOUBLE their bits are taken as whole
-   * numbers.
+   * Integers or their differences, bit-packed in frames with patches for outliers. For FLOAT and DOUBLE, the bit
+   * patterns are packed as integers.
    */
   PACKED: 2,
   /** FLOAT and DOUBLE that are decimals with few digits. */
@@ -51,9 +48,9 @@ export type Encoding = (typeof Encoding)[keyof typeof Encoding];
 export const TimeEncoding = {
   /** Offsets as float64. */
   PLAIN: 0,
-  /** Equal steps from the first to the last time. The header says it all, so nothing else is stored. */
+  /** Equal steps from the first to the last time. Both are in the header, so nothing else is stored. */
   REGULAR: 1,
-  /** Offsets as packed whole numbers. */
+  /** Offsets as packed integers. */
   PACKED: 2,
 } as const;
 

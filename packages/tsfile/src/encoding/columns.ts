@@ -90,7 +90,8 @@ export function decodeTimes(source: Source, encoding: number, rows: number, firs
 
 function fillRegular(offsets: Float64Array, first: number, last: number): void {
   const step = offsets.length < 2 ? 0 : (last - first) / (offsets.length - 1);
-  if (!Number.isInteger(step)) throw malformed(`${offsets.length} regular times from ${first} to ${last}`);
+  if (!Number.isInteger(step))
+    throw malformed(`${offsets.length} times cannot be evenly spaced from ${first} to ${last}`);
   for (let i = 0; i < offsets.length; i++) offsets[i] = first + i * step;
 }
 
@@ -103,10 +104,10 @@ const SMALL = 1 / 4;
  */
 const WORTHWHILE = 7 / 8;
 
-/** How much work to put into small blocks. */
+/** The options that trade encoding time for size. */
 export interface Effort {
   readonly version: EncoderVersion;
-  /** The block is sent to a reader and forgotten. Numbers that pack badly stay as they are. */
+  /** True for a block that is sent to one reader and not stored. Numbers that pack poorly are left plain. */
   readonly isReadOnce: boolean;
 }
 
@@ -172,7 +173,7 @@ function isConstant(values: FixedValues): boolean {
   return true;
 }
 
-/** Reads `count` values into the first places of `out`. */
+/** Reads `count` values into the beginning of `out`. */
 function decodeValues(source: Source, encoding: number, out: ColumnValues, count: number): void {
   if (hasBytes(out)) {
     if (encoding === Encoding.PLAIN) decodePlainTexts(source, out.values, count);
@@ -212,7 +213,7 @@ function decodeBooleans(source: Source, encoding: number, out: Uint8Array, count
   else if (encoding !== Encoding.CONSTANT) throw unknown(source, encoding);
   else {
     const value = source.u8();
-    if (value > 1) throw source.malformed(`a BOOLEAN of ${value}`);
+    if (value > 1) throw source.malformed(`invalid BOOLEAN value ${value}`);
     out.fill(value, 0, count);
   }
 }
@@ -236,7 +237,7 @@ function unknown(source: Source, encoding: number): Error {
   return source.malformed(`unknown encoding ${encoding}`);
 }
 
-/** What the directory says of an encoded column. */
+/** The directory fields that describe an encoded column. */
 export interface EncodedColumn {
   readonly encoding: number;
   readonly presence: number;

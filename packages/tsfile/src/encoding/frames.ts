@@ -27,11 +27,11 @@ function unpackBits(source: Source, from: number, count: number, base: number, w
 }
 
 /*
- * Frames: pieces of up to 1024 whole numbers. Each frame has its own base and bit width. Its layout:
- *   u8 width w, u8 bytes of a patch (0, 1, 2 or 4), u16 number of patches, i32 base
+ * A frame holds up to 1024 integers, with its own base and bit width. Outliers are stored as patches. Layout:
+ *   u8 width w, u8 bytes per patch (0, 1, 2 or 4), u16 number of patches, i32 base
  *   the low w bits of (value − base), for each value
  *   u16 position of each patched value, then each patch (signed): value = base + low bits + patch × 2^w
- * All arithmetic is modulo 2^32, so any 32-bit values come back exactly.
+ * All arithmetic is modulo 2^32, so all 32-bit values round-trip exactly.
  */
 
 const HEADER_BYTES = 8;
@@ -123,7 +123,9 @@ function addSample(size: number, row: number, value: number): void {
   sampleRows[at] = row;
 }
 
-/** Counts in `histogram[w]` the numbers that need a window of width w around the center. Returns the greatest such w. */
+/**
+ * Counts in `histogram[w]` the numbers that need a window of width w around the center. Returns the greatest such w.
+ */
 function countWidths(from: number, count: number, center: number): number {
   loops.countWidths(from, count, center);
   let widest = 32;
@@ -153,17 +155,17 @@ export function readFrame(source: Source, from: number, count: number): void {
   const patchBytes = source.u8();
   const patches = source.u16();
   const base = source.i32();
-  if (width > 32) throw source.malformed(`a width of ${width} bits`);
+  if (width > 32) throw source.malformed(`invalid width of ${width} bits`);
   unpackBits(source, from, count, base, width);
   if (patches === 0) return;
   if ((patchBytes !== 1 && patchBytes !== 2 && patchBytes !== 4) || width === 32)
-    throw source.malformed(`patches of ${patchBytes} bytes over ${width} bits`);
+    throw source.malformed(`invalid patches of ${patchBytes} bytes for a width of ${width} bits`);
   let position = source.take(patches * (2 + patchBytes));
   let patch = position + 2 * patches;
   const { view } = source;
   for (let p = 0; p < patches; p++, position += 2, patch += patchBytes) {
     const i = view.getUint16(position, true);
-    if (i >= count) throw source.malformed(`patch of value ${i} in a frame of ${count}`);
+    if (i >= count) throw source.malformed(`patch for value ${i} in a frame of only ${count} values`);
     const value =
       patchBytes === 1
         ? view.getInt8(patch)
@@ -175,7 +177,7 @@ export function readFrame(source: Source, from: number, count: number): void {
 }
 
 /*
- * Frames of 64-bit whole numbers, which are pairs of 32-bit words, low word first. When all values of a frame fit in 32
+ * Frames of 64-bit integers, which are pairs of 32-bit words, low word first. When all values of a frame fit in 32
  * bits, the frame has the 32-bit layout above. Otherwise:
  *   u8 width w, u8 8, u16 number of patches, i64 base
  *   the low min(w, 32) bits of each (value − base), then the w − 32 bits above them
@@ -219,7 +221,7 @@ function minus(low: number, high: number, byLow: number, byHigh: number): { low:
   return { low: (low - byLow) | 0, high: (high - byHigh - (low >>> 0 < byLow >>> 0 ? 1 : 0)) | 0 };
 }
 
-/** The same for pairs. They are compared as doubles, which is close enough. */
+/** Like medianRow, for pairs. They are compared as doubles, which is close enough. */
 function wideMedianRow(pairs: Int32Array, from: number, count: number): number {
   const size = Math.min(SAMPLES, count);
   for (let s = 0; s < size; s++) {
@@ -229,9 +231,7 @@ function wideMedianRow(pairs: Int32Array, from: number, count: number): number {
   return sampleRows[size >>> 1] as number;
 }
 
-/**
- * Notes in `widths` the width that each value needs around the center. Returns the width that makes the frame smallest.
- */
+/** Stores in `widths` the width that each value needs around the center. Returns the width that minimizes the frame. */
 function chooseWidth(pairs: Int32Array, from: number, count: number, centerLow: number, centerHigh: number): number {
   wideHistogram.fill(0);
   for (let i = 0; i < count; i++) {
@@ -315,7 +315,7 @@ export function readWideFrame(source: Source, pairs: Int32Array, from: number, c
   const patches = source.u16();
   const baseLow = source.i32();
   const baseHigh = source.i32();
-  if (width > 64) throw source.malformed(`a width of ${width} bits`);
+  if (width > 64) throw source.malformed(`invalid width of ${width} bits`);
   unpackBits(source, 0, count, 0, Math.min(width, 32));
   lows.set(numbers.subarray(0, count));
   unpackBits(source, 0, count, 0, Math.max(width - 32, 0));
@@ -334,7 +334,7 @@ function readPatches(source: Source, patches: number, count: number): void {
   let patch = position + 2 * patches;
   for (let p = 0; p < patches; p++, position += 2, patch += 8) {
     const i = source.view.getUint16(position, true);
-    if (i >= count) throw source.malformed(`patch of value ${i} in a frame of ${count}`);
+    if (i >= count) throw source.malformed(`patch for value ${i} in a frame of only ${count} values`);
     lows[i] = source.view.getInt32(patch, true);
     highs[i] = source.view.getInt32(patch + 4, true);
   }

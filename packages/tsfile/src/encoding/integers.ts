@@ -4,7 +4,7 @@ import { readFrame, readWideFrame, writeFrame, writeWideFrame } from "./frames.t
 import type { Sink, Source } from "./streams.ts";
 
 /*
- * Whole numbers are packed as they are (order 0), as differences (order 1), or as differences of differences (order 2).
+ * Integers are packed as they are (order 0), as differences (order 1), or as differences of differences (order 2).
  */
 
 export type Order = 0 | 1 | 2;
@@ -15,7 +15,7 @@ const TWO_32 = 4294967296;
 const sample = new Float64Array(WINDOW_VALUES);
 
 /**
- * Estimates on samples of neighbouring values which order gives the smallest numbers. `load` fills the sample with the
+ * Estimates on samples of neighboring values which order gives the smallest numbers. `load` fills the sample with the
  * values from `from` on, as the nearest doubles.
  */
 function chooseOrder(count: number, load: (sample: Float64Array, from: number) => void): Order {
@@ -70,7 +70,7 @@ function bitsOf(distance: number): number {
 }
 
 /*
- * Whole numbers of 32 bits: u8 order; i32 first value if the order is 1 or 2; i32 first difference if it is 2; then
+ * Integers of 32 bits: u8 order; i32 first value if the order is 1 or 2; i32 first difference if it is 2; then
  * frames of the remaining values.
  */
 
@@ -92,10 +92,10 @@ function orderOf(values: Int32Array, count: number): Order {
   });
 }
 
-/** Reads what encodeInt32s wrote into the first `count` places of `out`. */
+/** Reads what encodeInt32s wrote into the first `count` elements of `out`. */
 export function decodeInt32s(source: Source, out: Int32Array, count: number): void {
   const order = source.u8();
-  if (order > 2 || order > count) throw source.malformed(`order ${order} of ${count} values`);
+  if (order > 2 || order > count) throw source.malformed(`invalid delta order ${order} for ${count} values`);
   for (let i = 0; i < order; i++) numbers[i] = source.i32();
   for (let from = order; from < count; from += FRAME_VALUES)
     readFrame(source, from, Math.min(FRAME_VALUES, count - from));
@@ -105,7 +105,7 @@ export function decodeInt32s(source: Source, out: Int32Array, count: number): vo
 }
 
 /*
- * Whole numbers of 64 bits, as pairs of 32-bit words, low word first: u8 order, the first value and first difference as
+ * Integers of 64 bits, as pairs of 32-bit words, low word first: u8 order, the first value and first difference as
  * i64 like above, then frames of the remaining values.
  */
 
@@ -151,7 +151,7 @@ function differentiate(pairs: Int32Array, count: number): void {
 /** Reads what encodeInt64s wrote into the first `count` pairs of `out`. */
 export function decodeInt64s(source: Source, out: Int32Array, count: number): void {
   const order = source.u8();
-  if (order > 2 || order > count) throw source.malformed(`order ${order} of ${count} values`);
+  if (order > 2 || order > count) throw source.malformed(`invalid delta order ${order} for ${count} values`);
   for (let i = 0; i < 2 * order; i++) out[i] = source.i32();
   for (let from = order; from < count; from += FRAME_VALUES)
     readWideFrame(source, out, from, Math.min(FRAME_VALUES, count - from));
@@ -172,7 +172,7 @@ function integrate(pairs: Int32Array, first: number, count: number): void {
   }
 }
 
-/** Converts whole doubles between −2^53 and 2^53 to pairs. */
+/** Converts integral doubles between −2^53 and 2^53 to pairs. */
 export function doublesToPairs(values: Float64Array, pairs: Int32Array, count: number): void {
   for (let i = 0; i < count; i++) {
     const value = values[i] as number;

@@ -13,14 +13,13 @@ import {
 import type { Sink, Source } from "./streams.ts";
 
 /*
- * A decimal number is a whole number (its digits) divided by a power of ten: 12.34 = 1234 / 10^2. The division of two
- * exact doubles is correctly rounded. So every double that was read from a decimal text of up to 15 digits comes back
- * exactly.
+ * A decimal is an integer (its digits) divided by a power of ten: 12.34 = 1234 / 10^2. Division of two exact doubles is
+ * correctly rounded, so every double that was parsed from a decimal text of up to 15 digits round-trips exactly.
  */
 
 /** Powers up to 10^22 are exact doubles. */
 const POWERS: readonly number[] = Array.from({ length: 23 }, (_, e) => Number(`1e${e}`));
-/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest whole number. */
+/** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest integer. */
 const ROUNDER = 6755399441055744;
 const MAX_DIGITS = 2 ** 51;
 
@@ -32,7 +31,7 @@ const PATCH_BITS = 80;
 
 const counts = new Int32Array(POWERS.length);
 
-/** True when nearly all of a sample of the values are decimals of one form. */
+/** True if nearly all sampled values are decimals with a common exponent. */
 export function areDecimals(values: Float64Array | Float32Array): boolean {
   const form = chooseExponent(values, values instanceof Float32Array);
   if (form === undefined) return false;
@@ -48,9 +47,7 @@ interface DecimalForm {
   readonly isWide: boolean;
 }
 
-/**
- * Chooses the form by a sample of the values. Undefined when too few of them are decimals. `isFloat` is true for FLOAT.
- */
+/** Chooses the form from a sample of the values. Returns undefined if too few of them are decimals. */
 function chooseExponent(values: Float64Array | Float32Array, isFloat: boolean): DecimalForm | undefined {
   const size = Math.min(EXPONENT_SAMPLES, values.length);
   counts.fill(0);
@@ -85,7 +82,7 @@ function exponentOf(value: number, isFloat: boolean): number {
   return -1;
 }
 
-/** A higher exponent costs bits in every value. A lower exponent makes patches of the values that need more places. */
+/** A higher exponent costs bits in every value. A lower one turns values with more decimal places into patches. */
 function cheapestExponent(size: number): number {
   let best = 0;
   let bestBits = Infinity;
@@ -104,9 +101,9 @@ function cheapestExponent(size: number): number {
  * Layout of decimal numbers:
  *   u8 exponent e, u8 1 if the digits have 64 bits (else 0), u16 number of patches
  *   u16 position of each patched value, then the bits of each
- *   the digits of all values, as whole numbers: value = digits / 10^e, rounded to float32 for FLOAT
+ *   the digits of all values, as integers: value = digits / 10^e, rounded to float32 for FLOAT
  * Patches hold the values that the division does not reproduce bit for bit: NaN, infinities, −0, and numbers that are
- * no short decimals.
+ * not short decimals.
  */
 
 const wideDigits = new Float64Array(MAX_BLOCK_ROWS);
@@ -134,7 +131,7 @@ export function encodeDecimals(sink: Sink, values: Float64Array | Float32Array):
   return true;
 }
 
-/** Up to so many values, copying one by one is faster than a call of `set`. */
+/** Up to this many values, copying one by one is faster than calling `set`. */
 const FEW = 8;
 
 /** Copies the values to `doubles`. That is exact for FLOAT, too. */
@@ -180,7 +177,7 @@ export function decodeDecimals(source: Source, out: Float64Array | Float32Array,
   const wide = source.u8();
   const patches = source.u16();
   const power = POWERS[exponent];
-  if (power === undefined || wide > 1) throw source.malformed(`decimals of form ${exponent}, ${wide}`);
+  if (power === undefined || wide > 1) throw source.malformed(`invalid exponent ${exponent} or width ${wide}`);
   const at = source.take(patches * (2 + out.BYTES_PER_ELEMENT));
   if (wide === 1) {
     decodeInt64s(source, pairs, count);
@@ -207,17 +204,17 @@ function readPatches(
   let at = start + 2 * patches;
   for (let p = 0; p < patches; p++) {
     const i = view.getUint16(start + 2 * p, true);
-    if (i >= count) throw source.malformed(`patch of value ${i} of ${count}`);
+    if (i >= count) throw source.malformed(`patch for value ${i} of only ${count} values`);
     for (let w = 0; w < perValue; w++, at += 4) words[i * perValue + w] = view.getInt32(at, true);
   }
 }
 
 /*
- * FLOAT and DOUBLE that are no short decimals. Their bits are packed as whole numbers: numbers that are close to each
- * other have bits that are close, too.
+ * FLOAT and DOUBLE values that are not short decimals have their bit patterns packed as integers. This works because
+ * similar numbers have similar bit patterns.
  */
 
-/** With fewer values a frame does not pay. */
+/** With fewer values, a frame is not worth its overhead. */
 const LEAST_VALUES = 16;
 const SAMPLES = 32;
 const POSITION_BITS = 16;

@@ -12,8 +12,8 @@ export class Sink {
   }
 
   /**
-   * Makes room for `count` bytes and returns their position. The bytes may hold old data, so write all of them. This
-   * may replace `bytes` and `view`: read these fields after the call.
+   * Reserves `count` bytes and returns their position. They may hold old data, so write all of them. This may replace
+   * `bytes` and `view`: read those fields after the call.
    */
   reserve(count: number): number {
     const at = this.length;
@@ -52,7 +52,7 @@ export class Sink {
   }
 }
 
-/** A window of a buffer that decoders read. A read past the end of the window is BLOCK_MALFORMED. */
+/** A window of a buffer that decoders read from. A read past its end throws BLOCK_MALFORMED. */
 export class Source {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -105,7 +105,7 @@ export class Source {
   }
   /** Checks that the whole window has been read. */
   finish(): void {
-    if (this.at !== this.end) throw this.malformed(`${this.end - this.at} bytes too many`);
+    if (this.at !== this.end) throw this.malformed(`${this.end - this.at} trailing bytes`);
   }
   malformed(problem: string): Error {
     return malformed(`${this.#nameOf()}: ${problem} at byte ${this.at} of the body`);

@@ -17,8 +17,7 @@ interface Dictionary {
 const TABLE_SIZE = MAX_BLOCK_ROWS;
 const MIN_TEXTS = 8;
 /**
- * Limit for the mean number of probes per text. More probes mean texts that were made to collide: these are stored
- * plain.
+ * The limit on the mean number of probes per text. Beyond it, the texts were crafted to collide, and are stored plain.
  */
 const MAX_PROBES = 8;
 const FNV_OFFSET = 0x811c9dc5;
@@ -77,9 +76,9 @@ function isEqual(values: TextVector, a: number, b: number): boolean {
 }
 
 /*
- * PLAIN: the lengths as whole numbers, then all bytes.
- * DICTIONARY: u16 number of entries, their lengths as whole numbers, their bytes, then the entry number of each text as
- * whole numbers.
+ * PLAIN: the lengths as integers, then all bytes.
+ * DICTIONARY: u16 number of entries, their lengths as integers, their bytes, then the entry number of each text as
+ * integers.
  */
 
 const numbers = new Int32Array(MAX_BLOCK_ROWS);
@@ -128,7 +127,7 @@ export function decodePlainTexts(source: Source, out: TextVector, count: number)
   out.bytes.set(source.raw(total));
 }
 
-/** Adds up `lengths` to offsets and returns the total. BLOCK_MALFORMED when the total exceeds `limit`. */
+/** Converts `lengths` to offsets and returns the total. Throws BLOCK_MALFORMED if the total exceeds `limit`. */
 function readOffsets(source: Source, offsets: Uint32Array, count: number, limit: number): number {
   let total = 0;
   offsets[0] = 0;
@@ -152,7 +151,7 @@ export function decodeDictionaryTexts(source: Source, out: TextVector, count: nu
   offsets[0] = 0;
   for (let i = 0; i < count; i++) {
     const entry = numbers[i] as number;
-    if (entry < 0 || entry >= entries) throw source.malformed(`entry ${entry} of a dictionary of ${entries}`);
+    if (entry < 0 || entry >= entries) throw source.malformed(`no entry ${entry} in a dictionary of ${entries}`);
     const end = starts[entry + 1] as number;
     const start = starts[entry] as number;
     if (end - start > bytes.length - at) throw source.malformed("texts longer than the directory says");

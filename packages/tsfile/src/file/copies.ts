@@ -2,7 +2,7 @@ import { crc32c, type Disk, type DiskFile, hasCode } from "@ringtide/common";
 import { readAt } from "./file-reader.ts";
 import type { Range } from "./format.ts";
 
-/** Where a large range cannot be read, its parts are tried: a disk loses sectors. */
+/** If a large range cannot be read, it is retried in parts of this size, because a disk loses single sectors. */
 const SECTOR_BYTES = 4096;
 
 interface Copy {
@@ -10,7 +10,7 @@ interface Copy {
   readonly file: DiskFile;
 }
 
-/** Damaged copies of one file. What is damaged in one of them may be whole in another. */
+/** Reads from several damaged copies of one file. A range that is damaged in one copy may be intact in another. */
 export class Copies {
   readonly #copies: readonly Copy[];
 
@@ -18,7 +18,7 @@ export class Copies {
     this.#copies = copies;
   }
 
-  /** Leaves out copies that are missing. */
+  /** Skips copies that do not exist. */
   static async open(disk: Disk, paths: readonly string[]): Promise<Copies> {
     const copies: Copy[] = [];
     try {
@@ -36,7 +36,7 @@ export class Copies {
     return this.#copies.length;
   }
 
-  /** The bytes of a range with their checksum right. Undefined when no copy has them. */
+  /** Returns a range from the first copy in which its checksum matches, or undefined if there is none. */
   async proven({ start, length, crc }: Range): Promise<Uint8Array | undefined> {
     for (const copy of this.#copies) {
       const bytes = await read(copy, start, length);
@@ -45,7 +45,7 @@ export class Copies {
     return undefined;
   }
 
-  /** What one copy has of a range, unproven. Bytes that are missing or cannot be read are 0. */
+  /** Returns a range from one copy without verifying it. Missing and unreadable bytes are 0. */
   async unproven(nth: number, start: number, length: number): Promise<Uint8Array> {
     const copy = this.#copies[nth] as Copy;
     const whole = await read(copy, start, length);
@@ -62,7 +62,7 @@ export class Copies {
   }
 }
 
-/** Undefined when the copy ends before, or the disk cannot read it. */
+/** Returns undefined if the copy is too short or the disk cannot read the range. */
 async function read({ path, file }: Copy, start: number, length: number): Promise<Uint8Array | undefined> {
   try {
     return await readAt(file, path, start, length);

@@ -2,12 +2,12 @@ import { asRingtideError, type ComputeTask, type Disk, type DiskFile, hasCode, t
 import { createDigest, digestOf } from "./digest.ts";
 import { readInto } from "./file-reader.ts";
 
-/** Damaged files are mended in blocks. */
+/** Damaged files are repaired in fixed-size byte ranges. These repair blocks are unrelated to blocks of rows. */
 export const SMALLEST_BLOCK_BYTES = 128 * 1024;
 export const LARGEST_BLOCK_BYTES = 16 * 1024 * 1024;
 const MOST_BLOCKS = 1024;
 
-/** The size of the blocks of a file of this size: about a thousandth of a large one. */
+/** Returns the repair block size for a file: about a thousandth of a large file. */
 export function repairBlockBytes(fileBytes: number): number {
   let blockBytes = SMALLEST_BLOCK_BYTES;
   while (blockBytes * MOST_BLOCKS < fileBytes && blockBytes < LARGEST_BLOCK_BYTES) blockBytes *= 2;
@@ -31,7 +31,7 @@ export const DIGEST_BLOCKS: ComputeTask<BlockRange, BigUint64Array<ArrayBuffer>>
   name: "digestBlocks",
 };
 
-/** XXH64 of each block, as the disk has them. NO_BLOCK where bytes are missing or cannot be read. */
+/** Returns the XXH64 of each block as it is on disk, or NO_BLOCK where bytes are missing or unreadable. */
 export async function digestBlocks(
   { path, sizeBytes, blockBytes, from, to }: BlockRange,
   { disk }: Pick<TaskPorts, "disk">,
@@ -53,10 +53,10 @@ export async function digestBlocks(
 
 export const DIGEST_WHOLE_FILE: ComputeTask<string, string> = { module: import.meta.url, name: "digestWholeFile" };
 
-/** Large, because each read waits for its turn on the processor. */
+/** The read size is large, because each read has to wait to be scheduled on a CPU. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** The digest of a file of any kind, at full speed: it reads on while it digests. Throws what `digestFile` throws. */
+/** Returns the digest of any file at full speed, overlapping reads with hashing. Throws like `digestFile`. */
 export async function digestWholeFile(path: string, { disk }: Pick<TaskPorts, "disk">): Promise<string> {
   const digest = await createDigest();
   const file = await disk.open(path, "read");

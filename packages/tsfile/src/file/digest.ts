@@ -30,12 +30,12 @@ export async function digestOf(bytes: Uint8Array): Promise<bigint> {
   return h64Raw(bytes);
 }
 
-/** Bytes that are read and digested in one step. That takes well below a millisecond. */
+/** The bytes that are read and hashed in one step, which takes well under 1 ms. */
 const SLICE_BYTES = 256 * 1024;
 
 /**
- * Reads a whole file of any kind and returns its size and digest. `pause` is called after each slice: it may limit the
- * rate, or throw to give up. DISK_CORRUPT with file and offset when a part cannot be read.
+ * Reads any file completely and returns its size and digest. `pause` is called after each slice; it can limit the rate,
+ * or throw to abort. Throws DISK_CORRUPT with file and offset if a part cannot be read.
  */
 export async function digestFile(
   disk: Disk,

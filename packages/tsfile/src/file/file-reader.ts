@@ -15,13 +15,13 @@ import {
 } from "./format.ts";
 
 /**
- * Fills `into` with the bytes from `offset` on. DISK_CORRUPT with file and offset when bytes are missing or the disk
- * cannot read them: the content of an immutable file is lost then, as after a failed checksum.
+ * Fills `into` with the bytes from `offset` on. Throws DISK_CORRUPT with file and offset if bytes are missing or
+ * unreadable: for an immutable file, that is the same loss as a checksum mismatch.
  */
 export async function readInto(file: DiskFile, path: string, offset: number, into: Uint8Array): Promise<void> {
   for (let at = 0; at < into.length; ) {
     const count = await readOnce(file, path, offset + at, into.subarray(at));
-    if (count === 0) throw corrupt(path, offset + at, `the file ends, ${into.length - at} bytes are missing`);
+    if (count === 0) throw corrupt(path, offset + at, `unexpected end of file, ${into.length - at} bytes missing`);
     at += count;
   }
 }
@@ -73,7 +73,7 @@ export class FileBlock extends HeaderFacts implements BlockRef {
 }
 
 /**
- * Parses the index of one device. The blocks of one `addDevice` call are in order of time. `bytes` must have passed
+ * Parses the index of one device. The blocks of one `addDevice` call are in time order. `bytes` must have passed
  * their checksum.
  */
 export function readBlocks(bytes: Uint8Array, deviceId: number, path: string, { start }: Range): FileBlock[] {
@@ -83,7 +83,7 @@ export function readBlocks(bytes: Uint8Array, deviceId: number, path: string, { 
     while (reader.remaining > 0) readEntry(reader, bytes, deviceId, blocks);
     return blocks;
   } catch (error) {
-    // The checksum was right, but the content is not valid.
+    // The checksum matched, but the content is invalid.
     throw corrupt(path, start, `damaged index: ${asRingtideError(error).message}`, error);
   }
 }
@@ -102,7 +102,7 @@ function readEntry(reader: ByteReader, bytes: Uint8Array, deviceId: number, bloc
   }
 }
 
-/** Two ranges are read together when at most this many bytes lie between them. */
+/** Two ranges are read together if they are at most this many bytes apart. */
 const GAP_BYTES = 16 * 1024;
 /** Largest read that combines several ranges. A single range may be longer. */
 const SPAN_BYTES = 1024 * 1024;
@@ -112,7 +112,7 @@ const INDEX_STEP_BYTES = 256 * 1024;
 /** Size of a read of several blocks in `readsInOrder`. */
 const RUN_BYTES = 256 * 1024;
 
-/** Neighbouring blocks. Their bodies are at [start, end) of the file. */
+/** Adjacent blocks whose bodies are at [start, end) of the file. */
 interface Run {
   readonly start: number;
   end: number;
@@ -133,15 +133,15 @@ function runsOf(refs: readonly BlockRef[]): readonly Run[] {
   return runs;
 }
 
-/** Asks for some columns of a block. */
+/** A request for some columns of a block. */
 export interface BlockRequest {
   readonly ref: BlockRef;
   readonly columns: readonly number[];
 }
 
 /**
- * Reads one immutable data file. Opening reads only the directory of the index, which stays in memory. Damage is
- * DISK_CORRUPT with file and offset. Several reads may run at the same time, but none during `close`.
+ * Reads one immutable data file. Opening it loads only the directory of the index, which stays in memory. Damage is
+ * reported as DISK_CORRUPT with file and offset. Reads may run concurrently, but not during `close`.
  */
 export class FileReader {
   readonly meta: FileMeta;
@@ -179,7 +179,7 @@ export class FileReader {
       const { directory, content } = readTrailer(await readAt(file, path, trailerAt, TRAILER_BYTES), path, trailerAt);
       const { start, length, crc } = directory;
       const bytes = await readAt(file, path, start, length);
-      if (crc32c(bytes) !== crc) throw corrupt(path, start, "the checksum of the directory fails");
+      if (crc32c(bytes) !== crc) throw corrupt(path, start, "checksum mismatch in the directory");
       return new FileReader(path, file, sizeBytes, meta, content, new FileDirectory(bytes, path, start));
     } catch (error) {
       await file.close();
@@ -197,14 +197,14 @@ export class FileReader {
   }
 
   /**
-   * The blocks of a device. The blocks of one `addDevice` call are in order of time, and the calls are in their
+   * The blocks of a device. The blocks of one `addDevice` call are in time order, and the calls are in their
    * original order. Each call reads the index from the disk.
    */
   async blocks(deviceId: number): Promise<readonly BlockRef[]> {
     return this.#blocks(deviceId, ({ start, length }) => readAt(this.#file, this.#path, start, length));
   }
 
-  /** Like `blocks`, for callers that ask for the devices in the order of the file. Reads the index in large steps. */
+  /** Like `blocks`, for callers that request devices in file order. Reads the index in large steps. */
   blocksInOrder(): (deviceId: number) => Promise<readonly BlockRef[]> {
     let from = 0;
     let step: Uint8Array = new Uint8Array(0);
@@ -240,8 +240,8 @@ export class FileReader {
   }
 
   /**
-   * A function like `read` for each of these blocks, which are in the order of the file. For callers that need most of them,
-   * one after the other: small neighbours are read together. Only the last such read stays in memory.
+   * Returns a function like `read` for each block of `refs`, which are in file order. It suits callers that read most
+   * of them sequentially: small adjacent blocks share one read, and only the last such read stays in memory.
    */
   readsInOrder(refs: readonly BlockRef[]): readonly (() => Promise<Uint8Array>)[] {
     let last: { readonly run: Run; readonly bytes: Promise<Uint8Array> } | undefined;
@@ -259,7 +259,7 @@ export class FileReader {
     );
   }
 
-  /** Completes a block that has its body, and checks that. */
+  /** Adds the header to a buffer that already holds the block's body, and verifies the body. */
   #withHeader(ref: BlockRef, block: Uint8Array): Uint8Array {
     const { header, headerBytes, bodyOffset } = asFileBlock(ref);
     block.set(headerBytes);
@@ -273,18 +273,18 @@ export class FileReader {
   }
 
   /**
-   * Makes a block with only these columns, in this order, and the times. Does not read other columns, apart from small
-   * gaps.
+   * Builds a block from the times and only these columns, in this order. Other columns are not read, except to bridge
+   * small gaps.
    */
   async readColumns(ref: BlockRef, columns: readonly number[]): Promise<Uint8Array> {
     const [take] = await this.readMany([{ ref, columns }]);
-    assert(take !== undefined, "a result for each request");
+    assert(take !== undefined, "each request must have a result");
     return take().toBytes();
   }
 
   /**
-   * Reads some columns of several blocks, with few reads where the blocks are neighbours. The result has one function
-   * per request. It checks the checksums of its block, so damage fails only the caller that needs this block.
+   * Reads some columns of several blocks, combining reads where the blocks are adjacent. Returns one function per
+   * request. Each verifies the checksums of its own block, so damage fails only the caller that needs that block.
    */
   async readMany(requests: readonly BlockRequest[]): Promise<(() => BlockPart)[]> {
     const ranges = requests.map(({ ref, columns }) => rangesOf(asFileBlock(ref), columns));
@@ -324,7 +324,7 @@ export class FileReader {
   }
 
   #check(bytes: Uint8Array, crc: number, offset: number): void {
-    if (crc32c(bytes) !== crc) throw corrupt(this.#path, offset, `a checksum fails over ${bytes.length} bytes`);
+    if (crc32c(bytes) !== crc) throw corrupt(this.#path, offset, `checksum mismatch in ${bytes.length} bytes`);
   }
 
   async close(): Promise<void> {
@@ -345,11 +345,11 @@ function rangesOf({ header, bodyOffset }: FileBlock, columns: readonly number[])
 }
 
 function asFileBlock(ref: BlockRef): FileBlock {
-  assert(ref instanceof FileBlock, "a block of this file");
+  assert(ref instanceof FileBlock, "the block must come from a file");
   return ref;
 }
 
-/** Reads `length` bytes from `offset` on. Throws what readInto throws. */
+/** Reads `length` bytes from `offset` on. Throws like readInto. */
 export async function readAt(file: DiskFile, path: string, offset: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
   await readInto(file, path, offset, bytes);

@@ -13,7 +13,6 @@ import {
 
 const PIECE_BYTES = 512 * 1024;
 
-/** A finished file. */
 export interface FinishedFile extends FileContent {
   readonly name: string;
   readonly sizeBytes: number;
@@ -22,8 +21,8 @@ export interface FinishedFile extends FileContent {
 }
 
 /**
- * Writes one immutable data file. Until `finish` the file is called `<name>.tmp`, so a crash leaves either the whole
- * file or none. Calls must not overlap. Call `abort` after an error, or to give up.
+ * Writes one immutable data file. It is named `<name>.tmp` until `finish`, so a crash leaves either the complete file
+ * or none. Calls must not overlap. Call `abort` after an error, or to cancel.
  */
 export class FileWriter {
   readonly #disk: Disk;
@@ -61,8 +60,8 @@ export class FileWriter {
   }
 
   /**
-   * Begins `directory/name`. Removes what an earlier attempt left. `pause` is called after each write and may limit the
-   * rate.
+   * Starts writing `directory/name`, after removing the leftovers of an earlier attempt. `pause` is called after each
+   * write and can limit the rate.
    */
   static async create(
     disk: Disk,
@@ -81,8 +80,9 @@ export class FileWriter {
   }
 
   /**
-   * Adds blocks of one device in order of time. Column i of each block is the series `seriesIds[i]` of type `types[i]`.
-   * Devices must come in order of slot, then id. One device may come several times in a row, with different series.
+   * Adds blocks of one device in time order. Column i of each block is the series `seriesIds[i]` of type `types[i]`.
+   * Devices must be added in order of slot, then id. A device may be added several times in a row, with different
+   * series.
    */
   async addDevice(
     slot: number,
@@ -94,8 +94,8 @@ export class FileWriter {
     const before = this.#devices.at(-1);
     const isAgain = before?.id === deviceId && before.slot === slot;
     const isNext = before === undefined || slot > before.slot || (slot === before.slot && deviceId > before.id);
-    assert(isAgain || isNext, "devices in order of slot and id");
-    assert(blocks.length > 0, "a device has blocks");
+    assert(isAgain || isNext, "devices must be ordered by slot and id");
+    assert(blocks.length > 0, "a device must have blocks");
     if (isNext) this.#devices.push({ id: deviceId, slot, start: this.#index.length });
     this.#index.u53(this.#position).u32(blocks.length).u32(seriesIds.length);
     for (const id of seriesIds) this.#index.u32(id);
@@ -104,7 +104,7 @@ export class FileWriter {
     for (const block of blocks) {
       const header = new BlockHeader(block, true);
       checkTypes(header, types);
-      if (last !== undefined) assert(startOf(header) > endOf(last), "blocks of a device in order of time");
+      if (last !== undefined) assert(startOf(header) > endOf(last), "a device's blocks must be in time order");
       this.#addHeader(header, block);
       await this.#write(block.subarray(header.sizeBytes));
       last = header;
@@ -175,7 +175,7 @@ export class FileWriter {
     return { name: this.#name, sizeBytes: this.#written, digest: this.#digest.hex(), ...content };
   }
 
-  /** Gives up and removes the unfinished file. */
+  /** Removes the unfinished file. */
   async abort(): Promise<void> {
     if (!this.#isClosed) await this.#file.close();
     this.#isClosed = true;
@@ -184,10 +184,10 @@ export class FileWriter {
 }
 
 function checkTypes(header: BlockHeader, types: readonly DataType[]): void {
-  assert(header.hasTimes && header.rows > 0, "blocks of a file have rows with times");
-  assert(header.columnCount === types.length, "a series for each column");
+  assert(header.hasTimes && header.rows > 0, "blocks of a file must have rows with times");
+  assert(header.columnCount === types.length, "each column must have a series");
   types.forEach((type, c) => {
-    assert(header.type(c) === type, "a column has the type of its series");
+    assert(header.type(c) === type, "a column must have the type of its series");
   });
 }
 

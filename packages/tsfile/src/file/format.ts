@@ -31,18 +31,18 @@ export function writeDirectory(indexOffset: number, entries: readonly DirectoryE
   return writer.finish();
 }
 
-/** The number of bytes of a directory of so many devices. */
+/** The size of a directory with this many devices. */
 export function directoryBytes(devices: number): number {
   return HEAD_BYTES + devices * ENTRY_BYTES;
 }
 
-/** What the first bytes of a directory say, which may be damaged. */
+/** Parses the head of a directory without validating it; it may be damaged. */
 export function directoryHead(bytes: Uint8Array): { readonly indexOffset: number; readonly devices: number } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEAD_BYTES);
   return { indexOffset: Number(view.getBigUint64(0, true)), devices: view.getUint32(8, true) };
 }
 
-/** The entries of a directory, which may be damaged. */
+/** Parses the entries of a directory without validating them; they may be damaged. */
 export function directoryEntries(bytes: Uint8Array): DirectoryEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const field = (entry: number, nth: number) => view.getUint32(directoryBytes(entry) + nth * 4, true);
@@ -64,7 +64,7 @@ export class FileDirectory {
     const fits = bytes.length >= HEAD_BYTES && (bytes.length - HEAD_BYTES) % ENTRY_BYTES === 0;
     this.deviceCount = fits ? this.#view.getUint32(8, true) : -1;
     if (HEAD_BYTES + this.deviceCount * ENTRY_BYTES !== bytes.length)
-      throw corrupt(path, offset, "damaged directory: its length is not that of its devices");
+      throw corrupt(path, offset, "damaged directory: its length does not match its device count");
     this.#indexOffset = Number(this.#view.getBigUint64(0, true));
   }
 
@@ -82,7 +82,7 @@ export class FileDirectory {
     return devices.sort((a, b) => a.slot - b.slot || a.id - b.id);
   }
 
-  /** The place of a device's entry; −1 when the file does not contain the device. */
+  /** Returns the position of a device's entry, or −1 if the file does not contain the device. */
   #find(deviceId: number): number {
     let low = 0;
     let high = this.deviceCount;
@@ -120,13 +120,13 @@ const FILE_VERSION = 2;
 export const HEADER_BYTES = 28;
 export const TRAILER_BYTES = 48;
 
-/** Where a file comes from. */
+/** The origin of a file, as stored in its header. */
 export interface FileMeta {
   /** The Raft group whose data the file holds. */
   readonly group: number;
   /** A position in the group's log. The file holds data of entries before it. */
   readonly index: number;
-  /** Version of the encoder that made the file's own blocks. Blocks that arrived encoded may have an older version. */
+  /** The encoder version of the blocks that were encoded for this file. Blocks that arrived encoded may be older. */
   readonly encoderVersion: EncoderVersion;
 }
 
@@ -153,13 +153,14 @@ export function writeHeader(meta: FileMeta): Uint8Array {
   return writer.u32(crc32c(writer.view())).finish();
 }
 
-/** DISK_CORRUPT when the header is damaged, FORMAT_UNKNOWN when a later version wrote the file. */
+/** Throws DISK_CORRUPT if the header is damaged, and FORMAT_UNKNOWN if a later version wrote the file. */
 export function readHeader(bytes: Uint8Array, path: string): FileMeta {
   const reader = new ByteReader(bytes, path);
-  if (reader.u32() !== HEADER_MAGIC) throw corrupt(path, 0, "no data file: wrong magic number");
+  if (reader.u32() !== HEADER_MAGIC) throw corrupt(path, 0, "not a data file: wrong magic number");
   checkEnd(bytes, HEADER_BYTES - 4, path, 0);
   const version = reader.u16();
-  if (version !== FILE_VERSION) throw new RingtideError("FORMAT_UNKNOWN", `${path}: data file of version ${version}`);
+  if (version !== FILE_VERSION)
+    throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown data file version ${version}`);
   reader.u16();
   return { group: reader.u32(), index: reader.u53(), encoderVersion: knownEncoderVersion(reader.u32()) };
 }
@@ -181,7 +182,7 @@ export function readTrailer(
   const reader = new ByteReader(bytes, path);
   const directory = { start: reader.u53(), length: reader.u32(), crc: reader.u32() };
   const content = { points: reader.u53(), minTime: reader.i64(), maxTime: reader.i64() };
-  if (reader.u32() !== TRAILER_MAGIC) throw corrupt(path, offset, "no trailer of a data file");
+  if (reader.u32() !== TRAILER_MAGIC) throw corrupt(path, offset, "wrong magic number in the trailer");
   if (directory.start + directory.length !== offset)
     throw corrupt(path, offset, "the directory does not end where the trailer begins");
   return { directory, content };
@@ -189,5 +190,5 @@ export function readTrailer(
 
 function checkEnd(bytes: Uint8Array, at: number, path: string, offset: number): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (crc32c(bytes.subarray(0, at)) !== view.getUint32(at, true)) throw corrupt(path, offset, "checksum fails");
+  if (crc32c(bytes.subarray(0, at)) !== view.getUint32(at, true)) throw corrupt(path, offset, "checksum mismatch");
 }

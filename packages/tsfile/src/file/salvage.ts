@@ -9,17 +9,17 @@ import { type SeriesOwners, salvageDirectory } from "./salvaged-directory.ts";
 export interface SalvageInput {
   /** Copies of one file, all of them damaged. */
   readonly paths: readonly string[];
-  /** The size of the whole file. */
+  /** The size of the undamaged file. */
   readonly sizeBytes: number;
   readonly owners: SeriesOwners;
-  /** The file to write. Undefined: only says what is lost. */
+  /** The file to write. If undefined, the task only reports what is lost. */
   readonly target: { readonly directory: string; readonly name: string; readonly meta: FileMeta } | undefined;
 }
 
-/** Rows of a device that no copy has any more. */
+/** Rows of a device that are intact in no copy. */
 export interface LostRows {
   readonly deviceId: number;
-  /** Undefined: all that the file had of the device. Its times and points are unknown then. */
+  /** Undefined if all of the device's rows in the file are lost; their times and point count are then unknown. */
   readonly known?: {
     readonly seriesIds: readonly number[];
     /** Both are inclusive. */
@@ -30,21 +30,21 @@ export interface LostRows {
 }
 
 export interface Salvaged {
-  /** The points that are whole. */
+  /** The number of intact points. */
   readonly points: number;
   readonly lost: readonly LostRows[];
-  /** Undefined when nothing is whole, or nothing was to be written. */
+  /** Undefined if nothing is intact, or if there was no target. */
   readonly file: FinishedFile | undefined;
 }
 
 export const SALVAGE_FILE: ComputeTask<SalvageInput, Salvaged> = { module: import.meta.url, name: "salvageFile" };
 
-/** So much of a device is in memory. */
+/** About this many bytes of one device are buffered in memory. */
 const RUN_BYTES = 4 * 1024 * 1024;
 
 /**
- * Makes a new file of all that is whole in damaged copies of a file. Everything in it has passed its own checksum. What
- * has not is lost.
+ * Writes a new file from the intact parts of damaged copies of a file. Everything in it has passed its own checksum;
+ * the rest is reported as lost.
  */
 export async function salvageFile(input: SalvageInput, ports: TaskPorts): Promise<Salvaged> {
   const { paths, sizeBytes, owners, target } = input;
@@ -68,7 +68,7 @@ export async function salvageFile(input: SalvageInput, ports: TaskPorts): Promis
   }
 }
 
-/** What the header says, if a copy has it. */
+/** Returns the metadata from the first copy with an intact header, or `otherwise`. */
 async function metaOf(copies: Copies, otherwise: FileMeta): Promise<FileMeta> {
   for (let nth = 0; nth < copies.count; nth++) {
     try {
@@ -80,7 +80,7 @@ async function metaOf(copies: Copies, otherwise: FileMeta): Promise<FileMeta> {
   return otherwise;
 }
 
-/** Neighbouring blocks of a device with the same series. */
+/** Adjacent blocks of a device with the same series. */
 interface Run {
   readonly place: DevicePlace;
   readonly block: FileBlock;
@@ -93,7 +93,7 @@ class SalvagedFile {
   readonly #ports: Pick<TaskPorts, "disk">;
   readonly #target: SalvageInput["target"];
   readonly #lost: LostRows[] = [];
-  /** The last lost rows end with this block. */
+  /** The block with which the last entry of #lost ends. */
   #lastLost: FileBlock | undefined;
   #before: FileBlock | undefined;
   #points = 0;
@@ -109,12 +109,12 @@ class SalvagedFile {
     this.#lost.push(rows);
   }
 
-  /** Takes the columns of a block that are whole. */
+  /** Adds the intact columns of a block. */
   async add(copies: Copies, place: DevicePlace, block: FileBlock): Promise<void> {
     const { header } = block;
     const all = Array.from({ length: header.columnCount }, (_, column) => column);
     const body = await copies.unproven(0, block.bodyOffset, header.bodyBytes);
-    /** Takes the bytes from another copy if they are damaged here. */
+    /** Verifies a range of `body`, and repairs it from another copy if it is damaged. */
     const isWhole = async (start: number, length: number, crc: number) => {
       const bytes = body.subarray(start, start + length);
       if (crc32c(bytes) === crc) return true;
@@ -160,7 +160,7 @@ class SalvagedFile {
     bytes.set(body, block.headerBytes.length);
     const part = columns.length === block.columnCount ? bytes : selectColumns(bytes, columns);
     const run = this.#run;
-    // The blocks of one entry of the index share the list of their series.
+    // The blocks of one index entry share the same `seriesIds` array.
     if (run?.block.seriesIds === block.seriesIds && run.columns.join() === columns.join() && run.bytes < RUN_BYTES) {
       run.blocks.push(part);
       run.bytes += part.length;

@@ -14,7 +14,7 @@ import {
   writeDirectory,
 } from "./format.ts";
 
-/** Says which device has each series. The series ids ascend. */
+/** Maps each series to its device and slot. The series ids ascend. */
 export interface SeriesOwners {
   readonly seriesIds: Uint32Array;
   readonly deviceIds: Uint32Array;
@@ -24,25 +24,26 @@ export interface SeriesOwners {
 export interface SalvagedDirectory {
   /** Where the index begins in the file. */
   readonly indexOffset: number;
-  /** In the order of the file. The parts of the index that they point to may be damaged. */
+  /** The entries in file order. The parts of the index that they point to may be damaged. */
   readonly entries: readonly DirectoryEntry[];
 }
 
-/** An entry whose part of the index is whole. */
+/** A directory entry whose part of the index is intact. */
 interface ProvenEntry extends DirectoryEntry {
   /** False when all its series were deleted, or belong to a group that has split off. */
   readonly isOwned: boolean;
 }
 
-/** Without a trailer, the directory is looked for in so many bytes at the end. That is one of 3 million devices. */
+/** Without a trailer, this many bytes at the end are searched for the directory: enough for 3 million devices. */
 const SEARCHED_BYTES = 64 * 1024 * 1024;
-/** In an entry of the index, the number of series and their ids come after two other numbers. */
+/** The offset of the series count and ids in an index entry, after the body offset and the block count. */
 const SERIES_AT = 12;
 
 /**
- * Finds the directory in damaged copies of a file that should have `sizeBytes`. Where its own checksum fails, those of its
- * entries count whose part of the index has the right checksum. Lost entries are made anew, if the whole has its checksum
- * then. Undefined when nothing can be proven.
+ * Recovers the directory from damaged copies of a file that should have `sizeBytes`. If the directory's own checksum
+ * does not match, an entry is accepted when its part of the index matches the entry's checksum. Lost entries are
+ * reconstructed, and kept if the entire directory then matches its checksum. Returns undefined if nothing can be
+ * verified.
  */
 export async function salvageDirectory(
   copies: Copies,
@@ -94,7 +95,7 @@ async function searchDirectory(copies: Copies, nth: number, end: number): Promis
   return undefined;
 }
 
-/** Entries of a damaged directory whose part of the index is whole, each with the place where the index begins. */
+/** Returns the entries of a damaged directory whose part of the index is intact, each with the offset of the index. */
 async function provenEntries(
   copies: Copies,
   bytes: Uint8Array,
@@ -107,7 +108,7 @@ async function provenEntries(
     if (range.start < HEADER_BYTES || range.start + range.length > start) return [];
     const index = await copies.proven(range);
     if (index === undefined) return [];
-    // No checksum covers the device in the entry, but only one device has these series.
+    // No checksum covers the entry's device id, so derive it from the series, which belong to only one device.
     const seriesIds = new Set(readBlocks(index, entry.id, "", range).flatMap((block) => Array.from(block.seriesIds)));
     const owner = ownerOf(seriesIds, owners);
     return [[indexOffset, { ...entry, ...owner, isOwned: owner !== undefined }] as const];
@@ -128,8 +129,8 @@ async function provenEntries(
 }
 
 /**
- * Makes an entry for each gap between the parts of the index that are proven. All are right if the whole directory then
- * has its checksum.
+ * Reconstructs an entry for each gap between the verified parts of the index. They are all correct if the entire
+ * directory then matches its checksum.
  */
 async function complete(
   copies: Copies,
@@ -158,7 +159,7 @@ async function complete(
   return undefined;
 }
 
-/** The series that a part of the index names first. It may be damaged. */
+/** Returns the series ids of the first entry in a part of the index, which may be damaged. */
 function firstSeries(index: Uint8Array): readonly number[] {
   const view = new DataView(index.buffer, index.byteOffset, index.byteLength);
   const room = Math.floor((index.length - SERIES_AT - 4) / 4);
