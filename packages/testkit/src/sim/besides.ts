@@ -3,7 +3,7 @@ import type { SeededRandom } from "../random/seeded-random.ts";
 import { withDeadline } from "../workload/deadline.ts";
 import type { WorkloadSession } from "../workload/points.ts";
 
-/** Settings for statements that run beside the workload, until `stop` is aborted. */
+/** Settings for statements that run alongside the workload until `stop` is aborted. */
 export interface BesidesOptions {
   readonly session: WorkloadSession;
   readonly clock: Clock;
@@ -12,9 +12,7 @@ export interface BesidesOptions {
   readonly timeoutMs: number;
 }
 
-/**
- * Runs a statement that does not appear in the history. It may be refused, lost or done: the nodes only have to agree.
- */
+/** Runs a statement that is not recorded in the history. Its outcome does not matter, as long as all nodes agree. */
 export async function besides({ session, clock, timeoutMs }: BesidesOptions, sql: string): Promise<void> {
   try {
     await withDeadline(clock, timeoutMs, (signal) => session.execute(sql, { signal }));

@@ -8,8 +8,8 @@ const LOOK_MS = 10_000;
 type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
 /**
- * Does what a person has to do when two replicas differ and the third one waits for the state of one of them: says which node
- * is good. Returns a function that ends this.
+ * Acts as the operator when two replicas differ and the third is waiting for a snapshot from one of them: orders a
+ * repair that names the good node. Returns a function that stops this.
  */
 export function callGood(cluster: SimCluster, differences: DifferenceCheck, say: (line: string) => void): () => void {
   const { owner } = cluster.world.network;
@@ -39,10 +39,10 @@ export function callGood(cluster: SimCluster, differences: DifferenceCheck, say:
   };
 }
 
-/** The repair that a person has to order. Undefined while the nodes can help themselves. */
+/** Returns the repair that an operator must order, or undefined while the nodes can recover automatically. */
 function orderFor(statuses: Statuses, group: GroupNumber, nodes: readonly NodeId[], isRight: (id: NodeId) => boolean) {
   const replicaOf = (id: NodeId) => replicaIn(statuses.get(id), group);
-  // One that is far behind has no state to give.
+  // A replica that is far behind cannot be the source of a repair.
   const furthestFirst = nodes.toSorted((a, b) => (replicaOf(b)?.appliedIndex ?? 0) - (replicaOf(a)?.appliedIndex ?? 0));
   const [right, ...otherRight] = furthestFirst.filter(isRight);
   const [from = 0] = furthestFirst;
@@ -52,9 +52,9 @@ function orderFor(statuses: Statuses, group: GroupNumber, nodes: readonly NodeId
   if (difference !== undefined || nodes.length <= 2) return undefined;
   const needsSnapshot = (id: NodeId) =>
     (replicaOf(id)?.lastIndex ?? Number.POSITIVE_INFINITY) + 1 < (replicaOf(from)?.firstIndex ?? 0);
-  // The difference has spread, and the last right replica has no checkpoint in common with the others any more.
+  // The difference has spread, and the last correct replica no longer shares a checkpoint with the others.
   if (otherRight.length === 0 && needsSnapshot(right)) return { kind: "full", nodes: [right], from } as const;
-  // The wrong replica has fallen that far behind, and the others may only be copies of each other: see docs/failures.md.
+  // The wrong replica needs a snapshot, and the others may just be copies of each other: see docs/failures.md.
   const wrong = nodes.find((id) => !isRight(id) && needsSnapshot(id));
   const areCopies = nodes.some((id) => replicaOf(id)?.gaveUncompared === true);
   return wrong !== undefined && areCopies ? ({ kind: "full", nodes: [wrong], from: right } as const) : undefined;

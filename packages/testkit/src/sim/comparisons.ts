@@ -9,14 +9,14 @@ interface ComparisonsOptions extends Pick<BesidesOptions, "clock" | "random" | "
 }
 
 const ALL_GROUPS_MS = 15_000;
-/** The node that is asked may die. */
+/** A deadline is needed because the node that runs the comparison may die. */
 const ANSWER_MS = ALL_GROUPS_MS + 5000;
 /** Average pause between two comparisons. */
 const THINK_MS = 500;
 
 /**
- * Has nodes compare all that the replicas of each group have, again and again, until `stop` is aborted. Whatever happens
- * meanwhile, replicas may not answer, but differ only where a fault has planted that.
+ * Has nodes compare the replicas of each group repeatedly until `stop` is aborted. Replicas may fail to respond, but
+ * may differ only where a fault has injected a difference.
  */
 export async function compareConstantly({ scene, clock, random, stop }: ComparisonsOptions): Promise<void> {
   const { cluster, differences, count } = scene;

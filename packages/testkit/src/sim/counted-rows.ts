@@ -8,29 +8,29 @@ export interface CountedRowsOptions extends BesidesOptions {
   readonly splitsToCome: () => number;
 }
 
-/** So many that each part of each group has some of them. */
+/** Enough devices that every part of every group owns some. */
 const DEVICES = 24;
 /** Average pause between two counts. */
 const COUNT_PAUSE_MS = 3000;
 const COUNT_PAUSE_IN_SPLIT_MS = 25;
-/** How often to look whether groups split. */
+/** How often to check whether groups are splitting. */
 const LOOK_MS = 25;
 /**
- * A row that is on its way while its group splits tells most, and that takes a few ms. The pauses between rows grow by
- * this share of a ms until the next group has split, which may take long.
+ * The most revealing rows are those in flight during a split, which takes a few ms. The wait for the next split can be
+ * long, so the pause between rows grows by this much per row until then.
  */
 const GROWTH_MS = 0.1;
 const MAX_ATTEMPTS = 30;
 
 /**
- * Writes rows while groups split, and counts all of them again and again: no row may be missing, and none be there
- * twice, whatever a count coincides with. Nobody deletes these rows.
+ * Writes rows while groups split and counts them repeatedly. No count may miss a row or include one twice. These rows
+ * are never deleted.
  */
 export class CountedRows {
   readonly #options: CountedRowsOptions;
-  /** Rows that are there for certain. */
+  /** Number of acknowledged rows. */
   #written = 0;
-  /** These rows, and those that may still appear. */
+  /** Number of rows that are acknowledged or may still appear. */
   #possible = 0;
   #time = 0;
 
@@ -104,7 +104,7 @@ export class CountedRows {
     if (count < atLeast || count > this.#possible)
       throw new Violation(
         "a split changes no count",
-        `${count} rows at ${this.#options.clock.monotonicMs()} ms, there are ${atLeast} to ${this.#possible}`,
+        `${count} rows at ${this.#options.clock.monotonicMs()} ms, expected ${atLeast} to ${this.#possible}`,
       );
     return true;
   }

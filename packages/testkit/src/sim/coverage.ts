@@ -1,6 +1,6 @@
 import type { FaultKind } from "./faults/fault.ts";
 
-/** The smallest number of faults of each kind per 100 seeds: half of the usual number. */
+/** The minimum number of faults of each kind per 100 seeds: half the usual number. */
 const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
   kill: 30,
   "power loss": 40,
@@ -44,8 +44,8 @@ const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
 type Floors = Readonly<Record<string, number>>;
 
 /**
- * The smallest number of each event per 100 seeds: half of the usual number. A run of many seeds with fewer events
- * shows less than it claims, and fails.
+ * The minimum number of each event per 100 seeds: half the usual number. A long run with fewer events tests less than
+ * it claims, so it fails.
  */
 const FLOORS: Floors = {
   ...Object.fromEntries(Object.entries(FAULT_FLOORS).map(([kind, floor]) => [`fault: ${kind}`, floor])),
@@ -87,7 +87,7 @@ const FLOORS: Floors = {
   "write refused for lack of memory": 4500,
 };
 
-/** The same for runs of two clusters, of which one sends its rows to the other. */
+/** The minimums for `--sync`. */
 export const SYNC_FLOORS: Floors = {
   "range sent": 1300,
   "range sent ahead": 140,
@@ -96,7 +96,7 @@ export const SYNC_FLOORS: Floors = {
   "link cut": 280,
 };
 
-/** The same for seeds whose rows are exported. */
+/** The minimums for `--export`. */
 export const EXPORT_FLOORS: Floors = {
   commit: 2500,
   "file replaced": 950,
@@ -107,7 +107,7 @@ export const EXPORT_FLOORS: Floors = {
   "group that has split": 110,
 };
 
-/** The same for seeds of which backups are made. */
+/** The minimums for `--backup`. */
 export const BACKUP_FLOORS: Floors = {
   "backup made": 1100,
   "backup removed": 800,
@@ -121,7 +121,7 @@ export const BACKUP_FLOORS: Floors = {
   "program paused": 450,
 };
 
-/** The same for seeds with continuous queries. */
+/** The minimums for `--continuous`. */
 export const CONTINUOUS_FLOORS: Floors = {
   "window compared": 60_000,
   assignment: 800,
@@ -133,7 +133,7 @@ export const CONTINUOUS_FLOORS: Floors = {
   "late write refused": 15,
 };
 
-/** The same for seeds that read at the default consistency level. */
+/** The minimums for `--reads`. */
 export const READS_FLOORS: Floors = {
   pause: 90,
   "isolated node": 35,
@@ -145,7 +145,7 @@ export const READS_FLOORS: Floors = {
   "fallback with the write within reach": 1400,
 };
 
-/** With fewer seeds, chance decides what happens at all. */
+/** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 
 /** Counts events by name. */
@@ -173,22 +173,18 @@ export class Coverage {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** The smallest number for this many seeds. Undefined when none is required. */
+  /** The minimum count for this many seeds. Undefined if there is none. */
   #floorOf(name: string, seeds: number): number | undefined {
     const perHundred = this.#floors[name];
     return perHundred === undefined || seeds < SEEDS_FOR_FLOORS ? undefined : Math.floor((perHundred * seeds) / 100);
   }
 
-  /**
-   * Names that happened less often than `seeds` seeds should make them. Empty when there are too few seeds to judge.
-   */
+  /** Returns the events that are below their minimum for this many seeds. Empty if there are too few seeds to judge. */
   belowFloor(seeds: number): string[] {
     return Object.keys(this.#floors).filter((name) => this.get(name) < (this.#floorOf(name, seeds) ?? 0));
   }
 
-  /**
-   * A table with each name, its count and the smallest count. A last line says when there are too few seeds to judge.
-   */
+  /** Formats each event with its count and its minimum. Adds a note if there are too few seeds to judge. */
   table(seeds: number): string {
     const names = [...new Set([...Object.keys(this.#floors), ...this.#counts.keys()])];
     const width = Math.max(...names.map((name) => name.length));
@@ -199,7 +195,7 @@ export class Coverage {
     };
     const lines = names.map(line);
     if (seeds < SEEDS_FOR_FLOORS)
-      lines.push(`(how often at least: judged from ${SEEDS_FOR_FLOORS} seeds on, these are ${seeds})`);
+      lines.push(`(minimum counts apply from ${SEEDS_FOR_FLOORS} seeds; this run has ${seeds})`);
     return lines.join("\n");
   }
 }

@@ -3,7 +3,7 @@ import { Violation } from "./checks/violation.ts";
 import type { Coverage } from "./coverage.ts";
 import type { FaultKind } from "./faults/fault.ts";
 
-/** Errors that may end a node's process, and the faults that excuse them. */
+/** Errors that may end a node's process, and the faults that justify them. */
 const EXCUSES: Readonly<Record<string, { readonly faults: readonly FaultKind[]; readonly counts: string }>> = {
   DISK_IO: { faults: ["write error", "sync error"], counts: "node ended by a disk error" },
   DISK_FULL: { faults: ["disk full"], counts: "node did not start on a full disk" },
@@ -13,7 +13,7 @@ const EXCUSES: Readonly<Record<string, { readonly faults: readonly FaultKind[]; 
   NODE_REMOVED: { faults: ["node leaves", "lost disk"], counts: "removed node refused" },
 };
 
-/** Checks a process that has ended by itself. Without a fault that excuses the end, it is a violation. */
+/** Checks a process that has exited on its own. That is a violation unless an injected fault justifies it. */
 export function judgeEnd(
   name: string,
   error: RingtideError,

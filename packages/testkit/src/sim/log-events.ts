@@ -1,7 +1,7 @@
 import type { SimLogLine } from "../ports/sim-logger.ts";
 import type { Coverage } from "./coverage.ts";
 
-/** For messages in the nodes' logs: the event that they stand for in the coverage table. */
+/** Maps log messages of the nodes to events in the coverage table. */
 const EVENTS: Readonly<Record<string, string>> = {
   "snapshot made": "snapshot made",
   "snapshot installed": "snapshot installed",

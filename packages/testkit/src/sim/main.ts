@@ -7,7 +7,7 @@ import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
 const DEFAULT_SEEDS = 500;
-/** Exit code for a wrong command line or an error of this program. 1 says that a seed failed. */
+/** Exit code for a usage error or an error in the simulator. Exit code 1 means that a seed failed. */
 const EXIT_MISTAKE = 2;
 
 const FLOORS_BY_FLAG = {
@@ -21,36 +21,35 @@ const FLOORS_BY_FLAG = {
 
 const args = yargs(process.argv.slice(2))
   .scriptName("npm run sim --")
-  .usage("$0 [options]\n\nRuns whole clusters in a simulated world, one a seed, and checks what they promise.")
-  .option("seeds", { type: "number", describe: "how many seeds", default: DEFAULT_SEEDS })
-  .option("first-seed", { type: "number", describe: "the first of them", default: 1 })
-  .option("seed", { type: "number", describe: "replays this one seed" })
-  .option("trace", { type: "boolean", describe: "with --seed: prints a line for each event", default: false })
-  .option("sync", { type: "boolean", describe: "two clusters a seed, of which one sends its rows to the other" })
-  .option("compare", { type: "boolean", describe: "replicas are compared all the time, in every seed" })
-  .option("export", { type: "boolean", describe: "a cluster a seed, whose rows are exported to tables" })
-  .option("backup", { type: "boolean", describe: "a cluster a seed, of which backups are made, tidied and restored" })
-  .option("continuous", { type: "boolean", describe: "a cluster a seed, which runs continuous queries" })
-  .option("reads", { type: "boolean", describe: "a cluster a seed, which is read at the default consistency level" })
+  .usage("$0 [options]\n\nSimulates one cluster per seed under faults and checks its invariants.")
+  .option("seeds", { type: "number", describe: "number of seeds to run", default: DEFAULT_SEEDS })
+  .option("first-seed", { type: "number", describe: "first seed to run", default: 1 })
+  .option("seed", { type: "number", describe: "replay this seed only" })
+  .option("trace", { type: "boolean", describe: "with --seed: print a line for each event", default: false })
+  .option("sync", { type: "boolean", describe: "simulate sync from one cluster to another" })
+  .option("compare", { type: "boolean", describe: "compare replicas continuously in every seed" })
+  .option("export", { type: "boolean", describe: "simulate an export to tables" })
+  .option("backup", { type: "boolean", describe: "simulate creating, pruning and restoring backups" })
+  .option("continuous", { type: "boolean", describe: "simulate continuous queries" })
+  .option("reads", { type: "boolean", describe: "simulate reads at the default consistency level" })
   .conflicts("reads", ["sync", "compare", "export", "backup", "continuous"])
   .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
   .conflicts("continuous", ["sync", "compare", "export", "backup"])
-  .option("jobs", { type: "number", describe: "seeds at a time", default: availableParallelism() })
-  .option("mutation", { type: "string", describe: "plants this bug first; exit code 1 says that it was caught" })
-  .option("list-mutations", { type: "boolean", describe: "prints the names of all planted bugs", default: false })
-  .option("json", { type: "boolean", describe: "the last line is a summary as JSON", default: false })
-  .epilogue("Exit code: 0 all is well, 1 a seed failed or something happened too seldom, 2 it could not be run.")
+  .option("jobs", { type: "number", describe: "number of seeds to run concurrently", default: availableParallelism() })
+  .option("mutation", { type: "string", describe: "inject this bug; exit code 1 means that it was caught" })
+  .option("list-mutations", { type: "boolean", describe: "list the bugs that can be injected", default: false })
+  .option("json", { type: "boolean", describe: "print a JSON summary as the last line", default: false })
+  .epilogue("Exit code: 0 success, 1 a seed failed or coverage was too low, 2 the simulator could not run.")
   .requiresArg(["seeds", "first-seed", "seed", "jobs", "mutation"])
   .strict()
   .check(({ seeds, firstSeed, seed, jobs, trace }) => {
     for (const [flag, value] of Object.entries({ seeds, "first-seed": firstSeed, seed: seed ?? 1, jobs }))
-      if (!Number.isSafeInteger(value) || Number(value) < 1)
-        throw new Error(`--${flag} takes a whole number from 1 on`);
-    if (trace && seed === undefined) throw new Error("--trace goes with --seed");
+      if (!Number.isSafeInteger(value) || Number(value) < 1) throw new Error(`--${flag} must be a positive integer`);
+    if (trace && seed === undefined) throw new Error("--trace requires --seed");
     return true;
   })
   .fail((message, error) => {
-    process.stderr.write(`${message || error.message}\nnpm run sim -- --help shows what there is.\n`);
+    process.stderr.write(`${message || error.message}\nRun npm run sim -- --help for usage.\n`);
     process.exit(EXIT_MISTAKE);
   })
   .parseSync();
@@ -102,7 +101,7 @@ function sayCoverage(results: readonly SeedResult[]): boolean {
   for (const result of results) coverage.merge(result.coverage);
   say(coverage.table(results.length));
   const missing = coverage.belowFloor(results.length);
-  if (missing.length > 0) say(`too seldom to show anything: ${missing.join(", ")}`);
+  if (missing.length > 0) say(`below the minimum count: ${missing.join(", ")}`);
   return missing.length === 0;
 }
 

@@ -1,7 +1,7 @@
 import type { Session } from "@ringtide/client";
 import type { WorkloadSession } from "../workload/points.ts";
 
-/** After a failure, a session stays at another node. So a new one is opened after this time. */
+/** A session that has failed over stays at the other node, so it is replaced after this time. */
 const RENEW_AFTER_MS = 5000;
 
 export interface PinnedSessionOptions {
@@ -10,8 +10,8 @@ export interface PinnedSessionOptions {
 }
 
 /**
- * A session that keeps asking the same node while that node answers, even a node that wrongly believes to lead. It
- * takes one request at a time.
+ * A session that keeps using the same node while that node responds, even if the node wrongly considers itself leader.
+ * It handles one request at a time.
  */
 export class PinnedSession implements WorkloadSession {
   readonly #options: PinnedSessionOptions;

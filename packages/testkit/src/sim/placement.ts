@@ -16,8 +16,8 @@ function hasNoMoves(cluster: SimCluster): boolean {
 }
 
 /**
- * True when all nodes run, and know of each other, of no other member, and of no move. A node that has just started
- * knows of no move either: it still has the plan of its checkpoint.
+ * True if all nodes run, list exactly each other as members, and know of no move. Checking for moves alone is not
+ * enough: a node that has just started still has the plan from its checkpoint.
  */
 export function hasSettledMembers(cluster: SimCluster): boolean {
   const running = runningIn(cluster);
@@ -30,7 +30,7 @@ export function hasSettledMembers(cluster: SimCluster): boolean {
   );
 }
 
-/** True when each running node knows this one as a member that stays. */
+/** True if every running node lists this one as a member that is not leaving. */
 export function stays(cluster: SimCluster, node: NodeId): boolean {
   return runningIn(cluster).every(({ metaState: { plan } }) =>
     plan.nodes.some(({ id, isLeaving }) => id === node && isLeaving !== true),
@@ -48,17 +48,16 @@ export function splitsToCome(cluster: SimCluster): number {
 }
 
 /**
- * Says what is not as it should be once the cluster is at rest: nothing moves, each group has its replicas on the nodes
- * that the plan names and nowhere else, all of them vote, and no node has two replicas more than another. Undefined when
- * all is well.
+ * Checks the placement of a cluster at rest: nothing is moving, each group has replicas on exactly the planned nodes,
+ * all of them vote, and replica counts per node differ by at most one. Returns the problem, or undefined.
  */
 export function misplaced(cluster: SimCluster): string | undefined {
   const down = cluster.nodes.find(({ state }) => state !== "runs");
-  if (down !== undefined) return `${down.name} does not run`;
+  if (down !== undefined) return `${down.name} is not running`;
   const running = runningIn(cluster);
   const [first] = running;
   if (first === undefined) return "there is no node";
-  if (!hasNoMoves(cluster)) return `something still moves: ${JSON.stringify(first.metaState.table.groups)}`;
+  if (!hasNoMoves(cluster)) return `a move is still in progress: ${JSON.stringify(first.metaState.table.groups)}`;
   const { plan, table } = first.metaState;
   const ids = running.map(({ self }) => self);
   const members = plan.nodes.map(({ id }) => id);

@@ -13,9 +13,12 @@ import type { SimCluster } from "./sim-cluster.ts";
 import { clientAddress } from "./sim-config.ts";
 import { OWNER_KEY, type SimNode } from "./sim-node.ts";
 
-/* For simulations that judge programs beside a cluster. Its nodes have faults, but nobody watches each of their steps. */
+/*
+ * Helpers for simulations that test programs running alongside a cluster. The nodes suffer faults, but the per-event
+ * invariants are not checked.
+ */
 
-/** Faults that other simulations judge: they need a view of what each disk has lost. */
+/** Faults that are left out here, because checking them requires tracking what each disk has lost. */
 const NOT_HERE: readonly FaultKind[] = [
   ...(["rotten log", "rotten file", "rotten store"] as const),
   ...(["empty disk", "older copy", "membership change"] as const),
@@ -29,7 +32,7 @@ export interface PlainFaultsOptions {
   readonly say: (line: string) => void;
   /** Nodes join and leave, so that groups split and move. */
   readonly isElastic: boolean;
-  /** Left out: some kinds of faults, at a random pace. */
+  /** Default: a random subset of the faults, at a random rate. */
   readonly plan?: FaultPlan;
 }
 
@@ -60,14 +63,14 @@ export function plainNemesis(
   return new Nemesis(scene, isElastic ? makeElastic(plan) : plan);
 }
 
-/** Starts the node again whenever it ends by itself. */
+/** Restarts the node whenever it exits on its own. */
 export function supervise({ world }: SimCluster, node: SimNode): void {
   const joinsAnew = () => {
     if (node.join?.replace === true) node.join = { replace: false };
   };
   node.onServing = joinsAnew;
   node.onFailure = ({ code }) => {
-    // The node whose place it should take was removed meanwhile.
+    // The node that it should replace has been removed in the meantime.
     if (code === "NODE_UNKNOWN") joinsAnew();
     world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
       if (node.state === "failed" && !node.isRemoved) node.start();
@@ -75,7 +78,7 @@ export function supervise({ world }: SimCluster, node: SimNode): void {
   };
 }
 
-/** A real node's program writes these at its start. */
+/** Writes the files that a real node writes at startup. */
 export async function writeOwnerFiles({ disk }: Process, node: SimNode): Promise<void> {
   await disk.replaceFile("/data/owner-key", utf8Bytes(OWNER_KEY));
   await disk.replaceFile("/data/owner-door.json", utf8Bytes(JSON.stringify({ address: clientAddress(node.name) })));
@@ -85,7 +88,7 @@ export function splitGroups({ nodes }: SimCluster): number {
   return nodes[0]?.node?.cluster.metaState.table.groups.filter(({ epoch }) => epoch !== undefined).length ?? 0;
 }
 
-/** Starts all nodes, and waits until all is well again. */
+/** Starts all nodes and waits until the cluster has recovered. */
 export async function settle(cluster: SimCluster): Promise<void> {
   for (const node of cluster.nodes) {
     node.resume();
@@ -110,7 +113,7 @@ export async function requireEqualReplicas(cluster: SimCluster, session: Session
   await cluster.runFor(compareReplicas(cluster), 60_000);
 }
 
-/** Has the world tell each of its events and lines of logs. */
+/** Sends each event and log line of the world to `trace`. */
 export function traceWorld({ world: { scheduler, logs } }: SimCluster, trace?: (line: string) => void): void {
   scheduler.onStep = ({ owner, label, atMs }) => trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
   logs.onLine = ({ process, level, message, fields }) =>

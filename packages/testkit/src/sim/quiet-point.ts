@@ -39,7 +39,7 @@ export function isSettled(cluster: SimCluster): boolean {
   );
 }
 
-/** Explains to people why `isSettled` or `restsEvenly` is false. */
+/** Describes why `isSettled` or `restsEvenly` is false. */
 export function whatIsMissing(cluster: SimCluster): string {
   const nodes = cluster.nodes
     .map((node) => {
@@ -50,7 +50,7 @@ export function whatIsMissing(cluster: SimCluster): string {
         const files =
           storage === undefined
             ? ""
-            : ` closed at ${storage.checkpointIndex}, ${storage.pendingCompactions} merges to do`;
+            : ` checkpoint ${storage.checkpointIndex}, ${storage.pendingCompactions} pending compactions`;
         return `${groupName(group)} ${role} leader ${leader} term ${term} ${applied}/${commit}/${lastIndex}${mayVote ? "" : " may not vote"}${files}${damaged}${problem}`;
       });
       return `${node.name} ${node.state}${node.failure === undefined ? "" : ` (${node.failure.message})`}: ${groups.join("; ")}`;
@@ -63,14 +63,14 @@ export function whatIsMissing(cluster: SimCluster): string {
 const COMPARED_MS = 90_000;
 const CLOSE_EVERY_MS = 2000;
 
-/** Closes files, which brings a planted difference to light. Its replica then has to get the state of the others. */
+/** Flushes repeatedly to expose an injected difference, and checks that the replica is then repaired. */
 export async function findDifferences(cluster: SimCluster, differences: DifferenceCheck): Promise<void> {
   const untilMs = cluster.world.nowMs + COMPARED_MS;
   for (let { open } = differences; open !== undefined; { open } = differences) {
     if (cluster.world.nowMs > untilMs)
       throw new Violation(
         "a replica that differs gets the state of the others",
-        `${groupName(open.group)} on node ${open.node} has not, since entry ${open.index}`,
+        `${groupName(open.group)} on node ${open.node} has differed since entry ${open.index}`,
       );
     const closed = cluster.node(0).node?.cluster.coordinator.flush(open.group);
     closed?.catch(() => undefined); // the next one may succeed
@@ -80,7 +80,7 @@ export async function findDifferences(cluster: SimCluster, differences: Differen
   }
 }
 
-/** Leaders look for files to merge at least this often, and close more files for that. */
+/** Leaders check for compactions at least this often, and may flush again for them. */
 const REST_MS = 500;
 
 /**
@@ -118,7 +118,8 @@ function evenCheckpoints(cluster: SimCluster): string | undefined {
 
 /**
  * Compares the replicas of each group, which must have caught up: the digests of their files, and everything else that
- * a snapshot would contain. That includes feeds, the deletions that are kept for them, and the notes of other clusters.
+ * a snapshot would contain. That includes change feeds, the deletions kept for them, and the sync state of other
+ * clusters.
  */
 export async function compareReplicas(cluster: SimCluster): Promise<void> {
   cluster.merges.judge();

@@ -29,19 +29,19 @@ const FAULTS_MS = 80_000;
 const RECOVERY_LIMIT_MS = 60_000;
 /** Longer than a node ever takes to answer. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Without faults, replicas close their files within this time. */
+/** Without faults, replicas finish flushing within this time. */
 const EVEN_LIMIT_MS = 30_000;
 const READER_TIMEOUT_MS = 500;
 const READER_THINK_MS = 1500;
 /**
- * How long after a change of leader clients are more active. An old leader may still believe to lead then, so their
- * answers tell most.
+ * How long clients are more active after a leader change. The old leader may still consider itself leader then, so
+ * these requests are the most likely to expose bugs.
  */
 const UNSETTLED_MS = 1200;
 /** Number of clients with an ordinary session, and of clients with a session at every node. */
 const FREE_CLIENTS = 2;
 const PINNED_CLIENTS = 2;
-/** Share of the seeds in which replicas are compared all the time. That closes many more files. */
+/** Share of the seeds in which replicas are compared continuously. That causes many more flushes. */
 const COMPARISONS_CHANCE = 0.3;
 /** Client number for the reads at the end. */
 const FINAL_CLIENT = 99;
@@ -67,7 +67,7 @@ export interface SeedResult {
 
 export interface SeedOptions {
   readonly trace?: (line: string) => void;
-  /** Replicas are compared all the time, whatever the seed draws. */
+  /** Compare replicas continuously, regardless of the seed. */
   readonly alwaysCompares?: boolean;
   readonly onHistory?: (operations: readonly Operation[]) => void;
 }
@@ -167,8 +167,8 @@ async function story(
 }
 
 /**
- * Waits for the cluster to recover. While clients work, there are nearly always entries under way. If the cluster is
- * not at rest because of that, the clients stop first.
+ * Waits for the cluster to recover. While clients work, entries are nearly always in flight, so if the first wait
+ * fails, it stops the clients and waits again.
  */
 async function allIsWell(simulation: Simulation, stop: AbortController, work: Promise<unknown>): Promise<void> {
   if (await simulation.recover(RECOVERY_LIMIT_MS)) return;
@@ -180,7 +180,7 @@ async function allIsWell(simulation: Simulation, stop: AbortController, work: Pr
 
 function keySpace(simulation: Simulation, random: SeededRandom): KeySpace {
   const cluster = simulation.cluster.node(0).node?.cluster;
-  if (cluster === undefined) throw new Error("node 1 does not run");
+  if (cluster === undefined) throw new Error("node 1 is not running");
   return new KeySpace({
     groups: cluster.metaState.table.groups.length,
     slotStrategy: cluster.record.slotStrategy,
@@ -212,7 +212,7 @@ async function openSessions({ cluster }: Simulation): Promise<Sessions> {
   for (let client = 0; client < PINNED_CLIENTS; client++) {
     const process = cluster.addClientProcess();
     const sessions: WorkloadSession[] = [];
-    // The first of these clients does not repeat requests. So it gets the node's own answer about the outcome.
+    // The first of these clients does not retry, so it sees the outcome that the node itself reports.
     const options = client === 0 ? { retryTimeoutMs: 0 } : {};
     for (const address of addresses) sessions.push(await openPinned(cluster, address, process, options));
     clients.push(sessions);
@@ -227,13 +227,13 @@ async function openPinned(
   process: Process,
   options: Partial<ConnectOptions> = {},
 ): Promise<PinnedSession> {
-  // While its node is silent, the client goes on with its old session.
+  // While its node is unreachable, the client keeps its old session.
   const once = { addresses: [address], openTimeoutMs: 0, ...options };
   const open = async () => (await cluster.connect(once, process)).session;
   return new PinnedSession(await open(), { open, nowMs: () => process.clock.monotonicMs() });
 }
 
-/** Runs after the faults: reads every point once more, closes files everywhere, and compares the replicas. */
+/** Runs after the faults: reads every point once more, flushes all groups, and compares the replicas. */
 async function finale(
   simulation: Simulation,
   session: WorkloadSession,
@@ -249,7 +249,7 @@ async function finale(
   if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
     throw new Violation(
       "equal digests of caught-up replicas",
-      `they have not closed the same files, or applied the same: ${whatIsMissing(cluster)}`,
+      `the replicas differ in their checkpoint or applied index: ${whatIsMissing(cluster)}`,
     );
   await cluster.runFor(compareReplicas(cluster), 60_000);
   checkSlotOwners(cluster);
@@ -258,7 +258,7 @@ async function finale(
   if (leftMs > 0) await cluster.run(leftMs);
 }
 
-/** Reads a value. At most one replica of its group is damaged, so it has to be answered. */
+/** Reads a value. At most one replica of its group is damaged, so the read must succeed. */
 async function readOnce(session: WorkloadSession, sql: string): Promise<unknown> {
   try {
     const result = await session.execute(sql, { consistency: "strong" });
@@ -291,7 +291,7 @@ function checkHistory(recorder: HistoryRecorder): void {
   if (!result.ok) throw new Violation("linearizable histories", `${result.key}: ${result.reason}`);
   const finished = finishedOf(recorder);
   if (finished < MIN_OPERATIONS)
-    throw new Violation("every seed does work", `${finished} operations finished, at least ${MIN_OPERATIONS} should`);
+    throw new Violation("every seed does work", `${finished} operations finished, expected at least ${MIN_OPERATIONS}`);
 }
 
 /** Number of operations that succeeded. */

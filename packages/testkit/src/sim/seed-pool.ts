@@ -1,14 +1,14 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import type { SeedResult } from "./run-seed.ts";
 
-/** What a seed runs. But for `cluster`, each has a flag of that name. */
+/** What a seed simulates. Each scenario except `cluster` has a flag of the same name. */
 export type Scenario = "cluster" | "compare" | "sync" | "export" | "backup" | "continuous" | "reads";
 
 export interface SeedPoolOptions {
   readonly firstSeed: number;
   readonly seeds: number;
   readonly jobs: number;
-  /** Name of a bug to plant. */
+  /** Name of a bug to inject. */
   readonly mutation: string | undefined;
   /** End the run after the first failure. */
   readonly stopAtFailure: boolean;
@@ -32,7 +32,7 @@ interface Reply {
  * its reader sees that no more lines come.
  */
 const SEED_LIMIT_SECONDS = 180;
-/** A seed leaves some memory behind. After this many seeds, their process is replaced. */
+/** Each seed leaks some memory, so a worker process is replaced after this many seeds. */
 const SEEDS_A_PROCESS = 250;
 const WORKER = new URL("./worker.ts", import.meta.url);
 const HOOK = new URL("../mutations/load-hook.ts", import.meta.url);
@@ -60,7 +60,7 @@ export async function runSeeds(options: SeedPoolOptions): Promise<void> {
   for (const worker of await Promise.allSettled(workers)) if (worker.status === "rejected") throw worker.reason;
 }
 
-/** Options that start a process with the bug in its code. */
+/** Returns the options that start a process with the bug injected. */
 function planted(mutation: string | undefined): Pick<ForkOptions, "execArgv" | "env"> {
   if (mutation === undefined) return { execArgv: [] };
   return { execArgv: ["--import", HOOK.href], env: { ...process.env, MUTATION: mutation } };

@@ -19,14 +19,14 @@ import { SimNode } from "./sim-node.ts";
 
 export interface SimClusterOptions extends WorldOptions {
   readonly seed: number;
-  /** Where the cluster runs. Default: in a world of its own. */
+  /** The world that the cluster runs in. Default: a new one. */
   readonly world?: World;
-  /** Its machines have this name and a number. Default: `node`. */
+  /** Prefix of the machine names. Default: `node`. */
   readonly machineName?: string;
   readonly nodes?: number;
   /** Configuration keys, as on the command line of each node. */
   readonly flags?: Readonly<Record<string, string>>;
-  /** Changes of the configuration that skip its checks. Default: SMALL_SIZES. */
+  /** Configuration overrides that bypass validation. Default: SMALL_SIZES. */
   readonly changes?: Partial<Config>;
   /** Disk and clock of each node's machine. `position` counts from 0. */
   readonly machine?: (position: number) => MachineOptions;
@@ -54,7 +54,7 @@ function hasLeft({ isRemoved, state }: SimNode): boolean {
   return isRemoved && (state === "off" || state === "failed");
 }
 
-/** A cluster of whole nodes and their clients, in one simulated world. */
+/** A cluster of complete nodes and their clients in one simulated world. */
 export class SimCluster {
   readonly world: World;
   readonly merges = new MergeCheck();
@@ -83,7 +83,7 @@ export class SimCluster {
     return node;
   }
 
-  /** All nodes but those that the cluster has removed, and that have ended. */
+  /** All nodes except those that were removed from the cluster and have stopped. */
   get nodes(): readonly SimNode[] {
     return this.#machines.filter((node) => !hasLeft(node));
   }

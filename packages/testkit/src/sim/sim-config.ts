@@ -6,8 +6,8 @@ const DATA_PORT = 40010;
 const CLIENT_PORT = 55560;
 
 /**
- * Sizes so small that a light load closes files, ends segments and cuts the log within seconds. Groups split into two
- * parts, because each replica takes time to simulate.
+ * Sizes so small that a light load causes flushes, new log segments and log truncation within seconds. Groups split
+ * into only two parts, because each replica takes time to simulate.
  */
 export const SMALL_SIZES: Partial<Config> = {
   raftLogBufferSize: 64 * KIB,
@@ -25,14 +25,14 @@ export function clientAddress(host: string): string {
   return `${host}:${CLIENT_PORT}`;
 }
 
-/** The address of a node for those that want to join its cluster. */
+/** The address that joining nodes use for this node. */
 export function seedAddress(host: string): Config["seedNodes"][number] {
   return { host, metaPort: META_PORT, dataPort: DATA_PORT, clientPort: CLIENT_PORT };
 }
 
 /**
- * The configuration of one simulated node: the defaults of the program, then `flags` as on its command line, then
- * `changes`. The checks of the configuration have limits too high for a simulation, so `changes` skip them.
+ * Builds the configuration of one simulated node: the defaults, then `flags` as on its command line, then `changes`.
+ * The validated minimums are too high for a simulation, so `changes` bypass validation.
  */
 export function simConfig(
   host: string,

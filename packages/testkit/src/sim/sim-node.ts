@@ -4,7 +4,7 @@ import { simCompression } from "../ports/sim-compression.ts";
 import type { Machine, Process } from "../ports/world.ts";
 import { seedAddress } from "./sim-config.ts";
 
-/** Keeps passwords as they are, at once: no real password is used here. */
+/** Stores passwords unhashed, which takes no time. No real password is used here. */
 const PLAIN: Passwords = {
   credentialOf: async (password) => password,
   isOutdated: () => false,
@@ -12,13 +12,13 @@ const PLAIN: Passwords = {
   markOf: (...texts) => JSON.stringify(texts),
 };
 
-/** What programs beside a node show it. */
+/** The key with which programs on a node's machine authenticate to it. */
 export const OWNER_KEY = "owner";
 
-/** An hour would be longer than a run. */
+/** The generation interval. The real one, an hour, is longer than a run. */
 export const AGE_INTERVAL_MS = 2000;
 
-/** What the released versions know. */
+/** The format versions that each release supports. */
 const RELEASES = {
   "0.1.0": { encoderVersion: 1, clusterVersion: 1 },
   "0.2.0": { encoderVersion: 2, clusterVersion: 2 },
@@ -35,24 +35,21 @@ export class SimNode {
   readonly name: string;
   readonly machine: Machine;
   readonly config: Config;
-  /** Makes the ports that the server gets. Checks replace this to watch the server. */
+  /** Returns the environment interfaces for the server. Checks replace this to observe the server. */
   portsOf: (process: Process) => NodeOptions["ports"] = (process) => process;
-  /** Makes what carries out tasks beside the main loop. Checks replace this, too. */
+  /** Returns the `Compute` interface for the server's worker tasks. Checks replace this too. */
   computeOf: (compute: Compute) => Compute = (compute) => compute;
   /** Called when a process has ended in any way. */
   onEnded: (() => void) | undefined;
   /** Called when a process begins to serve. */
   onServing: (() => void) | undefined;
-  /** Called when a process ends by itself: it could not start, or could not go on. */
+  /** Called when a process exits on its own, because it failed to start or hit a fatal error. */
   onFailure: ((error: RingtideError) => void) | undefined;
-  /**
-   * Makes the next start run a program that knows only the versions of this release. The start after that runs the
-   * newest program.
-   */
+  /** Limits the next start to the format versions of this release. Later starts use the newest versions. */
   release: Release | undefined;
-  /** How a start with an empty disk enters a cluster. Undefined: it forms one with the other seeds. */
+  /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
   join: NodeOptions["join"];
-  /** The nodes that one with an empty disk asks to join, as their operator would name them. */
+  /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
   #isRemoved = false;
   #state: NodeState = "off";
@@ -75,12 +72,12 @@ export class SimNode {
     return this.#node;
   }
 
-  /** The reason why the last process ended by itself. */
+  /** The error with which the last process exited on its own. */
   get failure(): RingtideError | undefined {
     return this.#failure;
   }
 
-  /** True once the node has learnt that the cluster has removed it. */
+  /** True once the node has learned that the cluster has removed it. */
   get isRemoved(): boolean {
     return this.#isRemoved;
   }
@@ -133,14 +130,14 @@ export class SimNode {
     return { ...this.config, seedNodes: running.map(seedAddress) };
   }
 
-  /** Puts an empty disk into the machine, which must be off. Its next start is that of a new node, which joins. */
+  /** Puts an empty disk into the machine, which must be off. The next start joins the cluster as a new node. */
   renew(join: NodeOptions["join"]): void {
     this.machine.disk.clear();
     this.#isRemoved = false;
     this.join = join;
   }
 
-  /** Call when the process has ended by itself. */
+  /** Handles a process that has exited on its own. */
   #fail(process: Process, error: unknown): void {
     if (this.machine.process !== process) return;
     this.#failure = asRingtideError(error);
@@ -177,7 +174,7 @@ export class SimNode {
   stop(): void {
     const node = this.#node;
     const process = this.machine.process;
-    if (node === undefined || process === undefined) throw new Error(`${this.name} does not run: kill it instead`);
+    if (node === undefined || process === undefined) throw new Error(`${this.name} is not running: kill it instead`);
     this.#ended("stopping");
     node.close().then(
       () => {

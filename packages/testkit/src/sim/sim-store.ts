@@ -2,17 +2,17 @@ import { type ErrorCode, RingtideError, sleep } from "@ringtide/common";
 import type { BrowsableStore, ObjectStore } from "@ringtide/object-store";
 import type { Process, World } from "../ports/world.ts";
 
-/** An object store in memory, for all processes of a world. A call may take effect after its caller has died or given up. */
+/** An in-memory object store shared by a world. A call may take effect after its caller has died or given up. */
 export class SimStore {
-  /** By URL. */
+  /** Keyed by URL. */
   readonly objects = new Map<string, Uint8Array>();
-  /** All calls fail with this. */
+  /** If set, all calls fail with this code. */
   refusal: ErrorCode | undefined;
-  /** The share of changes whose caller gets an error, although they take effect, perhaps much later. */
+  /** The share of writes that return an error although they take effect, possibly much later. */
   lossChance = 0;
-  /** As some stores do: `create` overwrites. */
+  /** Makes `create` overwrite existing objects, as some stores do. */
   ignoresConditions = false;
-  /** Told of each object that `create` has made. */
+  /** Called for each object that `create` has written. */
   onCreated: (url: string, bytes: Uint8Array) => void = () => undefined;
   lostAnswers = 0;
   readonly #world: World;
@@ -21,12 +21,12 @@ export class SimStore {
     this.#world = world;
   }
 
-  /** For checks: answers at once, and never fails. */
+  /** Returns a view for checks, which responds immediately and never fails. */
   view(url: string): ObjectStore {
     return this.#storeOf(url, async (act) => act());
   }
 
-  /** As a process sees it. */
+  /** Returns a view for a process, with latency and faults. */
   open(url: string, { clock, random }: Process): BrowsableStore {
     return this.#storeOf(url, async (act, kind) => {
       await sleep(clock, random.between(0.1, 2));

@@ -41,19 +41,19 @@ const ACTS: ReadonlySet<string> = new Set(["turn", "timer", "datasync", "kv sync
  */
 const ANSWER_LIMIT_MS = 8000;
 
-/** A node that has ended by itself is started again after this time, as a supervisor would do. */
+/** A node that exits on its own is restarted after this time, as a supervisor would do. */
 const RESTART_AFTER_MS = 1500;
 
 /**
  * Share of the seeds in which a log is damaged after the cluster has recovered. The damage waits up to `ROT_WITHIN_MS`
- * for a moment without entries under way.
+ * for a moment with no entries in flight.
  */
 const ROT_IN_PEACE_CHANCE = 0.4;
 const ROT_WITHIN_MS = 2000;
 
 /**
- * Share of the seeds with so little memory that writes are refused. The memtables of a group may then take only twice
- * the size at which they are closed.
+ * Share of the seeds with so little memory that writes are rejected. The memtables of a group are then limited to twice
+ * the flush size.
  */
 const SMALL_LIMITS_CHANCE = 0.2;
 const SMALL_LIMITS: Partial<Config> = {
@@ -68,12 +68,12 @@ const SLOW_MACHINES_CHANCE = 0.25;
 /** Share of the seeds with nodes of an earlier version. */
 const OLD_PROGRAMS_CHANCE = 0.3;
 
-/** Nodes join and leave in one of this many seeds, the first among them. In the second, replicas come to differ. */
+/** Of every three seeds, the first has nodes that join and leave, and the second has replicas that differ. */
 const ELASTIC_EVERY = 3;
 
 const IDENTITY = "/data/identity.json";
 
-/** The id that a cluster has given to the node with this disk. Undefined before it has joined. */
+/** Returns the id that a cluster has assigned to the node with this disk. Undefined before it has joined. */
 function joinedAs(disk: DiskStore): NodeId | undefined {
   if (disk.tree.find(IDENTITY) === undefined) return undefined;
   const { nodeUuid, known } = JSON.parse(utf8Text(disk.content(IDENTITY))) as {
@@ -89,7 +89,7 @@ export function drawFlags(random: SeededRandom): Record<string, string> {
     disk_low_water_bytes: String(4 * MIB),
     disk_reserve_bytes: String(MIB),
     catch_up_timeout_ms: "30000",
-    // A simulated attempt to connect to a machine without power is lost completely. TCP would repeat it.
+    // A simulated connection attempt to a machine without power is simply lost, whereas TCP would retry it.
     connection_timeout_ms: "1500",
     write_operation_timeout_ms: "2500",
     read_operation_timeout_ms: "2500",
@@ -138,16 +138,16 @@ function drawOldPrograms(random: SeededRandom, nodes: readonly SimNode[], isElas
   return old.length;
 }
 
-/** A cluster under one seed, with all checks and all faults. */
+/** The simulation of one seed: a cluster with all checks and all faults. */
 export class Simulation {
   readonly cluster: SimCluster;
   readonly nemesis: Nemesis;
   readonly scene: Scene;
-  /** The observer of each machine's present node. */
+  /** The observer of each machine's current node. */
   readonly #observers = new Map<string, NodeObserver>();
   readonly #allObservers: NodeObserver[] = [];
   readonly #images = new Map<NodeId, LogImage>();
-  /** By machine: the logs of nodes that have no id yet. */
+  /** The logs of nodes that have no id yet, by machine. */
   readonly #joining = new Map<string, LogImage>();
   readonly #entries = new EntryCheck();
   readonly #files = new FileChecks();
@@ -219,7 +219,7 @@ export class Simulation {
     this.nemesis = new Nemesis(this.scene, this.isElastic ? makeElastic(plan) : plan);
   }
 
-  /** Watches a node from its first start on an empty disk on. `id` 0: a cluster gives it one when it joins. */
+  /** Observes a node from its first start on an empty disk. `id` is 0 if the node gets its id by joining. */
   #watch(node: SimNode, id: NodeId): void {
     const answers = this.#answers.get(node) ?? new AnswerCheck(ANSWER_LIMIT_MS);
     this.#answers.set(node, answers);
@@ -231,7 +231,7 @@ export class Simulation {
     this.#observers.set(node.name, observer);
     this.#allObservers.push(observer);
     const isOlder = () => this.scene.olderCopies.has(node);
-    // An older copy contradicts what its node did before, and has a check of its own.
+    // A stale copy contradicts what its node did before, so it has a separate check.
     node.portsOf = (process) => (isOlder() ? process : { ...process, ...watched(process) });
     const watched = (process: Process) => ({
       net: answers.watch(process.net),
@@ -254,7 +254,7 @@ export class Simulation {
         this.#coverage.add(node.join.replace ? "lost node replaced" : "node joined");
       else if (this.#hasFormed) this.#coverage.add("restart");
       this.#served.add(observer);
-      // Should the disk be emptied, the cluster has to refuse what comes up.
+      // If the disk is emptied again, the cluster must reject the node instead of replacing it once more.
       if (node.join?.replace === true) node.join = { replace: false };
       this.#keep(() => observer.started());
     };
@@ -266,7 +266,7 @@ export class Simulation {
     };
   }
 
-  /** Notes the id of a node that has joined, before it acts in any group. */
+  /** Records the id of a node that has joined, before it acts in any group. */
   #identify({ name, machine }: SimNode): void {
     const image = this.#joining.get(name);
     const id = joinedAs(machine.disk);
@@ -284,14 +284,14 @@ export class Simulation {
       return;
     }
     if (error.code === "DISK_CORRUPT" && damage !== undefined && error.message.includes("may have taken a vote")) {
-      // The damage came on top of a torn slot of the hard state. The node asks for a backup of the data, and gets it.
+      // The damage coincided with a torn hard state slot. The node asks for a restore from backup, and gets it.
       this.say(`${node.name} gets back what rotted`);
       damage.repair();
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
-    // Nobody in the cluster could take the node in for a while. It is started again, and asks again.
+    // The cluster could not admit the node for a while. It is restarted and retries.
     else if (this.#joining.has(node.name) && error.spec.retryable) this.#coverage.add("join given up");
-    // The lost node was being removed, and is gone by now. The new one joins without taking a place, as the error says.
+    // The lost node has been removed by now. The new one joins without replacing it, as the error advises.
     else if (node.join?.replace === true && error.code === "NODE_UNKNOWN" && this.nemesis.counts.has("node leaves"))
       node.join = { replace: false };
     else judgeEnd(node.name, error, this.nemesis.counts, this.#coverage);
@@ -327,7 +327,7 @@ export class Simulation {
     return this.cluster.world.nowMs - this.#leaderChangedMs;
   }
 
-  /** Checks what can be judged only in the end, with a node's partition table. */
+  /** Runs the checks that need the final partition table. */
   checkRequests(): void {
     const table = this.cluster.nodes[0]?.node?.cluster.metaState.table;
     this.#consensus.requests.check((group) => table?.plan(group)?.origin);
@@ -349,9 +349,7 @@ export class Simulation {
     if (this.#consensus.leaderChanges > leaderChanges) this.#leaderChangedMs = atMs;
   }
 
-  /**
-   * Ends all faults. Returns whether the cluster came to rest within `limitMs`.
-   */
+  /** Ends all faults. Returns whether the cluster came to rest within `limitMs`. */
   async recover(limitMs: number): Promise<boolean> {
     this.nemesis.stop();
     this.say("no more faults");
@@ -379,10 +377,7 @@ export class Simulation {
     return world.scheduler.runUntil(() => this.nemesis.begin("rotten log"), world.nowMs + ROT_WITHIN_MS);
   }
 
-  /**
-   * In some seeds, damages the data files of one node after the cluster has recovered. The others have whole ones. Returns
-   * whether it did.
-   */
+  /** In some seeds, damages all data files of one node after the cluster has recovered. Returns whether it did. */
   rotFilesInPeace(): boolean {
     const { random } = this.scene;
     if (!random.chance(ROT_IN_PEACE_CHANCE)) return false;
@@ -396,7 +391,7 @@ export class Simulation {
     if (rotOnTwo(this.scene)) this.#coverage.add("file damaged on two nodes");
   }
 
-  /** Called after each event. Looks at the cluster from time to time. */
+  /** Called after each event, but examines the cluster only every 200 ms. */
   #hasSettled(): boolean {
     const { nowMs } = this.cluster.world;
     if (nowMs < this.#nextLookMs) return false;

@@ -9,32 +9,35 @@ import { SimStore } from "../sim-store.ts";
 import { type BackupSite, SAFE } from "./backup-site.ts";
 import type { Span } from "./written-points.ts";
 
-/** A backup, and the store as it was when its manifest appeared. */
+/** A completed backup, with a copy of the store taken when its manifest appeared. */
 export interface Made extends Span {
   readonly number: number;
   readonly store: ObjectStore;
 }
 
 const MEAN_GAP_MS = 4000;
-/** Longer than links are kept. */
+/** Longer than nodes keep the hard links of a backup. */
 const LONGEST_PAUSE_MS = 80_000;
-/** What a program may end with while the cluster and the store have faults. */
+/** Errors that a program may fail with while the cluster and the store have faults. */
 const EXPECTED: readonly ErrorCode[] = [
   ...(["BACKUP_INCOMPLETE", "CONSISTENCY_UNAVAILABLE", "DISK_FULL", "OVERLOADED", "NOT_FORMED"] as const),
   ...(["NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "SHUTTING_DOWN", "NO_LEADER", "UNSUPPORTED"] as const),
 ];
 
-/** Two machines that make backups all the time, and one that tidies. They are killed and paused, and the store fails. */
+/**
+ * Runs backups continuously on two machines and pruning on a third. Kills and pauses these programs, and makes the
+ * store fail.
+ */
 export class BackupPrograms {
   readonly made: Made[] = [];
-  /** The first promise that was broken. */
+  /** The first violation or unexpected error. */
   failure: unknown;
   readonly #site: BackupSite;
   readonly #random: SeededRandom;
   readonly #options: PlainFaultsOptions;
   readonly #machines: readonly Machine[];
   readonly #judge: Process;
-  /** When the run began that has written these bytes. */
+  /** For each object written, the start time of the run that wrote it. */
   readonly #beginnings = new WeakMap<Uint8Array, number>();
   #isOver = false;
 
@@ -85,7 +88,7 @@ export class BackupPrograms {
       this.#beginnings.set(bytes, beganMs);
       return store.create(name, bytes);
     };
-    // So that it takes seconds, in which much can happen.
+    // The low rate stretches a backup over seconds, so that faults can hit it.
     const bytesPerSecond = process.random.pick([2000, 1_000_000]);
     const { backup } = await site.backUp(process, { store: { ...store, create }, bytesPerSecond });
     this.#options.coverage.add("backup made");
@@ -99,7 +102,7 @@ export class BackupPrograms {
     this.#options.coverage.add("backup removed", removed.length);
   }
 
-  /** Looks at the store as it is at this moment. */
+  /** Verifies the store in its current state. */
   async #judgeStep(number: number, bytes: Uint8Array): Promise<void> {
     const { world } = this.#site.cluster;
     const copy = new SimStore(world);
@@ -155,7 +158,7 @@ export class BackupPrograms {
     });
   }
 
-  /** No more runs begin. Those that are paused wake, and go on. */
+  /** Starts no further runs, and resumes the paused ones. */
   stop(): void {
     this.#isOver = true;
     this.#site.store.lossChance = 0;

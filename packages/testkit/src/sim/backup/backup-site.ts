@@ -22,9 +22,9 @@ const RETRY_TIMEOUT_MS = 20_000;
 const NEVER = new AbortController().signal;
 
 export interface RestoreChoice {
-  /** Default: the newest. */
+  /** Default: the newest backup. */
   readonly number?: number;
-  /** Default: the site's. */
+  /** Default: the site's store. */
   readonly store?: ObjectStore;
   readonly acceptsLoss?: boolean;
   readonly withoutTtl?: boolean;
@@ -34,7 +34,7 @@ export interface RestoreChoice {
 export class BackupSite {
   readonly cluster: SimCluster;
   readonly store: SimStore;
-  /** What the programs have said. */
+  /** The output lines of the programs. */
   readonly said: string[] = [];
   key: Uint8Array | undefined;
   readonly #options: SimClusterOptions;
@@ -78,14 +78,14 @@ export class BackupSite {
     return makeBackup({ ...this.optionsOf(process), net: process.net, addresses, ...changes });
   }
 
-  /** Machines for another cluster, with empty disks. */
+  /** Creates the machines of another cluster, with empty disks. */
   newCluster(nodes: number, flags: Readonly<Record<string, string>> = {}): SimCluster {
     const { world } = this.cluster;
     const all = { ...this.#options.flags, default_replica_num: String(Math.min(3, nodes)), ...flags };
     return new SimCluster({ ...this.#options, world, nodes, flags: all, machineName: `new${++this.#clusters}-` });
   }
 
-  /** Does on a node's machine what restore.sh does. The process stays: end it before the node starts. */
+  /** Does what restore.sh does, on a node's machine. The caller must end the process before it starts the node. */
   async restore({ machine, config }: SimNode, choice: RestoreChoice = {}): Promise<RestoredNode> {
     const { number, store, acceptsLoss = false, withoutTtl = false } = choice;
     const process = machine.start();

@@ -14,7 +14,7 @@ import { PLANT, type Points, pointKey, pointsOf, type WrittenPoints } from "./wr
 
 const LIMIT_MS = 120_000;
 
-/** What `restore.sh --into` would write of a backup. */
+/** Returns the points that `restore.sh --into` would write from a backup. */
 export async function pointsOfBackup(site: BackupSite, process: Process, { store, number }: Made): Promise<Points> {
   const repository = await Repository.open(site.optionsOf(process, store));
   const backup = await repository.choose(number);
@@ -38,7 +38,10 @@ interface Judging {
   readonly coverage: Coverage;
 }
 
-/** Restores a backup on any number of machines, which lose their power meanwhile. The new cluster has to have it, and work. */
+/**
+ * Restores a backup on a random number of machines, which lose power during the restore. The new cluster must contain
+ * the backup's data and must work.
+ */
 export async function judgeRestore({ site, written, random, coverage }: Judging, made: Made): Promise<void> {
   const cluster = site.newCluster(random.pick([1, 2, 3, 5]));
   for (const node of cluster.nodes) {
@@ -65,7 +68,7 @@ export async function judgeRestore({ site, written, random, coverage }: Judging,
   for (const node of cluster.nodes) node.kill();
 }
 
-/** No series is without a storage group, and the data groups take no new drop for a repeat. */
+/** Checks that every series has a storage group, and that the data groups do not mistake a new drop for a duplicate. */
 async function requireDrops(cluster: SimCluster, session: Session): Promise<void> {
   const firstColumn = async (statement: string) => {
     const rows = await cluster.runFor(

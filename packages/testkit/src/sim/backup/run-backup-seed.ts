@@ -24,16 +24,16 @@ import { PLANT, WrittenPoints } from "./written-points.ts";
 const FAULTS_MS = 70_000;
 const LIMIT_MS = 120_000;
 const CUT_WITHIN_MS = 15_000;
-/** Each is an entry in all groups. */
+/** Each flush adds a log entry to every group. */
 const FLUSHES = 4;
-/** Until then, snapshots for replicas that have caught up hold logs. */
+/** For this long, snapshots for replicas that have caught up can still block log truncation. */
 const SNAPSHOTS_GONE_MS = 80_000;
-/** Nodes join and leave in one of this many seeds, the first among them. */
+/** Nodes join and leave in every n-th seed, starting with seed 1. */
 const ELASTIC_EVERY = 2;
 
 /**
- * Runs a cluster, programs that make and tidy backups, and a store, under faults of all of them. Each backup has to have
- * what was acknowledged before it began, and some are restored as new clusters. Never rejects.
+ * Runs a cluster, programs that create and prune backups, and a store, and injects faults into all of them. Each backup
+ * must contain everything acknowledged before it began. Some are restored as new clusters. Never rejects.
  */
 export async function runBackupSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
@@ -98,7 +98,7 @@ async function story(site: BackupSite, random: SeededRandom, faults: PlainFaults
   if (programs.made.length > 0) await judgeRestore({ site, written, random, coverage }, random.pick(programs.made));
 }
 
-/** Storage groups come and go, and files are merged. */
+/** Returns a statement that creates or deletes a storage group, or starts a compaction. */
 function otherStatement(random: SeededRandom): string {
   const path = `root.passing${random.below(2)}`;
   const kind = random.unit();
@@ -108,7 +108,7 @@ function otherStatement(random: SeededRandom): string {
     : `INSERT INTO ${path}.d${random.below(8)}(time, s) VALUES (1, 1)`;
 }
 
-/** The links of a slow backup hold no log, and go when their program is gone. */
+/** Checks that the hard links of a slow backup do not block log truncation, and are removed after its program dies. */
 async function requireHarmlessLinks(site: BackupSite, session: Session): Promise<void> {
   const { cluster } = site;
   const machine = cluster.world.addMachine("slow");

@@ -14,21 +14,21 @@ export type Points = ReadonlyMap<string, number>;
 
 export const pointKey = (device: string, time: number | bigint) => `${device} at ${time}`;
 
-/** A write of one point, in the time of the world. One whose answer was lost may take effect at any time. */
+/** A write of one point, with times in virtual ms. A write whose response was lost may take effect at any time. */
 interface Write {
-  /** Undefined: a deletion. */
+  /** Undefined for a deletion. */
   readonly value: number | undefined;
   readonly sentMs: number;
   acknowledgedMs: number;
 }
 
-/** The span in which a backup was made. */
+/** The time interval in which a backup ran. */
 export interface Span {
   readonly beganMs: number;
   readonly endedMs: number;
 }
 
-/** What clients have written, overwritten and deleted, and when. It judges what a backup has. */
+/** Records what clients wrote, overwrote and deleted, and when, in order to check the contents of a backup. */
 export class WrittenPoints {
   readonly #nowMs: () => number;
   readonly #writes = new Map<string, Write[]>();
@@ -38,7 +38,7 @@ export class WrittenPoints {
     this.#nowMs = nowMs;
   }
 
-  /** Writes or deletes some neighbouring points. */
+  /** Writes or deletes a few adjacent points. */
   async change(session: Session, clock: Clock, random: SeededRandom): Promise<void> {
     const [device, first] = [random.pick(DEVICES), random.below(TIMES)];
     const deletes = random.chance(0.1);
@@ -65,7 +65,7 @@ export class WrittenPoints {
     }
   }
 
-  /** Each point has to be as some moment of the span may have seen it. */
+  /** Checks that each point has a value that it could have had at some moment of the interval. */
   check(points: Points, { beganMs, endedMs }: Span, what: string): void {
     for (const key of new Set([...this.#writes.keys(), ...points.keys()])) {
       const nothing = { value: undefined, sentMs: -1, acknowledgedMs: -1 };

@@ -7,7 +7,7 @@ import { Violation } from "./violation.ts";
  */
 const WAITS_FOR_DROPS = /^delete storage group/i;
 
-/** Texts of refusals for lack of memory. */
+/** Matches the errors of requests that were rejected for lack of memory. */
 const LACK_OF_MEMORY = /memory for writes is used up|bytes wait to be committed and applied/;
 
 interface Unanswered {
@@ -19,8 +19,8 @@ interface Unanswered {
 type ServerStream = NonNullable<ListenOptions["handlers"]["serverStream"]>[string];
 
 /**
- * Checks that every request is answered or timed out. A process that can run must answer each request within `limitMs`,
- * whatever the faults around it. Requests that the client has given up do not count.
+ * Checks that a running process answers or times out each request within `limitMs`, regardless of faults. Requests that
+ * the client has abandoned do not count.
  */
 export class AnswerCheck {
   readonly #limitMs: number;
@@ -32,7 +32,7 @@ export class AnswerCheck {
     this.#limitMs = limitMs;
   }
 
-  /** Wraps the net of a new process to see the requests of its clients. */
+  /** Wraps the `Net` of a new process to observe client requests. */
   watch(net: Net): Net {
     this.#unanswered = new Set();
     return {
@@ -59,7 +59,8 @@ export class AnswerCheck {
     const { serverStream = {}, duplex = {} } = options.handlers;
     const { Execute, ...otherStreams } = serverStream;
     const { Insert, ...otherDuplex } = duplex;
-    if (Execute === undefined || Insert === undefined) throw new Error("the door has other methods");
+    if (Execute === undefined || Insert === undefined)
+      throw new Error("the client port has no Execute or no Insert method");
     const handlers = {
       ...options.handlers,
       serverStream: { ...otherStreams, Execute: this.#watchExecute(Execute) },

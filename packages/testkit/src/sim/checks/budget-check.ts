@@ -5,8 +5,8 @@ import { groupBudgets } from "@ringtide/server";
 import { Violation } from "./violation.ts";
 
 /**
- * A leader refuses more entries while this many of the largest size wait to be applied. A follower does so at twice as
- * many.
+ * A leader rejects new entries while the size of this many maximum-size entries is waiting to be applied. A follower's
+ * limit is twice as high.
  */
 const LEADER_ENTRIES = 4;
 const FOLLOWER_ENTRIES = 8;
@@ -21,7 +21,7 @@ export class BudgetCheck {
   readonly #node: string;
   readonly #entryBytes: number;
   readonly #memtableBytes: number;
-  /** Followers that held too much at the last look. */
+  /** Followers that were over the limit at the last check. */
   readonly #full = new Map<GroupNumber, Full>();
 
   /** `groups` is the smallest number of data groups that the node may have: they share its memory. */
@@ -29,8 +29,8 @@ export class BudgetCheck {
     this.#node = node;
     this.#entryBytes = config.raftLogBufferSize;
     const { memtableLimitBytes } = groupShares(groupBudgets(config), groups);
-    // Entries that wait to be applied when the memtables reach their limit still get in, and take up to twice their
-    // size in the log. A follower may have that many, and must apply them when it becomes leader.
+    // Entries that are waiting when the memtables reach their limit are still applied, and take up to twice their log
+    // size. A follower may have its full limit waiting, and must apply them when it becomes leader.
     this.#memtableBytes = memtableLimitBytes + 2 * (FOLLOWER_ENTRIES + 1) * this.#entryBytes;
   }
 
@@ -40,12 +40,12 @@ export class BudgetCheck {
 
   observe(group: GroupNumber, status: RaftStatus, memtableBytes: number): void {
     const { role, unappliedBytes, leaderReady, lastIndex, applied, commit } = status;
-    // Until a new leader is ready, it may have more entries from before. Later it may exceed the limit by one entry.
+    // A new leader may still hold a follower's backlog. Once ready, it may exceed the limit by one entry.
     if (leaderReady && unappliedBytes > (LEADER_ENTRIES + 1) * this.#entryBytes)
-      this.#fail(group, `${unappliedBytes} bytes that are not applied, as a leader`);
+      this.#fail(group, `${unappliedBytes} unapplied bytes as leader`);
     const before = this.#full.get(group);
     if (role === "follower" && before?.applied === applied && lastIndex > before.lastIndex)
-      this.#fail(group, `${unappliedBytes} bytes that are not applied, and takes more`);
+      this.#fail(group, `${unappliedBytes} unapplied bytes and still accepts entries`);
     if (role === "follower" && commit > applied && unappliedBytes > FOLLOWER_ENTRIES * this.#entryBytes)
       this.#full.set(group, { lastIndex, applied });
     else if (before !== undefined) this.#full.delete(group);

@@ -10,15 +10,12 @@ interface Seen {
 
 interface Behind {
   readonly incarnation: number;
-  /** The last committed index when the replica began. */
+  /** The group's commit index when the replica started. */
   readonly until: number;
   readonly diskReads: number;
 }
 
-/**
- * Counts how replicas caught up that had begun behind the others, for the coverage table. The nodes count snapshots
- * themselves.
- */
+/** Counts how lagging replicas caught up, for the coverage table. Snapshots are counted from the nodes' log lines. */
 export class CatchUps {
   /** Number of times that leaders read entries from their log on disk. */
   diskReads = 0;

@@ -12,7 +12,7 @@ interface Place {
 const NOBODY: Configuration = { voters: [], votersOutgoing: [], learners: [] };
 const TEXTS = new WeakMap<Configuration, string>();
 
-/** Gives equal texts for equal configurations. */
+/** Returns the same text for equal configurations. */
 function configurationText(configuration: Configuration): string {
   let text = TEXTS.get(configuration);
   if (text === undefined) {
@@ -24,23 +24,23 @@ function configurationText(configuration: Configuration): string {
 }
 
 /**
- * Checks that a replica uses the last configuration in its log (thesis section 4.1). Up to its commit index, this comes
- * from the committed entries; behind it, from the replica's own log files.
+ * Checks that a replica uses the last configuration in its log (Raft thesis, section 4.1). Up to the commit index, the
+ * expected configuration comes from the committed entries; after it, from the replica's own log files.
  */
 export class ConfigurationCheck {
-  /** For each group, the committed configurations. The first is the one with which the group began. */
+  /** The committed configurations of each group, starting with its initial one. */
   readonly #committed = new Map<GroupNumber, Place[]>();
   /** Number of committed configurations, for the coverage table. */
   readonly counts = { joint: 0, simple: 0 };
 
-  /** Number of all committed changes. */
+  /** Total number of committed membership changes. */
   get changeCount(): number {
     return this.counts.joint + this.counts.simple;
   }
 
   /**
-   * Notes the first configuration of a group, which is in no log. A part of a group begins with it at the split. Returns
-   * false when it was known.
+   * Records the initial configuration of a group, which is in no log. For a part, it applies from the split. Returns
+   * false if it was already known.
    */
   begin(group: GroupNumber, { configuration, configurationIndex }: CheckedStatus): boolean {
     if (this.#committed.has(group) || configuration.voters.length === 0) return false;
@@ -61,12 +61,12 @@ export class ConfigurationCheck {
 
   check(node: NodeId, group: GroupNumber, status: CheckedStatus, image: LogImage): void {
     const { commit, lastIndex, durableIndex } = status;
-    // Skip the check while the files lack some of the log. Also skip it for a log that has lost entries: its
-    // configuration stays the one from before the gap, whatever stands behind it.
+    // Skip the check while part of the log is not durable. Also skip it for a log that has lost entries: it keeps the
+    // configuration from before the gap, whatever follows.
     if (durableIndex < lastIndex || !status.mayVote) return;
     this.#checkOneAtATime(node, group, status, image);
     const change = image.lastChange(group, commit + 1, lastIndex);
-    // A replica of a part that is still empty knows no members.
+    // A replica of a part has no members while it is still empty.
     const known =
       change === undefined
         ? (this.#committedUpTo(group, commit)?.configuration ?? NOBODY)
@@ -86,20 +86,20 @@ export class ConfigurationCheck {
    */
   #checkOneAtATime(node: NodeId, group: GroupNumber, status: CheckedStatus, image: LogImage): void {
     const { role, term, commit, lastIndex } = status;
-    // A new leader may have taken over changes that are committed without its knowledge.
+    // A new leader may have inherited changes without knowing that they are committed.
     if (role !== "leader" || image.term(group, commit) !== term) return;
     const open = image.changesIn(group, commit + 1, lastIndex);
     if (open > 1)
       throw new Violation(
         "one change of members at a time",
-        `node ${node}, ${groupName(group)}, term ${term}: ${open} behind ${commit} are not committed`,
+        `node ${node}, ${groupName(group)}, term ${term}: ${open} uncommitted changes after index ${commit}`,
       );
   }
 
   /**
-   * The configurations of which one had the quorum that committed an entry, at a replica that has just learnt of the
-   * commit. A change of members begins when the previous change is committed, and with it all entries before. Entries
-   * between the two may have been committed before the change or after it.
+   * Returns the configurations that may have committed an entry, for a replica that has just learned of the commit. A
+   * membership change begins only after the previous change, and so all entries before that, are committed. Entries
+   * between the two changes may have been committed under either configuration.
    */
   inForceAt(group: GroupNumber, index: number, status: CheckedStatus, image: LogImage): readonly Configuration[] {
     const { configuration, configurationIndex } = status;
@@ -109,7 +109,7 @@ export class ConfigurationCheck {
     return index <= before.index ? [before.configuration] : [before.configuration, configuration];
   }
 
-  /** The last change of members before an index. The log has it, unless it was cut behind it. */
+  /** Returns the last membership change before an index: from the log, unless it was truncated away. */
   #changeBefore(group: GroupNumber, before: number, image: LogImage): Place | undefined {
     const index = image.lastChange(group, 1, before - 1) ?? 0;
     const configuration = image.configuration(group, index);

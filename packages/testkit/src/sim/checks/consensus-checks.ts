@@ -10,7 +10,7 @@ import { RequestCheck } from "./request-check.ts";
 import { TrustCheck } from "./trust-check.ts";
 import { Violation } from "./violation.ts";
 
-/** A learner may lack this many entries when it becomes a voter, and what has come since. */
+/** How far a learner may lag when it is promoted, with a margin for entries appended in the meantime. */
 const CAUGHT_UP_ENTRIES = 300;
 
 function membersOf(configuration: Configuration | undefined): readonly NodeId[] {
@@ -38,8 +38,8 @@ interface Committed {
 }
 
 /**
- * Checks the properties of thesis figure 3.2, and further promises of the project, over all replicas of a cluster.
- * `observe` is called after each event of a node, for every replica in which something changed, and looks only at the
+ * Checks the properties in figure 3.2 of the Raft thesis, and Ringtide's own invariants, across all replicas of a
+ * cluster. `observe` is called after each event of a node for every replica that changed, and examines only the
  * changes.
  */
 export class ConsensusChecks {
@@ -48,7 +48,7 @@ export class ConsensusChecks {
   readonly #floors = new Map<string, Floor>();
   readonly #committed = new Map<GroupNumber, Committed>();
   readonly configurations = new ConfigurationCheck();
-  /** For each replica, the highest index that its files were seen to cover. */
+  /** The highest checkpoint index seen for each replica. */
   readonly #checkpoints = new Map<string, number>();
   /** Number of terms with a leader, for the coverage table. */
   leaderChanges = 0;
@@ -82,7 +82,7 @@ export class ConsensusChecks {
     this.#trust.absent(node, group, this.#committed.get(group)?.last ?? 0);
   }
 
-  /** Call when a node deletes its replica of a group: the group must not count on it any more. */
+  /** Call when a node deletes its replica of a group. Checks that it is no longer a voter. */
   deleted(node: NodeId, group: GroupNumber): void {
     this.#images.get(node)?.deleted(group);
     this.#checkpoints.delete(`${node}/${group}`);
@@ -96,14 +96,14 @@ export class ConsensusChecks {
   }
 
   /**
-   * True when the replica was a member since its group began. Any other has no vote at first, and may lose it again by a
-   * crash before its disk has noted that it has caught up.
+   * True if the replica has been a member since its group began. Any other replica starts without a vote, and can lose
+   * it again by crashing before its catch-up is recorded on disk.
    */
   wasAlwaysMember(node: NodeId, group: GroupNumber): boolean {
     return this.#constant.has(`${node}/${group}`);
   }
 
-  /** True when the log files of a node have another entry at that index than the group committed there. */
+  /** True if the node's log files have a different entry at this index than the one that the group committed. */
   isOvertaken(node: NodeId, group: GroupNumber, index: number): boolean {
     const committed = this.#committed.get(group)?.crcs[index];
     const own = this.#images.get(node)?.crc(group, index);
@@ -128,17 +128,17 @@ export class ConsensusChecks {
     this.#trust.observe(view, (through) => this.#lacking(view, through));
     this.#checkCheckpoint(view, this.#checkpoints.get(key) ?? 0);
     this.#checkpoints.set(key, Math.max(this.#checkpoints.get(key) ?? 0, view.checkpointIndex));
-    // A single voter elects itself at once. Nobody hears of that before its term is durable, and after a crash it may
-    // win the same term again.
+    // A single voter elects itself immediately. No other node learns of this before the term is durable, and after a
+    // crash it may win the same term again.
     if (this.#leadsInSecret(view)) this.leases.forget(view.node, group);
     else {
       if (status.role === "leader") this.#observeLeader(view);
       this.leases.observe(view);
     }
-    // Below its first entry, a log on disk may still have entries that a snapshot has replaced.
+    // Below its first index, a log on disk may still have entries that a snapshot has replaced.
     const from = Math.max(isNew ? view.checkpointIndex : floor.compared, status.firstIndex - 1);
-    // An entry that is not durable yet may differ between disk and memory. A leader may commit such entries, and must
-    // then be right.
+    // An entry that is not yet durable may differ between disk and memory. Only a leader's commits of such entries are
+    // checked.
     const compared = Math.max(
       from,
       status.role === "leader" ? status.commit : Math.min(status.commit, status.durableIndex),
@@ -173,7 +173,10 @@ export class ConsensusChecks {
     return voters.includes(node) || votersOutgoing.includes(node);
   }
 
-  /** Checks that no files are lost unless the replica was being deleted, and that a part goes on where its group has split. */
+  /**
+   * Checks that the checkpoint never moves back, unless the replica is damaged or being removed, and that a part starts
+   * at the split point of its parent group.
+   */
   #checkCheckpoint(view: ReplicaView, before: number): void {
     const { checkpointIndex, origin, status, hasRotted, hasDiffered } = view;
     if (checkpointIndex < before && !hasRotted && !hasDiffered && this.#countsOn(view.node, view.group))
@@ -184,11 +187,11 @@ export class ConsensusChecks {
     if (checkpointIndex < index || status.term < term)
       throw new Violation(
         "a part goes on where its group has split",
-        `${where(view)}, closed at ${checkpointIndex}: ${groupName(group)} has split at ${index} of term ${term}`,
+        `${where(view)}, checkpoint ${checkpointIndex}: ${groupName(group)} has split at ${index} of term ${term}`,
       );
   }
 
-  /** Checks with the log files that everything a replica calls durable has been synced. */
+  /** Checks against the log files that everything a replica reports as durable has been synced. */
   #checkDurable(view: ReplicaView): void {
     const { node, group, checkpointIndex } = view;
     const { durableIndex } = view.status;
@@ -196,10 +199,10 @@ export class ConsensusChecks {
     const crc = image?.crc(group, durableIndex);
     if (image === undefined || crc === undefined || durableIndex <= checkpointIndex) return;
     if (!image.hasDurable(group, durableIndex, crc))
-      throw new Violation("durable means synced", `${where(view)} takes ${durableIndex} for durable`);
+      throw new Violation("durable means synced", `${where(view)} reports unsynced entry ${durableIndex} as durable`);
   }
 
-  /** Checks that a replica still knows its term and vote after restarts, unless more than one damage has hit them. */
+  /** Checks that a replica keeps its term and vote across restarts, unless both copies of them were damaged. */
   #checkHardState(view: ReplicaView): void {
     const promised = this.#images.get(view.node)?.promised(view.group);
     if (promised === undefined) return;
@@ -212,8 +215,8 @@ export class ConsensusChecks {
   }
 
   /**
-   * The first committed entry up to `through` that the replica lacks on its disk. Ignores entries committed in later
-   * terms.
+   * Returns the first committed entry up to `through` that is missing from the replica's disk. Ignores entries
+   * committed in later terms.
    */
   #lacking({ node, group, status, checkpointIndex }: ReplicaView, through: number): number | undefined {
     const { crcs, committedIn } = this.#committed.get(group) ?? { crcs: [], committedIn: [] };
@@ -225,7 +228,7 @@ export class ConsensusChecks {
     return undefined;
   }
 
-  /** Checks that cut ≤ checkpoint ≤ applied ≤ committed ≤ last. */
+  /** Checks that truncated ≤ checkpoint ≤ applied ≤ committed ≤ last. */
   #checkOrder(view: ReplicaView): void {
     const { firstIndex, applied, commit, lastIndex, ignored } = view.status;
     const { checkpointIndex } = view;
@@ -251,7 +254,8 @@ export class ConsensusChecks {
       );
     this.#leaders.set(key, node);
     this.leaderChanges++;
-    if (!status.mayVote) throw new Violation("no vote by a damaged log", `${where(view)} leads, and may not even vote`);
+    if (!status.mayVote)
+      throw new Violation("no vote by a damaged log", `${where(view)} is leader although it may not vote`);
     this.#checkVotes(view);
     this.#checkCompleteness(view);
   }
@@ -263,9 +267,9 @@ export class ConsensusChecks {
   }
 
   /**
-   * Checks that a majority of durable votes elected the leader. Votes are durable before they are sent. Only a single
-   * voter need not wait for its own vote. A node that votes and begins a later term at once has only that on its disk,
-   * which binds it as well.
+   * Checks that a majority of durable votes elected the leader. Votes are durable before they are sent; only a single
+   * voter need not wait for its own. A node that votes and immediately moves to a later term may have only that term on
+   * disk, which also prevents a second vote.
    */
   #checkVotes({ node, group, status }: ReplicaView): void {
     const { voters, votersOutgoing } = status.configuration;
@@ -327,7 +331,7 @@ export class ConsensusChecks {
         continue;
       }
       const crc = image.crc(view.group, index);
-      // The entry is in files already: their digests are compared instead.
+      // The entry is already flushed; the file digests are compared instead.
       if (crc === undefined) continue;
       if (known === undefined) this.#commit(view, committed, index, crc);
       else if (known !== crc)
@@ -351,8 +355,8 @@ export class ConsensusChecks {
   }
 
   /**
-   * Records a committed entry, and checks that a quorum has it on its disks. The first replica to commit an index is a
-   * leader, or learnt of it from a leader that has died since.
+   * Records a committed entry and checks that a quorum has it on disk. The first replica to commit an index is a
+   * leader, or learned of the commit from a leader that has since died.
    */
   #commit(view: ReplicaView, committed: Committed, index: number, crc: number | undefined): void {
     const { group } = view;
@@ -376,7 +380,7 @@ export class ConsensusChecks {
     committed.last = Math.max(committed.last, index);
   }
 
-  /** Checks that a replica that has begun as a learner has nearly caught up when it becomes a voter. */
+  /** Checks that a replica that began as a learner has nearly caught up when it becomes a voter. */
   #checkNewVoters(group: GroupNumber, index: number, { voters }: Configuration): void {
     const { voters: before = [] } = this.configurations.last(group) ?? {};
     for (const node of voters) {
@@ -386,7 +390,7 @@ export class ConsensusChecks {
       if (last === 0 || last < index - CAUGHT_UP_ENTRIES)
         throw new Violation(
           "new voters have caught up",
-          `node ${node} becomes a voter of ${groupName(group)} at ${index}, and has ${last}`,
+          `node ${node} becomes a voter of ${groupName(group)} at ${index}, but its log ends at ${last}`,
         );
     }
   }
@@ -422,7 +426,7 @@ export class ConsensusChecks {
       set.map((node) => `${node} ${has(node) ? "has it" : "lacks it"}`).join(", ");
     return this.#inForceAt(view, index)
       .map(({ voters, votersOutgoing }) =>
-        votersOutgoing.length === 0 ? text(voters) : `${text(voters)}; of the voters before: ${text(votersOutgoing)}`,
+        votersOutgoing.length === 0 ? text(voters) : `${text(voters)}; outgoing voters: ${text(votersOutgoing)}`,
       )
       .join("; or ");
   }

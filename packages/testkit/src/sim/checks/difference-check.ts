@@ -3,7 +3,7 @@ import type { StateDigest } from "@ringtide/engine";
 import type { SimLogLine } from "../../ports/sim-logger.ts";
 import { Violation } from "./violation.ts";
 
-/** A replica that has applied the entry at `index` in another way than the others. */
+/** A replica that applied the entry at `index` differently from the others. */
 export interface Difference {
   readonly node: NodeId;
   readonly group: GroupNumber;
@@ -15,21 +15,21 @@ const UNCOMPARED = "a snapshot goes out that no majority could compare";
 const REPLACED = /^the state of a replica (is kept aside|cannot be kept)$/;
 
 /**
- * Knows in which replicas a fault has planted a difference. Nodes may find no other replica to differ, and only such a
- * replica may give up its state.
+ * Tracks the replicas into which a fault has injected a difference. Checks that nodes report no other difference, and
+ * that only those replicas discard their state.
  */
 export class DifferenceCheck {
   readonly #planted: Difference[] = [];
-  /** The one that does not have the state of the others yet. */
+  /** The difference that has not been repaired yet. */
   #open: Difference | undefined;
-  /** The nodes that have it now, and the state digests that they had with it. */
+  /** The nodes that currently carry the open difference, and the state digests that it produced. */
   readonly #carriers = new Set<NodeId>();
   readonly #wrongDigests = new Set<string>();
-  /** A carrier has said that it gave a snapshot while nobody could compare. Only then may others get the difference. */
+  /** Set when a carrier has logged that it sent an unverified snapshot. Only then may the difference spread. */
   #maySpread = false;
-  /** Groups for which a person has said who is right. A replica that is far behind may then give up its state too. */
+  /** Groups in which an operator has named the good node. A lagging replica may then discard its state too. */
   readonly #decided = new Set<string>();
-  /** Groups whose replicas all have a planted difference. */
+  /** Groups in which an injected difference has spread to all replicas. */
   readonly #overrun = new Set<GroupNumber>();
 
   plant(difference: Difference): void {
@@ -49,7 +49,7 @@ export class DifferenceCheck {
     this.#decided.add(groupName(group));
   }
 
-  /** Ends the open difference if it has spread to all of these nodes. Nothing is left that could tell. */
+  /** Closes the open difference if it has spread to all of these nodes, because no comparison can detect it then. */
   endIfEverywhere(members: readonly NodeId[]): void {
     if (this.#open === undefined || !members.every((node) => this.#carriers.has(node))) return;
     this.#overrun.add(this.#open.group);
@@ -61,19 +61,22 @@ export class DifferenceCheck {
     return this.#open;
   }
 
-  /** While one replica of a group differs, and another one is away, nobody can say which of the others is right. */
+  /**
+   * True if the group ever had a difference. While one replica differs and another is down, the correct one cannot be
+   * determined.
+   */
   hadAny(group: GroupNumber): boolean {
     return this.#planted.some((one) => one.group === group);
   }
 
-  /** A replica that has differed once, and does so again within a day, would stay out of service. */
+  /** True if this replica ever had a difference. A replica that differs twice within a day stays out of service. */
   had(node: NodeId, group: GroupNumber): boolean {
     return this.#planted.some((one) => one.node === node && one.group === group);
   }
 
   /**
-   * True while the replica has the planted difference. That is over when it agrees with the others at a checkpoint behind
-   * the entry. `known` gives their digest at an index.
+   * True while the replica has the injected difference, that is, until it agrees with the others at a checkpoint after
+   * the entry. `known` returns their digest at an index.
    */
   differs(
     node: NodeId,

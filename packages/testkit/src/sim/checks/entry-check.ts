@@ -2,8 +2,8 @@ import { type GroupNumber, groupName, type NodeId } from "@ringtide/common";
 import { Violation } from "./violation.ts";
 
 /**
- * Checks that group, index and term name one entry for ever (thesis figure 3.2, log matching), also when replicas were
- * deleted and have begun again. Only durable entries count: nobody has heard of the others.
+ * Checks that group, index and term always identify the same entry (log matching, figure 3.2 of the Raft thesis), even
+ * after replicas were deleted and recreated. Only durable entries count, because no other node has seen the rest.
  */
 export class EntryCheck {
   readonly #known = new Map<string, { readonly crc: number; readonly node: NodeId }>();

@@ -9,17 +9,17 @@ interface Seen {
 }
 
 /**
- * Checks that equal logs give equal files: data files with the same name must always have the same digest. A file keeps
- * its name in the parts of a group, which names the group that made it.
+ * Checks that equal logs produce equal files: data files with the same name must always have the same digest. A file
+ * name includes the group that wrote it, and stays the same after a split.
  */
 export class FileChecks {
   readonly #digests = new Map<string, Seen>();
-  /** By group and log index. */
+  /** Keyed by group and log index. */
   readonly #stateDigests = new Map<string, Seen>();
   readonly differences = new DifferenceCheck();
   #agreements = 0;
 
-  /** A replica in which a fault has planted a difference is compared again once it has the state of the others. */
+  /** Skips a replica with an injected difference until it has been repaired. */
   observe(node: NodeId, group: GroupNumber, storage: Pick<ReplicaStorage, "files" | "stateDigests">): void {
     const { stateDigests } = storage;
     const known = (index: number) => this.#stateDigests.get(`${group} ${index}`)?.digest;
@@ -44,7 +44,7 @@ export class FileChecks {
     }
   }
 
-  /** Replicas with the same checkpoint have the same state digest, for ever. */
+  /** Checks that replicas with the same checkpoint always have the same state digest. */
   #observeStates(node: NodeId, group: GroupNumber, digests: readonly StateDigest[]): void {
     for (const { index, digest } of digests) {
       const key = `${group} ${index}`;

@@ -10,7 +10,7 @@ interface Lease {
 }
 
 /**
- * Checks that nobody is elected while the leader of an earlier term holds a lease. That leader could serve reads that
+ * Checks that no node is elected while the leader of an earlier term holds a lease. That leader could serve reads that
  * miss entries committed by the new one.
  */
 export class LeaseCheck {

@@ -10,7 +10,7 @@ export interface LoggedEntry {
   readonly term: number;
   /** Checksum of the whole record: equal checksums mean equal entries. */
   readonly crc: number;
-  /** Set for an entry that changes the members. */
+  /** Set for a membership change. */
   readonly configuration: Configuration | undefined;
   readonly path: string;
   /** Position and length in the file, in bytes. */
@@ -45,26 +45,23 @@ function earlier(a: HardState, b: HardState): HardState {
   return a.term < b.term || (a.term === b.term && a.vote === 0) ? a : b;
 }
 
-/**
- * The entries and votes of one group in a node's log files. They come from the written bytes, not from what the program
- * believes.
- */
+/** The entries and votes of one group in a node's log files, parsed from the written bytes. */
 class GroupImage {
-  /** slots[i] is the entry at index i. Undefined where the log was cut or never seen. */
+  /** slots[i] is the entry at index i. Undefined where the log was truncated or never observed. */
   readonly slots: (Slot | undefined)[] = [];
-  /** Indexes of the entries that change the members, ascending. */
+  /** Indexes of the membership changes, ascending. */
   changes: number[] = [];
   /** Durable votes by term. */
   readonly votes = new Map<number, NodeId>();
-  /** The last durable term and vote, in the log (all segments together) and in the file beside it. */
+  /** The last durable term and vote, in the log (across all segments) and in the hard state file. */
   readonly hardStates = { log: NO_HARD_STATE, beside: NO_HARD_STATE };
-  /** Grows with each change of the entries. */
+  /** Incremented whenever the entries change. */
   changeCount = 0;
 }
 
 /**
- * The logs of one node as its disk has them, from watching the writes to its segment files. Uses none of the program's
- * own bookkeeping, so that it can contradict the program.
+ * Reconstructs the logs on a node's disk from the writes to its segment files. It uses none of the node's own
+ * bookkeeping, so it can contradict the node.
  */
 export class LogImage {
   /** 0 until the node has joined a cluster. */
@@ -93,8 +90,8 @@ export class LogImage {
   }
 
   /**
-   * Call when an entry was written. It replaces the entry at its index and all entries behind, unless recovery has
-   * written the same entry again at the same place.
+   * Call when an entry was written. It replaces the entry at its index and all later ones, unless recovery has
+   * rewritten the same entry at the same position.
    */
   entry(group: GroupNumber, entry: LoggedEntry): void {
     const image = this.#group(group);
@@ -144,8 +141,8 @@ export class LogImage {
   }
 
   /**
-   * Term and vote that are durable in two places, in the log and beside it. The replica may have told others of them,
-   * and no single damage can remove them.
+   * Returns the term and vote that are durable in both the log and the hard state file. The replica may have sent them
+   * to others, and a single corruption cannot remove them.
    */
   promised(group: GroupNumber): HardState {
     const { log, beside } = this.#groups.get(group)?.hardStates ?? { log: NO_HARD_STATE, beside: NO_HARD_STATE };
@@ -153,8 +150,7 @@ export class LogImage {
   }
 
   /**
-   * Checks that a replica votes once in a term, also over restarts. A vote that was never durable promised nothing, and
-   * may be forgotten.
+   * Checks that a replica votes once per term, even across restarts. A vote that was never durable may be forgotten.
    */
   #vote(group: GroupNumber, term: number, vote: NodeId): void {
     const { votes } = this.#group(group);
@@ -168,8 +164,8 @@ export class LogImage {
   }
 
   /**
-   * Begins a sync. Call the returned function when the sync is done. It throws when the node has voted twice in a term,
-   * or has another entry than others at an index and term.
+   * Begins a sync. Call the returned function when the sync is done. It throws if the node has voted twice in a term,
+   * or its entry at some index and term differs from another node's.
    */
   beginSync(path: string): () => void {
     const syncing = this.#unsynced.get(path);
@@ -184,10 +180,7 @@ export class LogImage {
     };
   }
 
-  /**
-   * Call when the machine has lost power, before reading the image again from what its disk has kept. Durable votes
-   * stay promised.
-   */
+  /** Call after a power loss, before rereading the image from the disk. Durable votes remain binding. */
   lostMemory(): void {
     this.readings++;
     this.#unsynced.clear();
@@ -199,7 +192,7 @@ export class LogImage {
     }
   }
 
-  /** Call when the node has deleted its replica of the group. Votes stay promised. */
+  /** Call when the node has deleted its replica of the group. Its votes remain binding. */
   deleted(group: GroupNumber): void {
     const image = this.#group(group);
     image.changeCount++;
@@ -212,7 +205,7 @@ export class LogImage {
     return this.#groups.get(group)?.slots.findLast((slot) => slot?.isDurable)?.index ?? 0;
   }
 
-  /** While this number stays the same, so does everything about the group's entries. */
+  /** A counter that changes whenever the group's entries do. */
   changeCount(group: GroupNumber): number {
     return this.#groups.get(group)?.changeCount ?? 0;
   }
@@ -229,12 +222,12 @@ export class LogImage {
     return this.#groups.get(group)?.slots[index]?.configuration;
   }
 
-  /** Number of changes of members in a range of the log. */
+  /** Number of membership changes in a range of the log. */
   changesIn(group: GroupNumber, first: number, last: number): number {
     return this.#groups.get(group)?.changes.filter((index) => index >= first && index <= last).length ?? 0;
   }
 
-  /** Index of the last change of members in a range of the log. */
+  /** Index of the last membership change in a range of the log. */
   lastChange(group: GroupNumber, first: number, last: number): number | undefined {
     return this.#groups.get(group)?.changes.findLast((index) => index >= first && index <= last);
   }
@@ -244,7 +237,7 @@ export class LogImage {
     return this.#groups.get(group)?.votes.get(term);
   }
 
-  /** True when a later term is durable. Then the node can give no other vote in this one. */
+  /** True if a later term is durable, so the node can no longer vote in this one. */
   isPast(group: GroupNumber, term: number): boolean {
     const { log, beside } = this.#groups.get(group)?.hardStates ?? { log: NO_HARD_STATE, beside: NO_HARD_STATE };
     return Math.max(log.term, beside.term) > term;

@@ -12,7 +12,7 @@ const MARK = 129;
 const FIRST_OWN_KIND = 128;
 
 /**
- * Layout of a slot in the file beside the log: the start of the states, the place of their number, and the size of a
+ * Layout of a slot in the hard state file: the offset of the states, the offset of their count, and the size of a
  * state. packages/raftlog/src/hard-state-file.ts describes it.
  */
 const SLOT_HEADER_BYTES = 20;
@@ -38,10 +38,7 @@ function soundRecord(bytes: Uint8Array, view: DataView, at: number): number {
   return crc32c(bytes.subarray(at + CRC_BYTES, at + length)) === view.getUint32(at, true) ? length : 0;
 }
 
-/**
- * Passes every undamaged record in `bytes` to `reader`, and skips damage. `position` is the place of `bytes` in the
- * file.
- */
+/** Passes every intact record in `bytes` to `reader` and skips damage. `position` is the file offset of `bytes`. */
 export function readRecords(bytes: Uint8Array, path: string, position: number, reader: LogReader): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
@@ -66,7 +63,7 @@ function readRecord(record: Uint8Array, path: string, position: number, reader: 
   else if (kind === MARK) reader.mark(path, position);
 }
 
-/** Passes the hard states in a slot of the file beside the log to `reader`. `position` is the place of the slot. */
+/** Passes the states in a slot of the hard state file to `reader`. `position` is the file offset of the slot. */
 export function readSlot(slot: Uint8Array, path: string, position: number, reader: LogReader): void {
   const view = new DataView(slot.buffer, slot.byteOffset, slot.byteLength);
   const end = SLOT_HEADER_BYTES + view.getUint32(SLOT_COUNT_AT, true) * SLOT_STATE_BYTES;

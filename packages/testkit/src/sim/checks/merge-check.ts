@@ -5,11 +5,11 @@ import { Violation } from "./violation.ts";
 
 type MergeInput = typeof COMPACT_FILES extends ComputeTask<infer Input, unknown> ? Input : never;
 
-/** Checks that nodes never merge files from both sides of a border that some feed has. */
+/** Checks that nodes never compact files across the position of a change feed. */
 export class MergeCheck {
   #violation: Violation | undefined;
 
-  /** Looks at each merge that the node begins. */
+  /** Checks each compaction that the node starts. */
   watch(node: SimNode): void {
     node.computeOf = (compute) => ({
       run: (task, input, options) => {
@@ -22,7 +22,7 @@ export class MergeCheck {
 
   #look({ name, node }: SimNode, { group, index, inputs }: MergeInput): void {
     const storage = node?.cluster.replica(group)?.storage;
-    // Merges begin behind a checkpoint. So another storage begins this one: it is being opened, and not in use yet.
+    // A compaction starts after its checkpoint, so this one belongs to another storage that is still being opened.
     if (storage === undefined || storage.checkpointIndex < index) return;
     const merged = storage.files().filter((file) => inputs.some((input) => input.name === file.name));
     for (const { done, end } of storage.feeds())
@@ -32,12 +32,12 @@ export class MergeCheck {
         if (!isBehind.includes(true) || !isBehind.includes(false)) continue;
         this.#violation ??= new Violation(
           "no merge across a border",
-          `${name}, ${groupName(group)}: files up to entries ${merged.map(({ order }) => order).join(", ")} lie around the border ${border.index}`,
+          `${name}, ${groupName(group)}: files up to entries ${merged.map(({ order }) => order).join(", ")} span the feed position ${border.index}`,
         );
       }
   }
 
-  /** Throws what was found first. */
+  /** Throws the first violation found. */
   judge(): void {
     if (this.#violation !== undefined) throw this.#violation;
   }

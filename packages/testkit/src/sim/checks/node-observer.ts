@@ -18,7 +18,7 @@ type Cluster = Node["cluster"];
 
 type Replica = NonNullable<ReturnType<Cluster["replica"]>>;
 
-/** Everything that the checks look at in a replica. */
+/** The state of a replica that the checks examine. */
 interface Look {
   readonly status: CheckedStatus;
   readonly checkpointIndex: number;
@@ -35,21 +35,21 @@ export class NodeObserver {
   readonly #files: FileChecks;
   readonly #budgets: BudgetCheck;
   readonly #checkpoints = new Map<number, number>();
-  /** The groups that the node's partition table has had, also before a restart. */
+  /** The origin of every group ever seen in the node's partition table. Kept across restarts. */
   readonly #origins = new Map<number, ReplicaView["origin"]>();
-  /** The last look at each group. */
+  /** The last observed state of each group. */
   readonly #looks = new Map<number, Look>();
   #meta: { readonly cluster: Cluster; readonly replica: Replica | undefined } | undefined;
-  /** Number of each group's core. It is another one after a restart and after a snapshot, but not after a split. */
+  /** Numbers each group's Raft core. A restart or a snapshot creates a new core; a split does not. */
   #cores = new Map<number, { readonly key: object; readonly number: number }>();
   #incarnations = 0;
   /** The last index of each group's log, as its core last reported it, for cores that may vote. */
   readonly #lastIndexes = new Map<number, number>();
   /** The index that each log must still reach after a start. If it does not, the node must notice the loss. */
   readonly #promised = new Map<number, number>();
-  /** Number of files closed on this node, for the coverage table. */
+  /** Number of flushes on this node, for the coverage table. */
   flushes = 0;
-  /** How often groups became quiet on this node. */
+  /** How often groups became quiescent on this node. */
   quietTimes = 0;
   readonly #quiet = new Set<number>();
 
@@ -86,8 +86,8 @@ export class NodeObserver {
     const { machine } = this.#node;
     const { disk } = machine;
     readImage(disk, this.#image, (path) => disk.content(path), this.#image);
-    // Check the recovered log now, before a leader can change it. That includes parts of which the node's meta state has
-    // still to learn again.
+    // Check the recovered log now, before a leader can change it. That includes parts that the node's meta state does
+    // not list again yet.
     this.observe();
     const { node } = this.#node;
     const clock = machine.process?.clock;
@@ -99,7 +99,7 @@ export class NodeObserver {
     const cluster = this.#node.node?.cluster;
     const clock = this.#node.machine.process?.clock;
     if (cluster === undefined || clock === undefined) {
-      // A node that is being stopped still runs, but is not looked at. What it does with its leases is not known.
+      // A stopping node still runs but is not observed, so the state of its leases is unknown.
       this.#consensus.leases.ended(this.id);
       return;
     }
@@ -111,7 +111,7 @@ export class NodeObserver {
       this.#origins.set(group, origin);
       this.#observeGroup(group, found, clock, origin);
     }
-    // After a start, parts work on while the node's meta state has still to learn of them again.
+    // After a restart, parts can run before the node's meta state lists them again.
     for (const [group, origin] of this.#origins)
       if (cluster.metaState.table.plan(group) === undefined)
         this.#observeGroup(group, cluster.replica(group), clock, origin);
@@ -158,7 +158,7 @@ export class NodeObserver {
     this.#files.observe(this.id, group, storage);
   }
 
-  /** False when nothing has changed since the last look, so that the checks could find nothing new. */
+  /** False if nothing has changed since the last observation, so the checks could find nothing new. */
   #isNew(group: number, status: CheckedStatus, checkpointIndex: number, storage: ReplicaStorage | undefined): boolean {
     const logChanges = this.#image.changeCount(group);
     const configurationChanges = this.#consensus.configurations.changeCount;
@@ -181,7 +181,7 @@ export class NodeObserver {
     const promised = this.#promised.get(group) ?? 0;
     this.#promised.delete(group);
     const isShorter = mayVote && Math.max(lastIndex, checkpointIndex) < promised;
-    // What followed an entry that others have replaced was never committed.
+    // Entries that followed an overwritten entry were never committed.
     if (isShorter && !this.#consensus.isOvertaken(this.id, group, checkpointIndex))
       throw new Violation(
         "no vote by a log that lost entries",
@@ -201,8 +201,8 @@ export class NodeObserver {
 }
 
 /**
- * A reader that ignores terms and votes. Those whose sync has returned are known already. The others promised nothing,
- * even if the disk happens to have them.
+ * A reader that ignores terms and votes. The synced ones are already known, and the others are not binding even if they
+ * reached the disk.
  */
 function withoutVotes(image: LogImage): LogReader {
   return {
@@ -215,7 +215,7 @@ function withoutVotes(image: LogImage): LogReader {
 /** Reads the log of a disk into the image, through `reader`. Everything that `bytesOf` returns counts as durable. */
 function readImage(disk: DiskStore, image: LogImage, bytesOf: (path: string) => Uint8Array, reader: LogReader): void {
   image.lostMemory();
-  // A disk that was taken out keeps its data. The empty disk in its place promises nothing.
+  // A disk that was set aside keeps its data and takes precedence over the empty disk in its place.
   const files = LOG_DIRECTORIES.map((directory) => disk.files(directory)).find(({ length }) => length > 0) ?? [];
   for (const { path } of files) {
     if (!path.endsWith(".log")) continue;

@@ -3,8 +3,8 @@ import type { SimNode } from "../sim-node.ts";
 import { Violation } from "./violation.ts";
 
 /**
- * Checks a node that runs with an older copy of its disk, because it has met nobody yet. It must follow no leader and be
- * none: it would vote, and acknowledge entries that it lacks.
+ * Checks a node that runs on a stale copy of its disk and has not reached a peer yet. It must neither lead nor follow a
+ * leader, because it would vote and acknowledge entries that it is missing.
  */
 export function checkOlderCopy({ node, name }: SimNode): void {
   for (const { group, leader, voters = [] } of node?.cluster.localStatus().replicas ?? [])

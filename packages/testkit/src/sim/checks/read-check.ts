@@ -16,8 +16,8 @@ export class ReadCheck {
   readonly #watched = new WeakSet<Confirming>();
 
   /**
-   * `committed` returns the last index known to be committed. Violations go to `onViolation`. If they were thrown, the
-   * program would take them for errors of its own.
+   * `committed` returns the last index known to be committed. Violations go to `onViolation`, because the node would
+   * treat a thrown one as its own error.
    */
   constructor(committed: (group: GroupNumber) => number, onViolation: (violation: Violation) => void) {
     this.#committed = committed;
@@ -34,7 +34,7 @@ export class ReadCheck {
       const confirmed = readIndex(timeoutMs);
       confirmed.then(
         (index) => this.#check(node, group, index, committed),
-        () => undefined, // the read was refused, which its caller learns
+        () => undefined, // the caller handles the rejection
       );
       return confirmed;
     };
@@ -45,7 +45,7 @@ export class ReadCheck {
     this.#onViolation(
       new Violation(
         "reads see what was committed before them",
-        `node ${node} confirms a read of ${groupName(group)} at ${index}, ${committed} was committed when it was asked for`,
+        `node ${node} confirms a read of ${groupName(group)} at ${index}, ${committed} was committed when the read began`,
       ),
     );
   }

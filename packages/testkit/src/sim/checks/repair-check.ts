@@ -4,7 +4,7 @@ import type { SimLogLine } from "../../ports/sim-logger.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Violation } from "./violation.ts";
 
-/** Checks a data file that a node says it has repaired: its disk must have the very bytes that the manifest names. */
+/** Checks that a data file that a node reports as repaired has the digest listed in the manifest. */
 export async function checkRepair({ message, fields }: SimLogLine, { name, machine, node }: SimNode): Promise<void> {
   if (message !== "data file repaired") return;
   const { cluster } = node ?? {};

@@ -47,17 +47,17 @@ export function isSameStatus(a: CheckedStatus, b: CheckedStatus): boolean {
 export interface ReplicaView {
   readonly node: NodeId;
   readonly group: GroupNumber;
-  /** Differs when the replica has a new core, after a restart or a snapshot. */
+  /** Changes when the replica gets a new Raft core, after a restart or a snapshot. */
   readonly incarnation: number;
   readonly status: CheckedStatus;
   readonly checkpointIndex: number;
   /** The clock of the replica's process. */
   readonly clock: Clock;
-  /** From which group this one has split off, and at which index. Undefined for the groups of the beginning. */
+  /** The group that this one split from, and the index of the split. Undefined for the initial groups. */
   readonly origin?: { readonly group: GroupNumber; readonly index: number } | undefined;
   /** The node's disk has lost or changed durable bytes. */
   readonly hasRotted: boolean;
-  /** The replica may get the state of another one, and continues from there by its own log. */
+  /** The replica had an injected difference, so it may adopt another replica's state and replay its log from there. */
   readonly hasDiffered: boolean;
 }
 

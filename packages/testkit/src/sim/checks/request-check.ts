@@ -8,7 +8,7 @@ interface Effect {
   readonly index: number;
 }
 
-/** Says from which group a group has split off, and at which index of that group's log. */
+/** Returns the group that a group split from, and the index of the split in that group's log. */
 type OriginOf = (group: GroupNumber) => Effect | undefined;
 
 /**
@@ -19,7 +19,7 @@ export class RequestCheck {
   readonly #effects = new Map<string, Effect[]>();
   readonly #watched = new WeakSet<ReplicaStorage>();
 
-  /** Notes what the storage applies from now on. Commands and outcomes are passed on unchanged. */
+  /** Records what the storage applies from now on. Commands and outcomes are passed on unchanged. */
   watch(storage: ReplicaStorage): void {
     if (this.#watched.has(storage)) return;
     this.#watched.add(storage);
@@ -57,7 +57,7 @@ export class RequestCheck {
   }
 }
 
-/** True when the group of `effect` knew of the earlier one: by its own log, or from the group that has split into it. */
+/** True if the group of `effect` knew of the earlier effect, from its own log or from a group that it split from. */
 function hasInherited({ group, index }: Effect, earlier: Effect, originOf: OriginOf): boolean {
   let until: Effect | undefined = { group, index: index - 1 };
   while (until !== undefined && until.group !== earlier.group) until = originOf(until.group);

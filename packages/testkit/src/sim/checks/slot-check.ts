@@ -5,8 +5,8 @@ import { Violation } from "./violation.ts";
 const EVERYTHING = new PathPattern("root");
 
 /**
- * Checks that all nodes have the same table of owners, and that no replica has series of a device whose slot belongs to
- * another group. Slots do not move yet.
+ * Checks that all nodes have the same partition table, and that no replica has series of a device whose slot belongs to
+ * another group.
  */
 export function checkSlotOwners(cluster: SimCluster): void {
   const running = cluster.nodes.flatMap(({ name, node }) => (node === undefined ? [] : [{ name, ...partsOf(node) }]));

@@ -3,8 +3,8 @@ import type { SimLogLine } from "../../ports/sim-logger.ts";
 import { Violation } from "./violation.ts";
 
 /**
- * Checks a line that a node logs. A node rebuilds a store that lacks what its log no longer has. This would hide that it
- * had not synced the store, so on a sound disk no store may be found damaged.
+ * Checks that a node reports a damaged key-value store only on a damaged disk. A node rebuilds a store that is behind
+ * its truncated log, which would otherwise hide a missing sync of the store.
  */
 export function checkStore({ process, message, fields }: SimLogLine, disk: DiskStore | undefined): void {
   if (message === "the key-value store is damaged" && disk?.hasLostRecords === false)

@@ -5,34 +5,34 @@ import { Violation } from "./violation.ts";
 /** The last known state of a replica that has lost entries. */
 interface Distrusted {
   readonly term: number;
-  /** Undefined after a restart: nobody has heard of a vote that was not durable. */
+  /** Undefined after a restart, because a vote that was not durable was never sent. */
   readonly vote: NodeId | undefined;
 }
 
-/** Nothing is known of the vote of a replica that begins: its node may have had one before. */
+/** The vote of a new replica is unknown: its node may have voted with an earlier replica. */
 const BEGINS: Distrusted = { term: 0, vote: undefined };
 
 /**
- * Checks that a replica that has lost entries does not vote until it has everything again that it may have been counted
- * for. Restarts in between must not change that. The same holds for a replica that begins on a node while the group
- * runs: an earlier one may have been there.
+ * Checks that a replica that has lost entries does not vote until it again has every entry that it may have
+ * acknowledged, even across restarts. The same holds for a replica created in a running group, because the node may
+ * have had an earlier one.
  */
 export class TrustCheck {
   /**
-   * For each replica, the last committed index when a process ended in which it could vote. It may have been counted
-   * for all entries up to there.
+   * For each replica, the group's commit index when its last process that could vote ended. The replica may have
+   * acknowledged all entries up to there.
    */
   readonly #committedBefore = new Map<string, number>();
   readonly #distrusted = new Map<string, Distrusted>();
   /** Replicas that were there when their group began, and those that have caught up since. */
   readonly #established = new Set<string>();
 
-  /** The group begins with this replica. */
+  /** Records the replica as an initial member of its group. */
   founded(node: NodeId, group: GroupNumber): void {
     this.#established.add(`${node}/${group}`);
   }
 
-  /** Call while the node has no replica of the group. One that begins later has to have all that is committed now. */
+  /** Call while the node has no replica of the group. One created later must have everything that is committed now. */
   absent(node: NodeId, group: GroupNumber, committed: number): void {
     const key = `${node}/${group}`;
     if (!this.#established.has(key)) this.#committedBefore.set(key, committed);
@@ -44,7 +44,7 @@ export class TrustCheck {
     this.#distrusted.delete(`${node}/${group}`);
   }
 
-  /** True for a replica that has begun while the group ran, and that has not caught up yet. */
+  /** True for a replica that was created in a running group and has not caught up yet. */
   isNew(node: NodeId, group: GroupNumber): boolean {
     return !this.#established.has(`${node}/${group}`);
   }
@@ -66,7 +66,10 @@ export class TrustCheck {
     if (!mayVote) {
       const isKnown = before?.vote === undefined || (term === before.term && vote === before.vote);
       if (!isKnown && vote !== 0)
-        throw new Violation("no vote by a damaged log", `${where(view)} voted for node ${vote}, and may not vote`);
+        throw new Violation(
+          "no vote by a damaged log",
+          `${where(view)} voted for node ${vote} although it may not vote`,
+        );
       this.#distrusted.set(key, { term, vote });
       return;
     }
@@ -75,6 +78,6 @@ export class TrustCheck {
     this.#established.add(key);
     const index = lacks(this.#committedBefore.get(key) ?? 0);
     if (index !== undefined)
-      throw new Violation("no vote by a damaged log", `${where(view)} may vote, and lacks ${index}`);
+      throw new Violation("no vote by a damaged log", `${where(view)} may vote although it is missing entry ${index}`);
   }
 }

@@ -1,4 +1,4 @@
-/** An invariant that does not hold, with its name and what was seen. */
+/** A violated invariant, with its name and what was observed. */
 export class Violation extends Error {
   readonly invariant: string;
   readonly seen: string;

@@ -6,13 +6,13 @@ const SEGMENT = /\/segment-\d+\.log$/;
 const HARD_STATES = /\/hardstate$/;
 const REPLICA = /^\/data\/groups\/(\d+)$/;
 
-/** Receives what a node's disk reveals. */
+/** Receives the events observed on a node's disk. */
 export interface DiskObserver {
   /** Called when a part of the log on disk was read. */
   onLogRead(): void;
   /** Called when the node deletes its replica of a group. */
   onDeletion(group: GroupNumber): void;
-  /** Called when written data breaks an invariant. This is not thrown: the program would take it for a disk error. */
+  /** Called when written data violates an invariant. The node would mistake a thrown violation for a disk error. */
   onViolation(violation: unknown): void;
 }
 
@@ -47,11 +47,11 @@ function watchFile(
     },
     write: async (parts, position) => {
       const bytes = parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
-      // Note the bytes before they are written. After a crash in between, the image is read again from the disk.
+      // Record the bytes before they are written. After a crash in between, the image is reread from the disk.
       read(bytes, path, position, image);
       const { readings } = image;
       await file.write(parts, position);
-      // The image was read from the disk in the meantime, without these bytes: note them again.
+      // The image was reread in the meantime, without these bytes: record them again.
       if (image.readings !== readings) read(bytes, path, position, image);
     },
     datasync: async () => {

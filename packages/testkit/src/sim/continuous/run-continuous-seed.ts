@@ -23,7 +23,7 @@ import { DEVICES, SourceModel, WINDOW_MS, windowAt } from "./source-model.ts";
 
 const FAULTS_MS = 60_000;
 const LIMIT_MS = 120_000;
-/** Nodes join and leave in one of this many seeds. */
+/** Nodes join and leave in every n-th seed. */
 const ELASTIC_EVERY = 3;
 const KINDS: readonly FaultKind[] = [
   ...(["kill", "kill", "kill", "power loss", "power loss of all", "clean restart", "pause"] as const),
@@ -31,7 +31,7 @@ const KINDS: readonly FaultKind[] = [
   ...(["leader transfer", "leader transfer"] as const),
 ];
 
-/** Each writes the sums of `root.SOURCE.*` to `root.NAME.*`, and reads each window in `windows` runs. */
+/** Each query writes the sums of `root.SOURCE.*` to `root.NAME.*`, and reads each window in `windows` runs. */
 const QUERIES = [
   { name: "whole", source: "known", windows: 1, policy: "BLOCKED" },
   { name: "once", source: "live", windows: 1, policy: "BLOCKED" },
@@ -40,13 +40,13 @@ const QUERIES = [
   { name: "newest", source: "live", windows: 1, policy: "DISCARD" },
 ] as const;
 
-/** Each reads the target of the one before it, and so has to wait for it. The first reads that of `whole`. */
+/** Each query reads the target of the previous one, so it must wait for it. The first reads the target of `whole`. */
 const CHAIN = [
   { name: "sliding", item: "sum(s)", source: "whole", windows: `${3 * WINDOW_MS}ms, ${WINDOW_MS}ms` },
   { name: "steps", item: "difference(sum(s))", source: "sliding", windows: `${2 * WINDOW_MS}ms` },
 ] as const;
 
-/** The rows of `root.known` are there before their time: one in each window, with a value that tells which. */
+/** The rows of `root.known` are written in advance: one per window, with a value that identifies the window. */
 const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDOW_MS + device.charCodeAt(1) * 1000;
 
 /** Runs a cluster with continuous queries under faults, and compares each window of their targets. Never rejects. */
@@ -139,7 +139,7 @@ async function prepare(session: Session, starts: readonly number[]): Promise<voi
     );
 }
 
-/** Returns how many windows there were. Each target equals the same SELECT over the whole time. */
+/** Checks that each target equals the same SELECT over the whole time range. Returns the number of windows. */
 async function compareChain(session: Session, endMs: number): Promise<number> {
   const rowsOf = async (sql: string) => {
     const rows = await (await session.execute(`${sql} ALIGN BY DEVICE`)).toArray();
@@ -162,7 +162,7 @@ async function compareChain(session: Session, endMs: number): Promise<number> {
   return compared;
 }
 
-/** Returns how many windows there were. Each has all rows that were acknowledged when its last run was due. */
+/** Checks that each window includes all rows acknowledged when its last run was due. Returns the number of windows. */
 async function compare(session: Session, model: SourceModel, starts: readonly number[]): Promise<number> {
   let compared = 0;
   for (const { name, source, windows, policy } of QUERIES)

@@ -4,19 +4,19 @@ import type { PlainFaultsOptions } from "../plain-cluster.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
-/** Begins the names of queries that compute each window several times. There a late write would undo a newer one. */
+/** Name prefix of the queries that compute each window several times, where a late write would undo a newer one. */
 const OVERLAPPING = "again";
 const LOOK_EVERY_MS = 8000;
 const LATE_WRITE_MS = 3000;
 /** Longer than a node may be silent before it loses its queries. */
 const PAUSE_MS = [7000, 20_000] as const;
 
-/** Faults that aim at continuous queries: one wall clock jumps, and nodes pause between the read and the write of a run. */
+/** Injects faults aimed at continuous queries: one wall clock jumps, and nodes pause between a run's read and write. */
 export class RunnerFaults {
   readonly #cluster: SimCluster;
   readonly #random: SeededRandom;
   readonly #options: PlainFaultsOptions;
-  /** Always the same, because a majority of wrong clocks is believed. */
+  /** Always the same node, because the cluster would trust a majority of wrong clocks. */
   readonly #wrongClock: SimNode;
   #aheadMs = 0;
   #isOver = false;

@@ -5,19 +5,19 @@ import { withDeadline } from "../../workload/deadline.ts";
 
 export const DEVICES = ["d0", "d1", "d2"] as const;
 export const WINDOW_MS = 1000;
-/** Rows come late by up to this time, or early by a part of it. */
+/** Rows arrive up to this much late, or up to a fifth of it early. */
 const LATE_MS = 10_000;
 const WRITE_LIMIT_MS = 3000;
-/** Sums of more would not be exact. */
+/** Sums of more rows would not be exact. */
 const MAX_ROWS = 50;
 
 /**
- * The rows that continuous queries read. The n-th row of a window has the value 2^n, so a sum tells exactly which rows
- * are in it.
+ * Models the rows that continuous queries read. The n-th row of a window has the value 2^n, so a sum identifies exactly
+ * which rows it includes.
  */
 export class SourceModel {
   readonly #wallMs: () => number;
-  /** By device and window: when each row was acknowledged. Infinity: it may or may not be there. */
+  /** The time at which each row was acknowledged, by device and window. Infinity if the outcome is unknown. */
   readonly #acknowledgedMs = new Map<string, number[]>();
 
   constructor(wallMs: () => number) {
@@ -40,11 +40,11 @@ export class SourceModel {
     }
   }
 
-  /** What is wrong with the sum of a window that was last computed at `readMs` or later. Undefined: nothing. */
+  /** Checks the sum of a window that was last computed at or after `readMs`. Returns the problem, or undefined. */
   judge(device: string, start: number, sum: number, readMs: number): string | undefined {
     const rows = this.#rowsOf(device, start);
     if (!Number.isInteger(sum) || sum < 0 || sum >= 2 ** rows.length)
-      return `${sum} is no sum of its ${rows.length} rows`;
+      return `${sum} is not a sum of any of its ${rows.length} rows`;
     const missing = rows.findIndex((atMs, row) => atMs < readMs && Math.floor(sum / 2 ** row) % 2 === 0);
     if (missing < 0) return undefined;
     return `${sum} lacks row ${missing}, acknowledged ${Math.round(readMs - (rows[missing] ?? 0))} ms before its run was due`;

@@ -4,10 +4,10 @@ import { type PlainFaultsOptions, plainNemesis } from "../plain-cluster.ts";
 import type { ExportSite } from "./export-site.ts";
 
 const MEAN_GAP_MS = 3000;
-/** Longer than a SyncTool's lease: the other one takes over, and both work when the first wakes. */
+/** Longer than a SyncTool's lease, so the other one takes over and both are active when the first resumes. */
 const LONGEST_PAUSE_MS = 40_000;
 
-/** Faults of the cluster, of collectors and SyncTools, and of the store. */
+/** Injects faults into the cluster, the collectors, the SyncTools and the store. */
 export class ExportFaults {
   readonly #site: ExportSite;
   readonly #random: SeededRandom;
@@ -79,7 +79,7 @@ export class ExportFaults {
     this.#site.cluster.world.network.owner.after(delayMs, "fault of the export", act);
   }
 
-  /** SyncTools that are paused wake later, when another one has gone on. */
+  /** Stops injecting faults. Paused SyncTools still resume later, after another one has taken over. */
   stop(): void {
     this.#isOver = true;
     this.#site.store.lossChance = 0;

@@ -15,7 +15,7 @@ const COLLECTOR_PORT = 8888;
 const MICROS_IN_MS = 1000n;
 const NEVER = new AbortController().signal;
 
-/** A cluster with collectors beside its nodes, two machines for SyncTools, and a store. */
+/** A cluster with a collector on each node's machine, two machines for SyncTools, and a store. */
 export class ExportSite {
   readonly cluster: SimCluster;
   readonly store: SimStore;
@@ -33,7 +33,7 @@ export class ExportSite {
     for (const node of this.cluster.nodes) supervise(this.cluster, node);
   }
 
-  /** What the collectors that run now have sent. */
+  /** Total bytes sent by the current collectors. */
   get sentBytes(): number {
     return this.#collectors.values().reduce((bytes, { status }) => bytes + status.sentBytes, 0);
   }
@@ -46,7 +46,7 @@ export class ExportSite {
     node.start();
   }
 
-  /** Starts those that do not run, as their supervisor would. */
+  /** Starts the collectors that are not running, as their supervisor would. */
   startCollectors(): void {
     for (const node of this.cluster.nodes)
       if (node.machine.beside === undefined && node.state !== "off") this.startCollector(node);
@@ -71,7 +71,7 @@ export class ExportSite {
       });
   }
 
-  /** Without effect if it runs. */
+  /** Starts a SyncTool unless it is already running. */
   startTool(position: number): void {
     const machine = this.toolMachines[position];
     if (machine === undefined || machine.process !== undefined) return;
@@ -89,7 +89,7 @@ export class ExportSite {
     void tool.run(NEVER);
   }
 
-  /** Does what the helper does, at a node that runs. Await it through `runFor`, or from within the run. */
+  /** Sends an operator's export command to a running node. Await it through `runFor`, or from within the run. */
   ask<T>(
     command: ExportCommand | { readonly do: "doctor" },
     as: { user?: string; password?: string } = {},
@@ -99,7 +99,7 @@ export class ExportSite {
   }
 }
 
-/** What the cluster has below a path, in the form of `TableRows`. */
+/** Returns the cluster's rows below a path. */
 export async function rowsOfCluster(session: Session, path: string): Promise<TableRows> {
   const result = await session.execute(`SELECT * FROM ${path}.** ALIGN BY DEVICE`);
   const names = result.columns.slice(1).map(({ name }) => name);

@@ -12,27 +12,27 @@ import { ExportSite, LAKE, rowsOfCluster } from "./export-site.ts";
 import { actionsIn, TableReader } from "./table-reader.ts";
 
 const FAULTS_MS = 90_000;
-/** A SyncTool may still be paused, and then wakes. */
+/** Long enough for a SyncTool that is still paused to resume. */
 const QUIET_MS = 45_000;
 const EQUAL_LIMIT_MS = 180_000;
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Nodes join and leave in one of this many seeds, the first among them. */
+/** Nodes join and leave in every n-th seed, starting with seed 1. */
 const ELASTIC_EVERY = 3;
-/** The rows of the last one are written once, and never changed. */
+/** The rows of the last table are written once and never changed. */
 const TABLES = ["root.plant0", "root.plant1", "root.log"];
-/** Rows lie this far apart, and so in three months. */
+/** The interval between rows, which spreads them over three months. */
 const STEP_MS = 6 * 3_600_000;
 const TIMES = 300;
 
 /**
- * Runs a cluster, its collectors, two SyncTools and a store under faults of all of them. No commit may have a device and time
- * twice, and in the end the tables have to have exactly what the cluster has. Never rejects.
+ * Runs a cluster, its collectors, two SyncTools and a store, and injects faults into all of them. No commit may have
+ * two rows for one device and time, and in the end the tables must match the cluster exactly. Never rejects.
  */
 export async function runExportSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
   const site = new ExportSite({ seed, flags: drawFlags(random), changes: drawSizes(random) });
-  // With small commits, a range comes in several portions.
+  // With small commits, a change range arrives in several slot batches.
   site.settings = { commitIntervalMs: random.pick([1000, 4000]), commitBytes: random.pick([100, 1024 * 1024]) };
   traceWorld(site.cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);
@@ -115,7 +115,7 @@ function newRow(random: SeededRandom, count: number): string {
   return `INSERT INTO root.log.d${random.below(8)}(time, a) VALUES (${count}, ${random.below(1000)})`;
 }
 
-/** New, late and changed rows, and deletions. */
+/** Returns a statement that inserts, overwrites or deletes rows, or that flushes or compacts. */
 function anyChange(random: SeededRandom): string {
   const device = `root.plant${random.below(2)}.d${random.below(6)}`;
   const measurement = random.pick(["a", "b", "c"]);
@@ -143,7 +143,7 @@ async function becomeEqual(readers: readonly TableReader[], session: Session, cl
       if (clock.monotonicMs() > untilMs)
         throw new Violation(
           "the tables get what the cluster has",
-          `${key} is ${here.get(key)}, and ${there.get(key)} there`,
+          `${key} is ${here.get(key)} in the cluster and ${there.get(key)} in the table`,
         );
       await sleep(clock, 5000);
     }

@@ -4,7 +4,7 @@ import { RowReader } from "@ringtide/parquet";
 import { Violation } from "../checks/violation.ts";
 import type { SimStore } from "../sim-store.ts";
 
-/** By device and time in microseconds, the values as `name=value`, sorted. */
+/** Maps device and time in microseconds to the row's values, as sorted `name=value` pairs. */
 export type TableRows = ReadonlyMap<string, string>;
 
 const KEYS = ["device", "time", "time_ns"];
@@ -16,9 +16,9 @@ export function actionsIn(commit: Uint8Array): readonly Action[] {
     .map((line) => JSON.parse(line) as Action);
 }
 
-/** Reads a table commit by commit, as a reader does that knows nothing of its writer. */
+/** Reads a table commit by commit, like an independent Delta Lake reader. */
 export class TableReader {
-  /** Rows that were changed or deleted have replaced so many files. */
+  /** Number of files that were replaced because rows changed or were deleted. */
   replacedFiles = 0;
   version = -1;
   readonly #store: SimStore;
@@ -31,7 +31,7 @@ export class TableReader {
     this.#url = url;
   }
 
-  /** The rows after the last commit. Throws when some commit has a device and time twice. */
+  /** Returns the rows after the last commit. Throws if any commit has two rows for one device and time. */
   async rows(): Promise<TableRows> {
     for (;;) {
       const commit = this.#store.objects.get(

@@ -51,21 +51,21 @@ export const leaderTransfer: StartFault = (scene) => {
 };
 
 const MAX_CHANGES = 3;
-/** Range of pauses between impatient changes. They are so short that the previous change is seldom committed. */
+/** Range of the pauses between rapid changes, so short that the previous change is rarely committed. */
 const IMPATIENT_MS = [1, 8] as const;
 const IMPATIENT_CHANGES = 12;
 
 /**
- * Changes the members of one group, once or a few times in a row. Sometimes the changes follow each other before the
- * previous one is done, at any node that believes to lead. Sometimes the leader has just been cut off: the change must
- * then not take effect.
+ * Changes the members of one group, once or several times in a row. Sometimes a change starts before the previous one
+ * is done, at any node that considers itself leader. Sometimes the leader has just been isolated, and the change must
+ * not take effect.
  */
 export const membershipChange: StartFault = (scene) => {
   const { cluster, random } = scene;
   const led = ledGroup(scene);
   if (led === undefined || led.group === META_GROUP) return undefined;
   if (!changeMembers(scene, led.node, led.group)) return undefined;
-  // Cut off the node at once, before any message about the change has left it.
+  // Isolate the node immediately, before it sends any message about the change.
   const undo = random.chance(0.35) ? cutOff(scene, led.node) : undefined;
   const isImpatient = random.chance(0.3);
   let atMs = 0;
@@ -97,8 +97,8 @@ function leads(node: SimNode, group: GroupNumber): boolean {
 }
 
 /**
- * Makes some voters learners, mostly one, or makes all learners voters again. Each change goes through a joint
- * configuration. Returns false when the leader refuses it now.
+ * Demotes some voters (usually one) to learners, or promotes all learners again. Each change goes through a joint
+ * configuration. Returns false if the leader refuses it.
  */
 function changeMembers(scene: Scene, node: SimNode, group: GroupNumber): boolean {
   const raft = node.node?.cluster.replica(group)?.raft;
@@ -117,7 +117,7 @@ function changeMembers(scene: Scene, node: SimNode, group: GroupNumber): boolean
   return isTaken(() => raft.changeConfiguration({ voters: stay, learners: demoted }));
 }
 
-/** Closes a memtable, whatever its size. */
+/** Flushes a memtable, whatever its size. */
 export const flush: StartFault = (scene) => {
   const led = ledGroup(scene);
   const cluster = led?.node.node?.cluster;

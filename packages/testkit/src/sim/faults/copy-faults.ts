@@ -3,11 +3,11 @@ import { DiskImage } from "../../ports/disk/disk-image.ts";
 import { AGE_INTERVAL_MS, type SimNode } from "../sim-node.ts";
 import { type Scene, type StartFault, spareNode, upNodes } from "./fault.ts";
 
-/** A node may be a tick late with what it writes. */
+/** A node may write its generation one tick late. */
 const SLACK_MS = 1500;
 const LOOK_MS = 200;
 
-/** The ages that the disk of a running node has, of itself and of others. */
+/** Reads the generations recorded on a running node's disk: its own and those of its peers. */
 function agesOn({ machine }: SimNode): {
   readonly node: string;
   readonly age: number;
@@ -16,17 +16,17 @@ function agesOn({ machine }: SimNode): {
   return JSON.parse(utf8Text(machine.disk.content("/data/ages.json")));
 }
 
-/** What a copy was made of, and when. */
+/** The generation of a disk copy, and when it was taken. */
 interface Copied {
   readonly age: number;
   readonly atMs: number;
-  /** When the present process of the node began to serve. */
+  /** When the node's current process began to serve. */
   servesSinceMs: number;
 }
 
 /**
- * True when the copy has to be found out, because an interval has passed in which the node ran. If its age has risen as it
- * should, each other node has to have heard that: an older copy is found out only by those.
+ * True if the copy must be detected as stale, because the node has run for a full generation interval since. If its
+ * generation has increased as it should, all peers must have seen that, because only they can detect the copy.
  */
 function isOutdated({ cluster, troubles }: Scene, node: SimNode, { age, atMs, servesSinceMs }: Copied): boolean {
   const ranMs = cluster.world.nowMs - Math.max(atMs, servesSinceMs);
@@ -39,8 +39,8 @@ function isOutdated({ cluster, troubles }: Scene, node: SimNode, { age, atMs, se
 }
 
 /**
- * Copies the disk of a running node, and puts the copy back some time later, with or without a start in between. The node
- * must not take part with it. Then it gets its newest disk back, and goes on.
+ * Copies the disk of a running node and restores the copy later, with or without a restart in between. The node must
+ * not participate with the stale copy. Afterward it gets its newest disk back.
  */
 export const olderCopy: StartFault = (scene) => {
   const { cluster, random, say, olderCopies, damaged } = scene;

@@ -3,9 +3,7 @@ import type { SimNode } from "../sim-node.ts";
 import type { Scene } from "./fault.ts";
 import type { Undo } from "./overlap.ts";
 
-/**
- * Steps that change data on a disk, with their paths. All are picked equally often, because rare steps matter as much.
- */
+/** Operations that modify a disk, with their paths. All are picked equally often, because rare ones matter as much. */
 const STEPS: readonly (readonly [DiskOperationName, string])[] = [
   ["write", "/log/segment"],
   ["datasync", "/log/segment"],
@@ -33,8 +31,8 @@ export const KILL: Crash = { what: "kill -9 of", run: (node) => node.kill() };
 export const POWER_LOSS: Crash = { what: "loss of power of", run: (node) => node.losePower() };
 
 /**
- * Crashes a node at once, or between two steps of its disk, where a crash is worst. Returns a function that cancels the
- * crash if it has not happened yet.
+ * Crashes a node immediately, or between two disk operations, where a crash is worst. Returns a function that cancels
+ * the crash if it has not happened yet.
  */
 export function crashSoon(scene: Scene, node: SimNode, crash: Crash): Undo {
   if (scene.random.chance(0.5)) return crashBetweenSteps(scene, node, crash);
@@ -43,7 +41,7 @@ export function crashSoon(scene: Scene, node: SimNode, crash: Crash): Undo {
   return NOTHING;
 }
 
-/** Crashes a node after its disk has done a certain step a few times, whichever process did it. */
+/** Crashes a node after its disk has completed a random operation a few times, for any process. */
 export function crashBetweenSteps({ random, say }: Scene, node: SimNode, crash: Crash): Undo {
   const [step, path] = random.pick(STEPS);
   const { device } = node.machine.disk;

@@ -55,7 +55,7 @@ export const stalledDisk: StartFault = (scene) => {
   };
 };
 
-/** Shrinks the free space, mostly below one of the water marks, and sometimes to almost nothing. */
+/** Shrinks the free space, usually below one of the watermarks, and sometimes to almost nothing. */
 export const fullDisk: StartFault = (scene) => {
   const node = anyUp(scene);
   if (node === undefined) return undefined;
@@ -99,7 +99,7 @@ interface Place {
   readonly position: number;
 }
 
-/** Picks a byte of all files in the directory, each with the same chance. Undefined when there is none. */
+/** Picks a byte uniformly from all files in the directory. Undefined if there is none. */
 function placeIn(scene: Scene, node: SimNode, directory: string, suffix: string): Place | undefined {
   const files = node.machine.disk
     .files(directory)
@@ -113,10 +113,10 @@ function placeIn(scene: Scene, node: SimNode, directory: string, suffix: string)
 }
 
 /**
- * Picks a place in the log. One time in four, the place has the last term and vote of a group: these are so small that
- * chance alone would hardly ever hit them.
+ * Picks a position in the log. One time in four it is a group's last term and vote, which are so small that a uniform
+ * choice would rarely hit them.
  *
- * Never picks a place behind the last mark. Damage there looks like the torn end of a crash, so nothing is promised for
+ * Never picks a position after the last mark. Damage there looks like a torn tail after a crash, so no guarantee covers
  * it.
  */
 function placeInLog(scene: Scene, node: SimNode): Place | undefined {
@@ -138,7 +138,7 @@ function placeInLog(scene: Scene, node: SimNode): Place | undefined {
   return isMarked ? place : undefined;
 }
 
-/** Damages a place, and keeps the old bytes. */
+/** Corrupts the disk at a position, and keeps the old bytes for a repair. */
 function damage(scene: Scene, node: SimNode, directory: string, place: Place | undefined): boolean {
   if (place === undefined) return false;
   const { disk } = node.machine;
@@ -158,7 +158,7 @@ function damage(scene: Scene, node: SimNode, directory: string, place: Place | u
   return true;
 }
 
-/** Starts the damaged node after a while. Half of the nodes start before that, and crash while they repair their loss. */
+/** Starts the damaged node after a while. Half of the nodes also start earlier, and crash during their recovery. */
 function startLater(scene: Scene, node: SimNode): FaultUnderWay {
   let undo: Undo | undefined;
   if (scene.random.chance(0.5)) {
@@ -212,12 +212,12 @@ export const rottenStore: StartFault = (scene) => {
   return startLater(scene, node);
 };
 
-/** Of a node whose files all rot, this many bytes have at most one damaged bit. */
+/** When all files of a node are corrupted, one bit is flipped per this many bytes. */
 const SOUND_BYTES = 100;
 
 /**
- * Damages all data files of a running node in many places, and empties its caches, so that reads meet the damage. Spares
- * files that are being written: a node ends when it cannot read what it has just written.
+ * Damages all data files of a running node in many places, and empties its caches so that reads hit the damage. Skips
+ * files that are being written, because a node exits when it cannot read what it has just written.
  */
 export function rotAllFiles({ random, say }: Scene, { name, machine: { disk }, node }: SimNode): void {
   const cluster = node?.cluster;
@@ -234,8 +234,8 @@ export function rotAllFiles({ random, say }: Scene, { name, machine: { disk }, n
 }
 
 /**
- * Damages one data file on two running nodes, in two places, and has both notice it. The other replicas are whole. False
- * when there is no such file.
+ * Damages one data file on two running nodes, at random positions, and has both detect it. The other replicas stay
+ * intact. Returns false if there is no suitable file.
  */
 export function rotOnTwo({ cluster, random, say }: Scene): boolean {
   const running = cluster.nodes.flatMap(({ name, machine, node }) =>
@@ -258,7 +258,7 @@ export function rotOnTwo({ cluster, random, say }: Scene): boolean {
   return true;
 }
 
-/** Damages a data file under a running or a stopped node. */
+/** Damages a data file of a running or a stopped node. */
 export const rottenFile: StartFault = (scene) => {
   const node = canSpareCopies(scene) ? spareNode(scene) : undefined;
   if (node === undefined) return undefined;

@@ -6,13 +6,13 @@ import { canSpareCopies, type Scene, type StartFault, spareNode, startAgain, upN
 const MOST_NODES = 6;
 const AT_ONCE = { forMs: 0, end: () => undefined };
 
-/** A node that can tell the cluster what its operator wants. */
+/** Picks a node that can accept an operator's membership command. */
 function adviser(scene: Scene): SimNode | undefined {
   const up = upNodes(scene).filter(({ node }) => node !== undefined && knows(node.cluster.metaState, "plan"));
   return up.length === 0 ? undefined : scene.random.pick(up);
 }
 
-/** Adds a machine. Mostly it is one that was removed before, with an empty disk. */
+/** Adds a machine, usually one that was removed before, with an empty disk. */
 export const nodeJoins: StartFault = (scene) => {
   const { cluster, random, say } = scene;
   if (adviser(scene) === undefined || cluster.nodes.length >= MOST_NODES) return undefined;
@@ -23,7 +23,7 @@ export const nodeJoins: StartFault = (scene) => {
   return AT_ONCE;
 };
 
-/** Removes a node. Some nodes are down meanwhile, and learn of it later. */
+/** Removes a node. Sometimes the node is down during its removal and learns of it later. */
 export const nodeLeaves: StartFault = (scene) => {
   const { cluster, random, say } = scene;
   const asked = adviser(scene);
@@ -53,8 +53,8 @@ const LOOK_MS = 100;
 const MOVE_LIMIT_MS = 10_000;
 
 /**
- * Moves a replica of a group to another node, and back as soon as it is there. So replicas are deleted, and begin again,
- * while some nodes do not know yet of the move before.
+ * Moves a replica to another node, and back as soon as it has arrived. Replicas are thus deleted and recreated while
+ * some nodes do not know of the previous move yet.
  */
 export const groupMoves: StartFault = (scene) => {
   const { random, say, cluster } = scene;
@@ -83,7 +83,7 @@ export const groupMoves: StartFault = (scene) => {
   return AT_ONCE;
 };
 
-/** Destroys the disk of a node for good. A new node on the same machine takes its place. */
+/** Destroys the disk of a node permanently. A new node on the same machine replaces it. */
 export const lostDisk: StartFault = (scene) => {
   const { cluster, damaged, say } = scene;
   const isSafe = adviser(scene) !== undefined && canSpareCopies(scene);

@@ -36,13 +36,13 @@ export const FAULT_KINDS = [
   "membership change",
   "flush",
 ] as const;
-/** Every seed has this kind. It waits for moments so rare that other faults hardly ever meet them. */
+/** Every seed has this fault. It waits for moments so rare that other faults hardly ever hit them. */
 export const UPKEEP_KIND = "crash in upkeep";
-/** A third of the seeds has this kind, once or a few times. */
+/** A third of the seeds have this fault, once or a few times. */
 export const STATE_KIND = "differing replica";
-/** Kinds that only some seeds have: in these, machines come and go. */
+/** Faults of the seeds in which nodes join and leave. */
 export const ELASTIC_KINDS = ["node joins", "node leaves", "group moves", "lost disk"] as const;
-/** Kinds for the moment in which groups split, in some of these seeds. */
+/** Faults that are injected while groups split, in some of those seeds. */
 export const SPLIT_KINDS = ["voter lost in a split", "answers lost in a split"] as const;
 export type FaultKind =
   | (typeof FAULT_KINDS)[number]
@@ -55,7 +55,7 @@ export type FaultKind =
 interface Damage {
   /** Restores the bytes, as from a backup. */
   readonly repair: () => void;
-  /** True when the bad bytes are no longer on the disk, or are in a log, which continues behind them. */
+  /** True if the bad bytes are no longer on the disk, or are in a log, which continues after them. */
   readonly isGone: () => boolean;
 }
 
@@ -63,7 +63,7 @@ interface Damage {
 export const DATA_ASIDE = "/data-aside";
 export const LOG_ASIDE = "/log-aside";
 
-/** Everything that faults use. */
+/** The context that is passed to every fault. */
 export interface Scene {
   readonly cluster: SimCluster;
   readonly random: SeededRandom;
@@ -72,9 +72,9 @@ export interface Scene {
   readonly damaged: Map<SimNode, Damage>;
   /** Nodes that run with an empty disk instead of their own. */
   readonly strangers: Set<SimNode>;
-  /** Nodes that run with an older copy of their disk. */
+  /** Nodes that run on a stale copy of their disk. */
   readonly olderCopies: Set<SimNode>;
-  /** Replicas that have applied an entry in another way than the others. */
+  /** Tracks the replicas that applied an entry differently from the others. */
   readonly differences: DifferenceCheck;
   /** Starts a machine with an empty disk. Its node joins the cluster. */
   join(node: SimNode, how: { readonly replace: boolean }): void;
@@ -84,7 +84,7 @@ export interface Scene {
   count(name: string): void;
   /** Checks what a node has done so far, before a fault makes it do something else at the same moment. */
   look(node: SimNode): void;
-  /** Reports a violation that a fault has shown. */
+  /** Reports a violation that a fault has detected. */
   accuse(violation: Violation): void;
 }
 
@@ -96,7 +96,7 @@ export interface FaultUnderWay {
   readonly end: () => void;
 }
 
-/** Starts a fault. Returns undefined when the fault makes no sense now. */
+/** Starts a fault. Returns undefined if the fault is not applicable now. */
 export type StartFault = (scene: Scene) => FaultUnderWay | undefined;
 
 export function upNodes({ cluster }: Scene): SimNode[] {
@@ -109,7 +109,7 @@ export function startAgain({ say }: Scene, node: SimNode): void {
   say(`${node.name} is started`);
 }
 
-/** Picks a running node that can be spared: without it, the other running nodes are still a majority of all nodes. */
+/** Picks a running node whose loss still leaves a majority of all nodes running. */
 export function spareNode(scene: Scene): SimNode | undefined {
   const up = upNodes(scene);
   const { nodes } = scene.cluster;
@@ -117,8 +117,8 @@ export function spareNode(scene: Scene): SimNode | undefined {
 }
 
 /**
- * True when a single damaged node can damage only a minority of the copies. For this, every group must have at least
- * three voters that all may vote, no learners, and no change of members under way.
+ * True if damage to one node can affect only a minority of each group. Every group must have at least three voters that
+ * all may vote, no learners, and no membership change in progress.
  */
 export function canSpareCopies({ cluster, damaged }: Scene): boolean {
   if (damaged.size > 0 || cluster.nodes.some((node) => node.state !== "runs")) return false;

@@ -83,24 +83,24 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
 };
 
 /**
- * The faults of one seed. Each seed has only some kinds of faults, and its own pace. Combinations that are rare among
- * all faults are then common in some seeds.
+ * The faults of one seed. Each seed has only some kinds of faults and its own fault rate, so combinations that would be
+ * rare in a full mix are common in some seeds.
  */
 export interface FaultPlan {
   readonly kinds: readonly FaultKind[];
   readonly meanGapMs: number;
-  /** Nodes come and go, too. */
+  /** Nodes also join and leave. */
   readonly isElastic?: true;
-  /** Replicas come to differ, too. */
+  /** Differences between replicas are also injected. */
   readonly hasDifferences?: boolean;
 }
 
-/** In a seed in which nodes come and go, this share of the faults does that, and faults are not rarer than this. */
+/** In an elastic seed: the share of faults that add, remove or move something, and the longest mean gap. */
 const ELASTIC_SHARE = 0.4;
 const LONGEST_ELASTIC_GAP_MS = 2500;
 
 const UPKEEP_EVERY_MS = 10_000;
-/** All nodes have to be well for it, which is rare. */
+/** Polling interval for injecting a difference, which needs all nodes to be healthy. That is rare. */
 const LOOK_FOR_PEACE_MS = 500;
 const NEXT_DIFFERENCE_MS = 20_000;
 
@@ -117,8 +117,8 @@ export function drawPlan(random: SeededRandom): FaultPlan {
 }
 
 /**
- * The plan of a seed in which nodes come and go. The cluster then changes the members of its groups by itself, and no
- * operator does.
+ * Adapts a plan to a seed in which nodes join and leave. The cluster then changes the members of its groups
+ * automatically, so manual membership changes are left out.
  */
 export function makeElastic({ kinds, meanGapMs }: FaultPlan): FaultPlan {
   const others = kinds.filter((kind) => kind !== "membership change");
@@ -129,7 +129,7 @@ export function makeElastic({ kinds, meanGapMs }: FaultPlan): FaultPlan {
   };
 }
 
-/** Starts the faults of a plan until `stop`, which also ends the faults under way. */
+/** Injects the faults of a plan until `stop`, which also ends the active faults. */
 export class Nemesis {
   readonly counts = new Map<FaultKind, number>();
   readonly #scene: Scene;
@@ -137,7 +137,7 @@ export class Nemesis {
   readonly #owner: Owner;
   readonly #underWay = new Set<FaultUnderWay>();
   #stopped = false;
-  /** No fault begins by itself. */
+  /** While true, no random faults start. */
   #isCalm = false;
 
   constructor(scene: Scene, plan: FaultPlan) {
@@ -153,7 +153,7 @@ export class Nemesis {
     if (this.#plan.hasDifferences) this.#nextDifference(LOOK_FOR_PEACE_MS);
   }
 
-  /** Ends all faults when the cluster has grown. Groups then split soon, and a single fault accompanies that. */
+  /** Ends all faults once the cluster has grown. Groups split soon after, accompanied by a single fault. */
   #awaitGrowth(): void {
     const { cluster, random } = this.#scene;
     this.#owner.after(LOOK_FOR_SPLIT_MS, "look for a split", () => {
@@ -203,7 +203,7 @@ export class Nemesis {
     });
   }
 
-  /** Most of the time, few of the elastic kinds are possible: the first that is takes place. */
+  /** Starts a random fault. Few elastic kinds are applicable at any time, so the first applicable one is used. */
   #beginAny(): void {
     const { random } = this.#scene;
     const { kinds, isElastic } = this.#plan;
@@ -211,7 +211,7 @@ export class Nemesis {
     else this.begin(random.pick(kinds));
   }
 
-  /** Starts a fault, also after `stop`. Returns false when it makes no sense now. */
+  /** Starts a fault, even after `stop`. Returns false if it is not applicable now. */
   begin(kind: FaultKind): boolean {
     const fault = STARTS[kind](this.#scene);
     if (fault === undefined) return false;
@@ -232,7 +232,7 @@ export class Nemesis {
     for (const fault of [...this.#underWay]) this.#end(fault);
   }
 
-  /** Starts no more faults, and ends those under way. This also starts the nodes that are down because of a fault. */
+  /** Starts no more faults and ends the active ones. This also starts the nodes that a fault has stopped. */
   stop(): void {
     this.#stopped = true;
     this.#endAll();

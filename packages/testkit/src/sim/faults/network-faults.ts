@@ -64,13 +64,13 @@ export const slowLink: StartFault = (scene) => {
   };
 };
 
-/** The largest increase of a delay at once. After a larger one, the leader would miss its quorum for that long. */
+/** The largest single increase of a delay. The leader hears nothing from its quorum for the length of a step. */
 const MAX_STEP_MS = 700;
 const STEP_PAUSE_MS = 800;
 
 /**
- * Makes a node believe that it leads because of old answers. The node loses one peer, and messages of the other arrive
- * later and later. Then nobody hears the node any more, but for a while it still receives answers to old messages.
+ * Makes a node believe that it still leads because of old responses. The node loses one peer, and messages from the
+ * other arrive later and later. Then its own messages are blocked, but it still receives old responses for a while.
  */
 export const lateAnswers: StartFault = (scene) => {
   const { random, troubles } = scene;

@@ -1,14 +1,12 @@
 /** Undoes one fault. A second call does nothing. */
 export type Undo = () => void;
 
-/**
- * Faults of one kind that overlap on the same thing. The last fault to begin is in force, and each undoes only itself.
- */
+/** Tracks overlapping faults of one kind on the same target. The latest fault applies, and each undoes only itself. */
 export class Overlap<Thing, Value> {
   readonly #underWay = new Map<Thing, readonly { readonly value: Value }[]>();
   readonly #apply: (thing: Thing, value: Value | undefined) => void;
 
-  /** `apply` receives the value that is in force from now on. Undefined: there is no fault any more. */
+  /** `apply` receives the value that applies from now on, or undefined when no fault is left. */
   constructor(apply: (thing: Thing, value: Value | undefined) => void) {
     this.#apply = apply;
   }

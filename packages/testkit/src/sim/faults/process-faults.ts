@@ -26,7 +26,7 @@ function crashFor(scene: Scene, node: SimNode, crash: Crash, forMs: number): Fau
   };
 }
 
-/** Mostly picks a node that can be spared. Sometimes picks any node, so that groups lose their quorum for a while. */
+/** Usually picks a node that the majority can do without. Sometimes picks any node, so groups lose their quorum. */
 function victim(scene: Scene): SimNode | undefined {
   const up = upNodes(scene);
   if (up.length === 0) return undefined;
@@ -58,8 +58,8 @@ export const losePowerOfAll: StartFault = (scene) => {
 };
 
 /**
- * Steps that nodes take so seldom that the crash of a chosen node hardly ever meets them: the log loses a segment, and
- * the files of a snapshot go because it is installed.
+ * Maintenance steps so rare that a random crash hardly ever hits them: removing a log segment, and removing the
+ * incoming files of an installed snapshot.
  */
 const UPKEEP = [
   { step: "unlink", path: "/log/segment", crashes: [KILL, POWER_LOSS], counts: "crash as a log segment was removed" },
@@ -92,7 +92,7 @@ export const crashInUpkeep: StartFault = (scene) => {
   };
 };
 
-/** Much longer than running calls get to end. */
+/** Much longer than the grace period for running calls. */
 const STOP_LIMIT_MS = 12_000;
 
 export const cleanRestart: StartFault = (scene) => {
@@ -133,13 +133,13 @@ export const pause: StartFault = (scene) => {
 };
 
 /**
- * Starts a node with an empty disk, or with an empty disk for its log. Such a node is a stranger and must not take
- * part. Afterwards it gets its own disk back.
+ * Starts a node with an empty disk, or with an empty disk for its log. Such a node (a "stranger") must not participate.
+ * Afterward it gets its own disk back.
  */
 export const emptyDisk: StartFault = (scene) => {
   const node = scene.strangers.size === 0 ? spareNode(scene) : undefined;
   const id = node?.node?.cluster.self;
-  // In the place of a node that is removed, the cluster would take in the one with the empty disk.
+  // If the node is being removed, the cluster would accept the one with the empty disk as a new member.
   if (node === undefined || id === undefined || !stays(scene.cluster, id)) return undefined;
   const { disk } = node.machine;
   const [own, aside] = scene.random.chance(0.6) ? ["/data", DATA_ASIDE] : ["/data/log", LOG_ASIDE];

@@ -18,7 +18,7 @@ const RESETS_FOR_MS = 5000;
 
 const SLOW_MS = 20;
 
-/** Slows down all links between nodes a little, so that more commands are behind a SPLIT that is not committed yet. */
+/** Slows all links between nodes slightly, so that more commands queue up behind an uncommitted SPLIT. */
 function slowLinks({ cluster, troubles }: Scene): Undo {
   const names = cluster.nodes.map(({ name }) => name);
   return together(
@@ -32,7 +32,7 @@ interface Family {
   readonly voters: readonly SimNode[];
 }
 
-/** A group that is to split, with more than two voters that all run and have a vote. */
+/** Picks a group that is about to split and has more than two voters, all running and allowed to vote. */
 function splittingFamily({ cluster, random }: Scene): Family | undefined {
   const running = cluster.nodes.flatMap((node) => (node.node === undefined ? [] : [{ node, own: node.node.cluster }]));
   const splitting = running.flatMap(({ own }) => own.metaState.table.splitting);
@@ -59,8 +59,8 @@ function leaderless({ cluster }: Scene, { group, voters }: Family): readonly Gro
 }
 
 /**
- * Crashes one voter of a group while the group splits, and lets it come back much later. The others have to elect leaders
- * of all parts. No other fault may be under way.
+ * Crashes one voter of a group during a split, and restarts it much later. The others must elect leaders for all parts.
+ * No other fault may be active.
  */
 export const voterLostInSplit: StartFault = (scene) => {
   const { cluster, random, accuse } = scene;
@@ -77,7 +77,7 @@ export const voterLostInSplit: StartFault = (scene) => {
   const sinceMs = new Map<GroupNumber, number>();
   let isOver = false;
   const look = (): void => {
-    // A node may still end by what an earlier fault has done to it.
+    // A node may still exit because of an earlier fault.
     const areWell = others.every(({ machine }, i) => machine.process === processes[i] && !machine.disk.hasRotted);
     if (isOver || !areWell) return;
     const { nowMs } = cluster.world;
@@ -90,7 +90,7 @@ export const voterLostInSplit: StartFault = (scene) => {
         accuse(
           new Violation(
             "every part elects a leader without a minority",
-            `${groupName(group)} has none since ${since.toFixed(0)} ms, only ${victim.name} is down`,
+            `${groupName(group)} has had no leader since ${since.toFixed(0)} ms, only ${victim.name} is down`,
           ),
         );
     }
@@ -109,8 +109,8 @@ export const voterLostInSplit: StartFault = (scene) => {
 };
 
 /**
- * Breaks connections between nodes again and again while groups split. So answers are lost, and requests that a group has
- * carried out before it split are repeated at its parts.
+ * Resets connections between nodes repeatedly while groups split. Responses are lost, so requests that a group applied
+ * before its split are retried at its parts.
  */
 export const answersLostInSplit: StartFault = (scene) => {
   const { cluster, random, say } = scene;

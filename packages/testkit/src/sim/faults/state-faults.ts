@@ -5,7 +5,7 @@ import { canSpareCopies, type Scene, type StartFault, spareNode } from "./fault.
 
 type Cluster = NonNullable<SimNode["node"]>["cluster"];
 
-/** A device of the group that no client asks for: a replica that differs answers wrongly until it is found out. */
+/** Returns a device of the group that no client reads: a replica that differs gives wrong results until detected. */
 function unusedDevice({ metaState: { table }, record }: Cluster, group: GroupNumber): string {
   for (let i = 0; ; i++) {
     const device = `root.unused.d${i}`;
@@ -23,7 +23,7 @@ function hasRowsOf(payload: Uint8Array, device: string): boolean {
   return write.kind === "insertRows" && write.rows[0]?.device === device;
 }
 
-/** One replica applies an entry in another way than the others, as after a bug, or a bit that flipped in memory. */
+/** Makes one replica apply an entry differently from the others, as after a bug or a bit flip in memory. */
 export const differingReplica: StartFault = (scene: Scene) => {
   const { random, say, differences, damaged } = scene;
   const node = canSpareCopies(scene) ? spareNode(scene) : undefined;
@@ -41,7 +41,7 @@ export const differingReplica: StartFault = (scene: Scene) => {
   storage.apply = (index, payload) => {
     if (!hasRowsOf(payload, device)) return apply(index, payload);
     storage.apply = apply;
-    // An attempt whose entry was late may meet the next one. The checks know of one difference at a time.
+    // The entry of an earlier attempt may arrive during the next one. The checks track one difference at a time.
     if (differences.open !== undefined) return apply(index, payload);
     say(`${node.name} applies entry ${index} of ${groupName(group)} in another way`);
     const difference = { node: cluster.self, group, index };

@@ -7,7 +7,7 @@ import { Overlap, type Undo } from "./overlap.ts";
 /** Size of a disk without a limit. */
 const ROOMY_BYTES = 1024 ** 4;
 const NO_LOSS: MessageFaults = {
-  /** Streams of the consensus cores, which repeat lost messages. */
+  /** The Raft streams, which tolerate lost messages. */
   methods: ["Raft", "Beats"],
   dropChance: 0,
   duplicateChance: 0,
@@ -15,9 +15,7 @@ const NO_LOSS: MessageFaults = {
   reorderMs: 50,
 };
 
-/**
- * The current faults of network, disks and clocks. Faults may overlap: each gets a function that undoes only itself.
- */
+/** Tracks the active network, disk and clock faults. Faults may overlap, so each gets its own undo function. */
 export class Troubles {
   readonly #cluster: SimCluster;
   readonly #cuts: Overlap<string, true>;
@@ -32,7 +30,7 @@ export class Troubles {
   readonly #full = new Overlap<SimNode, number>(({ machine }, totalBytes) => {
     machine.disk.totalBytes = totalBytes ?? ROOMY_BYTES;
   });
-  /** For each disk, until when it had a fault. Infinity while it has one. */
+  /** Records until when each disk had a fault: Infinity while it has one. */
   readonly #badDisks = new Overlap<SimNode, true>((node, isBad) =>
     this.#badUntilMs.set(node, isBad ? Number.POSITIVE_INFINITY : this.#cluster.world.nowMs),
   );
@@ -63,7 +61,7 @@ export class Troubles {
     return this.#delays.begin(`${from}>${to}`, extraMs);
   }
 
-  /** Loses, doubles or delays messages of the consensus cores. */
+  /** Drops, duplicates or delays Raft messages. */
   loseMessages(faults: Partial<MessageFaults>): Undo {
     this.#losses.add(faults);
     this.#applyLosses();

@@ -9,7 +9,7 @@ export const NOTICED_MS = 5000;
 
 type Fault = (node: SimNode, others: readonly SimNode[]) => Promise<void>;
 
-/** Faults that come one after the other, so that it is known at each moment which nodes can reach a majority. */
+/** Injects faults one at a time, so that it is always known which nodes can reach a majority. */
 export class Outages {
   /** When a fault last began or ended. */
   changedMs = 0;
@@ -18,7 +18,7 @@ export class Outages {
   readonly #coverage: Coverage;
   readonly #say: (line: string) => void;
   readonly #troubles: Troubles;
-  /** Until when each node reached no majority; under `undefined`, until when no node did. */
+  /** Until when each node could not reach a majority. The key `undefined` stands for all nodes at once. */
   readonly #lostUntilMs = new Map<SimNode | undefined, number>();
 
   constructor(cluster: SimCluster, random: SeededRandom, coverage: Coverage, say: (line: string) => void) {
@@ -29,19 +29,19 @@ export class Outages {
     this.#troubles = new Troubles(cluster);
   }
 
-  /** The nodes that respond to `from`, which is among them whatever its state. Without `from`: to a client that reaches all. */
+  /** Returns the nodes that `from` can reach, always including itself. Without `from`: all nodes that respond. */
   reachedFrom(from: SimNode | undefined): readonly SimNode[] {
     const { nodes, world } = this.#cluster;
     const isCut = ({ name }: SimNode) => from !== undefined && world.network.isCut(from.name, name);
     return nodes.filter((node) => node === from || (node.state === "runs" && !node.isPaused && !isCut(node)));
   }
 
-  /** True when `from` reached no majority at some time since then. Without `from`: when no node did. */
+  /** True if `from` could not reach a majority at some time since `sinceMs`. Without `from`: if no node could. */
   lackedMajority(from: SimNode | undefined, sinceMs: number): boolean {
     return (this.#lostUntilMs.get(from) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   }
 
-  /** Runs one fault to its end, and a few seconds without any. */
+  /** Runs one fault to its end, followed by a few seconds without faults. */
   async next(): Promise<void> {
     const random = this.#random;
     const { nodes } = this.#cluster;
@@ -61,7 +61,7 @@ export class Outages {
     await this.#hold(random.between(2500, 5000));
   }
 
-  /** Notes who reaches a majority now, and leaves things as they are for a while. */
+  /** Records which nodes can reach a majority now, and keeps this state for a while. */
   async #hold(forMs: number): Promise<void> {
     const { nodes, world } = this.#cluster;
     const hasMajority = (node: SimNode) => this.reachedFrom(node).length * 2 > nodes.length;
@@ -98,7 +98,7 @@ export class Outages {
     undo();
   }
 
-  /** One node misses writes, and then the majority goes. Of five nodes, two are left that reach each other. */
+  /** Makes one node miss writes, then kills the majority. Of five nodes, two remain and can reach each other. */
   async #loseMajority(behind: SimNode, others: readonly SimNode[]): Promise<void> {
     const current = this.#random.pick(others);
     const killed = others.filter((node) => node !== current);

@@ -25,12 +25,12 @@ interface Acknowledged {
   readonly index: number;
 }
 
-/** A client, and the only node that it reaches, like a client of IoTDB. Undefined: it reaches all. */
+/** A client and the only node that it can reach, like an IoTDB client. `only` is undefined if it reaches all. */
 interface Reader extends SimClient {
   readonly only: SimNode | undefined;
 }
 
-/** Runs a cluster whose clients read at the default level what was just acknowledged, under faults. Never rejects. */
+/** Runs a cluster under faults, with clients that read acknowledged writes at the default level. Never rejects. */
 export async function runReadsSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
@@ -92,7 +92,7 @@ class Story {
     const process = cluster.addClientProcess();
     const others = cluster.nodes.filter((other) => other !== node).map(({ name }) => name);
     if (isAlone) cluster.world.network.partition([process.owner.name], others);
-    // A client that is alone waits for its node. The others leave a paused node soon, so that writes go on meanwhile.
+    // A single-node client waits for its node. The others fail over quickly, so that writes continue during a pause.
     const timeouts = isAlone ? { retryTimeoutMs: 0 } : { requestTimeoutMs: 2000 };
     const client = cluster.connect({ addresses: [clientAddress(node.name)], ...timeouts }, process);
     return { ...(await cluster.runFor(client, LIMIT_MS)), only: isAlone ? node : undefined };
@@ -157,7 +157,7 @@ class Story {
   }
 }
 
-/** The greatest index of the subject's group that one of these nodes has applied, and serves. */
+/** Returns the highest applied index of the subject's group among the serving replicas on these nodes. */
 function appliedAt(nodes: readonly SimNode[], { device }: Subject): number {
   const indexes = nodes.map(({ node }) => {
     if (node === undefined) return 0;

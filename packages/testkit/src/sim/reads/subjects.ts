@@ -1,8 +1,8 @@
 import type { Row } from "@ringtide/client";
 
-/** Something that grows by numbered writes, and the statements that show whether write `n` is there. */
+/** A series of numbered writes, and the statements that show whether write `n` is visible. */
 export interface Subject {
-  /** The device whose group has the writes. Undefined: the meta group has them. */
+  /** The device that is written to. Undefined for writes to the meta group. */
   readonly device: string | undefined;
   /** Average pause between two writes. */
   readonly pauseMs: number;
@@ -11,7 +11,7 @@ export interface Subject {
 }
 
 interface Read {
-  /** Its name in the coverage. */
+  /** The name in the coverage table. */
   readonly kind: string;
   readonly sql: (n: number) => string;
   readonly has: (rows: readonly Row[], n: number) => boolean;

@@ -6,13 +6,16 @@ import { Violation } from "../checks/violation.ts";
 
 const THINK_MS = 400;
 const DEVICES = Array.from({ length: 4 }, (_, i) => `archive.d${i}`);
-/** The centre has these rows from an earlier installation of the edge, which writes only later ones. */
+/** The target cluster has these rows from an earlier installation of the source, which writes only later ones. */
 const OLD_TIMES = [1, 2, 3];
 const FIRST_TIME = 100;
 const TIMES = 200;
 const CENTRE_TAG = '"owner":"centre"';
 
-/* Series of which the centre has older rows and a tag of its own. Whatever the edge deletes or alters, both have to stay. */
+/*
+ * Series for which the target cluster has older rows and its own tag. Both must survive whatever the source cluster
+ * deletes or alters.
+ */
 
 export async function prepareArchive(centre: WorkloadSession, targetPath: string): Promise<void> {
   await centre.execute(`SET STORAGE GROUP TO ${targetPath}.archive`);
@@ -23,7 +26,7 @@ export async function prepareArchive(centre: WorkloadSession, targetPath: string
   }
 }
 
-/** Runs at the edge until `stop` is aborted. */
+/** Changes these series in the source cluster until `stop` is aborted. */
 export async function changeArchive(options: BesidesOptions): Promise<void> {
   while (!options.stop.aborted) {
     await besides(options, statement(options.random));
@@ -42,7 +45,7 @@ function statement(random: SeededRandom): string {
   return `INSERT INTO ${device}(time, v) VALUES (${time}, ${time}), (${time + 1}, ${time})`;
 }
 
-/** Undefined when the centre has its own rows and those of the edge. Throws when it has lost something of its own. */
+/** Returns undefined if the target has its own rows and the source's. Throws if it has lost any of its own data. */
 export async function archiveDifference(
   { edge, centre }: Readonly<Record<"edge" | "centre", WorkloadSession>>,
   targetPath: string,
@@ -63,7 +66,7 @@ export async function archiveDifference(
         `${device} has the times ${there}, and is ${series}`,
       );
     if (there.join() !== [...OLD_TIMES, ...here].join())
-      return `${device} has the times ${here} at the edge, and ${there} at the centre`;
+      return `${device} has the times ${here} at the source and ${there} at the target`;
   }
   return undefined;
 }

@@ -5,7 +5,7 @@ import { type BesidesOptions, besides } from "../besides.ts";
 import { Violation } from "../checks/violation.ts";
 
 const THINK_MS = 300;
-/** They lie in several groups of both clusters. */
+/** These devices span several groups in both clusters. */
 const DEVICES = Array.from({ length: 6 }, (_, i) => `marks.d${i}`);
 const SENT = 1;
 const CORRECTED = 2;
@@ -14,12 +14,12 @@ function deviceOf(time: number): string {
   return DEVICES[time % DEVICES.length] as string;
 }
 
-/** Points that the centre changes or deletes after they have come. What the edge sends again must not undo that. */
+/** Changes or deletes points in the target cluster after they have arrived. Resent data must not undo that. */
 export class Corrections {
-  /** Times, with what the centre should have there. */
+  /** The value that the target cluster should have at each corrected time. */
   readonly #expected = new Map<number, number | undefined>();
 
-  /** Writes each point once, at the edge. */
+  /** Writes each point once, in the source cluster. */
   async write(options: BesidesOptions): Promise<void> {
     for (let time = 1; !options.stop.aborted; time++) {
       await besides(options, `INSERT INTO root.${deviceOf(time)}(time, v) VALUES (${time}, ${SENT})`);
@@ -27,7 +27,7 @@ export class Corrections {
     }
   }
 
-  /** Corrects points at the centre. */
+  /** Corrects points in the target cluster. */
   async correct({ session, clock, random, stop }: BesidesOptions, targetPath: string): Promise<void> {
     while (!stop.aborted) {
       await this.#correctOne(session, random, `${targetPath}.${random.pick(DEVICES)}`).catch((error: unknown) =>

@@ -2,17 +2,17 @@ import { sleep } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { type BesidesOptions, besides } from "../besides.ts";
 
-/** Devices of the edge. So many lie in all of its groups. */
+/** Devices of the source cluster, enough to cover all of its groups. */
 export const DEVICES = Array.from({ length: 12 }, (_, i) => `root.plant${i % 2}.d${i}`);
 const MEASUREMENTS = ["a", "b", "c"];
 const TYPES = ["INT64", "DOUBLE", "TEXT"] as const;
-/** So few that many rows are written again. */
+/** Few enough timestamps that many rows are overwritten. */
 const TIMES = 400;
 const MAX_ROWS = 8;
 
 /**
- * Writes, changes and deletes rows, alters and deletes series and creates them anew with any type, until `stop` is aborted. Each
- * statement may be refused or lost.
+ * Writes, overwrites and deletes rows, and alters, deletes and recreates series with any type, until `stop` is aborted.
+ * Each statement may be rejected or lost.
  */
 export async function writeAtEdge(options: BesidesOptions, thinkMs: number): Promise<void> {
   const { clock, random, stop } = options;

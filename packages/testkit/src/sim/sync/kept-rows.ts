@@ -4,19 +4,19 @@ import type { BesidesOptions } from "../besides.ts";
 const STORAGE_GROUP = "root.brief";
 const TTL_MS = 10_000;
 const THINK_MS = 500;
-/** Expired rows are deleted when they are half of a file. */
+/** Expired rows are deleted once they make up half of a file. */
 const ROWS = 40;
-/** Within this time the edge deletes what has expired, once all is sent, and a sender would tell the centre. */
+/** Once everything is sent, the source deletes expired rows within this time, and sync would pass that on. */
 const EXPIRY_MS = 25_000;
 
-/** Rows that expire at the edge soon, and that the centre has to get and keep. */
+/** Writes rows that soon expire in the source cluster, and that the target cluster must receive and keep. */
 export class KeptRows {
   readonly #acknowledged: number[] = [];
   #nowMs = (): number => 0;
-  /** When the centre had all rows. */
+  /** When the target cluster first had all rows. */
   #wholeMs: number | undefined;
 
-  /** Runs until `stop` is aborted. Only a row with an answer is promised. */
+  /** Writes until `stop` is aborted. Only acknowledged rows are expected at the target. */
   async write({ session, clock, stop }: BesidesOptions): Promise<void> {
     this.#nowMs = () => clock.monotonicMs();
     let time = Math.floor(clock.wallMs());
@@ -37,12 +37,12 @@ export class KeptRows {
     }
   }
 
-  /** Undefined when the centre has all of them, also after the edge has deleted them. */
+  /** Returns undefined once the target cluster has all rows and has kept them past their expiry at the source. */
   async missing({ session }: Pick<BesidesOptions, "session">, targetPath: string): Promise<string | undefined> {
     const rows = await (await session.execute(`SELECT v FROM ${targetPath}.brief.d`)).toArray();
     const missing = this.#acknowledged.length - rows.length;
     if (missing > 0) return `${missing} of ${this.#acknowledged.length} rows with a time to live are missing`;
     this.#wholeMs ??= this.#nowMs();
-    return this.#nowMs() - this.#wholeMs < EXPIRY_MS ? "the edge may still delete what has expired" : undefined;
+    return this.#nowMs() - this.#wholeMs < EXPIRY_MS ? "the source may still delete expired rows" : undefined;
   }
 }

@@ -16,16 +16,17 @@ import { SyncFaults } from "./sync-faults.ts";
 import { becomeEqual, TwoClusters } from "./two-clusters.ts";
 
 const FAULTS_MS = 60_000;
-/** Senders wait up to a minute between attempts. */
+/** Sync clients wait up to a minute between attempts. */
 const EQUAL_LIMIT_MS = 180_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const WRITERS = 3;
-/** Nodes join and leave in one of this many seeds, the first among them. */
+/** Nodes join and leave in every n-th seed, starting with seed 1. */
 const ELASTIC_EVERY = 3;
 
 /**
- * Runs an edge, its senders and a centre under faults of all of them. In the end the centre has to have what the
- * edge has, plus its own older rows, and the replicas of both agree. Never rejects: any error is returned as the failure.
+ * Runs a source cluster (`edge`), its sync clients and a target cluster (`centre`), and injects faults into all of
+ * them. In the end the target must have the source's data plus its own older rows, and the replicas of each cluster
+ * must agree. Never rejects: any error is returned as the failure.
  */
 export async function runSyncSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
@@ -38,7 +39,7 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
     coverage.add("range sent ahead", rangesAhead);
     coverage.add("row sent", rows);
   };
-  // An entry has to take any block of a file.
+  // A log entry must be large enough for any block of a file.
   const changes = { ...drawSizes(random), raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
   const isElastic = seed % ELASTIC_EVERY === 1;
   const clusters = new TwoClusters({ seed, random, isElastic, flags: drawFlags(random), changes, onRound });
@@ -91,7 +92,7 @@ async function story(
   for (const cluster of [edge, centre]) await settle(cluster);
   clusters.startSenders();
   const sessions = { edge: await open(edge), centre: await open(centre) };
-  // Without room, the oldest rows go before they are sent.
+  // On a full disk, the oldest rows are deleted before they are sent.
   const isRoomy = coverage.get("fault: disk full") === 0;
   const missing = async () =>
     (await archiveDifference(sessions, targetPath)) ??

@@ -6,13 +6,13 @@ import type { SimNode } from "../sim-node.ts";
 
 export type SimSenderSettings = Omit<SenderSettings, "dataDirectory" | "centre">;
 
-/** A sender beside a simulated node. It outlives the node's process, and ends with the machine. */
+/** A sync client on the machine of a simulated node. It outlives the node's process, and ends with the machine. */
 export class SimSender {
   readonly node: SimNode;
   readonly #settings: () => SimSenderSettings;
   readonly #onRound: (report: RoundReport) => void;
   #stop = new AbortController();
-  /** Why the last life ended by itself. */
+  /** The error with which the last process exited on its own. */
   failure: RingtideError | undefined;
 
   /** The settings are read at each start. */

@@ -8,7 +8,7 @@ import type { TwoClusters } from "./two-clusters.ts";
 
 const MEAN_GAP_MS = 3000;
 
-/** Faults of both clusters, of the link between them, and of the senders. */
+/** Injects faults into both clusters, the network between them, and the sync clients. */
 export class SyncFaults {
   readonly #clusters: TwoClusters;
   readonly #random: SeededRandom;

@@ -22,7 +22,7 @@ export interface TwoClustersOptions {
   readonly onRound: (report: RoundReport) => void;
 }
 
-/** An edge with senders beside its nodes, and the centre to which they send, in one world. */
+/** A source cluster (`edge`) with a sync client per node, and its target cluster (`centre`), in one world. */
 export class TwoClusters {
   readonly world: World;
   readonly edge: SimCluster;
@@ -36,7 +36,7 @@ export class TwoClusters {
     const world = new World(seed, { taskModules: TASK_MODULES });
     this.world = world;
     const common = { seed, world, changes };
-    // A machine whose node was removed joins again by asking the others that it was told of.
+    // A machine whose node was removed needs other nodes to rejoin through.
     const nodes = isElastic ? 3 : random.pick([1, 3]);
     const replicas = { default_replica_num: String(nodes), expiry_interval_ms: "5000" };
     this.edge = new SimCluster({ ...common, machineName: "edge", nodes, flags: { ...flags, ...replicas } });
@@ -50,7 +50,7 @@ export class TwoClusters {
       targetPath: this.targetPath,
       storageGroups: [],
       sendsDeletions: true,
-      // Over a slow link, rounds take longer than a period, and the newest rows pass.
+      // Over a slow link, rounds take longer than a period, so the newest rows are sent ahead.
       ...random.pick([{ maxBytesPerSecond: 0 }, { maxBytesPerSecond: 1000, chunkBytes: 200 }]),
       maxFailures: 5,
       periodMs,
@@ -60,7 +60,7 @@ export class TwoClusters {
     for (const cluster of [this.edge, this.centre]) for (const node of cluster.nodes) this.#equip(cluster, node);
   }
 
-  /** Gives a node a supervisor, and a sender if it is one of the edge. */
+  /** Gives a node a supervisor, and a sync client if it belongs to the source cluster. */
   #equip(cluster: SimCluster, node: SimNode): void {
     if (cluster === this.edge) this.#senders.set(node, new SimSender(node, this.#settings, this.#onRound));
     supervise(cluster, node);
@@ -83,17 +83,17 @@ export class TwoClusters {
     await this.centre.form();
   }
 
-  /** Starts the senders that have ended, as their supervisor would. */
+  /** Starts the sync clients that have exited, as their supervisor would. */
   startSenders(): void {
     for (const sender of this.senders) if (!sender.runs && sender.node.state !== "off") sender.start();
   }
 
-  /** What the centre lacks, or has too much. Undefined when it has what the edge has. */
+  /** Describes the first difference between source and target. Undefined if there is none. */
   async difference(edge: Session, centre: Session): Promise<string | undefined> {
     for (const device of DEVICES) {
       const target = device.replace(/^root/, this.targetPath);
       const [here, there] = await Promise.all([contentOf(edge, device), contentOf(centre, target)]);
-      if (here !== there) return `${device} is ${here} at the edge, and ${there} at the centre`;
+      if (here !== there) return `${device} is ${here} at the source and ${there} at the target`;
     }
     return undefined;
   }
@@ -118,7 +118,7 @@ async function contentOf(session: Session, device: string): Promise<string> {
   }
 }
 
-/** Waits until both clusters have the same, and nothing else is missing. */
+/** Waits until both clusters have the same data and `alsoMissing` reports nothing. */
 export async function becomeEqual(
   clusters: TwoClusters,
   sessions: { readonly edge: Session; readonly centre: Session },
