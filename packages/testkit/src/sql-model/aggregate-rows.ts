@@ -8,28 +8,28 @@ import { windowsOf } from "./windows.ts";
 
 export interface Aggregate extends Operand {
   readonly call: Call;
-  /** What it takes of each row. Several, if GROUP BY LEVEL joins series. */
+  /** The input expressions: one list, or several if GROUP BY LEVEL combines series. */
   readonly inputs: readonly (readonly Expression[])[];
 }
 
-/** How the windows are made. */
+/** Options for computing windows. */
 export interface Place {
   readonly zone: string;
-  /** In the range of GROUP BY, or around it. Windows around it begin with the nearest one. */
+  /** Selects the windows inside the GROUP BY range, or those before or after it, nearest first. */
   readonly side: "before" | "inside" | "after";
-  /** What a sum may be instead, given how large its parts are. */
+  /** Perturbs a sum within its rounding error. `size` is the sum of the absolute values of its terms. */
   readonly nearly: (sum: number, size: number) => number;
-  /** With ORDER BY TIME DESC, windows between rows are counted from the last row, as IoTDB does. */
+  /** With ORDER BY TIME DESC, counts row-based windows from the last row, as IoTDB does. */
   readonly cutsBackwards: boolean;
 }
 
-/** What is known of the series that the rows are made of. */
+/** Describes the series that the rows come from. */
 interface SeriesOfRows {
   readonly types: ReadonlyMap<string, Cell["type"]>;
   readonly isThere: (aggregate: Aggregate) => boolean;
 }
 
-/** One row, or one for each window, with the aggregates as its columns. */
+/** Returns one row, or one per window, with the aggregates as its columns. */
 export function aggregateRows(
   read: readonly Row[],
   aggregates: readonly Aggregate[],
@@ -37,14 +37,14 @@ export function aggregateRows(
   { types, isThere, ...place }: Place & SeriesOfRows,
 ): readonly Row[] {
   const empty = { get: (name: string): Cell => ({ type: types.get(name) ?? "TEXT", value: null }) };
-  // Functions that look at several points see all rows, also across the borders of windows.
+  // Multi-point functions see all rows, across window boundaries.
   const written = [
     ...aggregates.flatMap(({ inputs }) => inputs.flat()),
     ...(statement.decider ? [statement.decider] : []),
   ];
   const { rows, expressions } = withSeriesColumns(written, read);
   const computed = (one: Expression) => expressions[written.indexOf(one)] as Expression;
-  // A row without values has the types, too.
+  // A row of nulls is enough to determine the types.
   const [sample] = withSeriesColumns(written, [{ time: 0n, series: empty }]).rows as [Row];
   const columns = aggregates.map((aggregate) => {
     const { call, name } = aggregate;
@@ -78,7 +78,7 @@ interface WindowRows {
   readonly rows: readonly Row[];
 }
 
-/** The rows of each window, in order of time. */
+/** Returns the rows of each window, in time order. */
 function windowsIn(
   rows: readonly Row[],
   { groupBy, groupByRows, decider, descending }: SelectStatement & { readonly decider: Expression | undefined },
@@ -99,7 +99,7 @@ function windowsIn(
     return isBackwards ? inOrder.toReversed() : inOrder;
   }
   if (groupBy === undefined) return [{ time: 0n, rows }];
-  // Windows around the range reach up to the first and the last row.
+  // Windows outside the range extend to the first and the last row.
   const around = side === "inside" ? [] : rows;
   const [oldest = 2n ** 62n, newest = -(2n ** 62n)] = [around[0]?.time, around.at(-1)?.time];
   return windowsOf(groupBy, zone, [oldest, newest])[side].map(({ label, start, stop }) => ({

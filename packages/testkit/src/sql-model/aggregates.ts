@@ -14,19 +14,16 @@ export function aggregateType({ function: name }: Call, input: TypeName): TypeNa
   return typeof result === "string" && result !== "input" ? result : input;
 }
 
-/** What an aggregate takes of a row. */
+/** The inputs of an aggregate in one row. */
 interface AggregatedRow {
   readonly time: bigint;
   readonly inputs: readonly Cell[];
 }
 
-/** What a sum may be instead, given how large its parts are. */
+/** Perturbs a sum within its rounding error. `size` is the sum of the absolute values of its terms. */
 type Nearly = (sum: number, size: number) => number;
 
-/**
- * What an aggregate makes of the rows. They are in order of time; several series may have rows at the same time, in any
- * order.
- */
+/** Computes an aggregate over rows in time order. Rows of different series with the same time may be in any order. */
 export function aggregated(call: Call, rows: readonly AggregatedRow[], nearly: Nearly): Cell["value"] {
   const { function: name, parameters = new Map<string, string>() } = call;
   const ofRows = OF_ROWS[name];
@@ -52,7 +49,7 @@ function ofNumbers(make: (values: readonly number[], nearly: Nearly) => number |
     );
 }
 
-/** Aggregates of several columns, or that look at neighbours. */
+/** Aggregates that take several columns or depend on adjacent rows. */
 const OF_ROWS: Readonly<
   Record<string, (rows: readonly AggregatedRow[], parameters: ReadonlyMap<string, string>) => Cell["value"]>
 > = {
@@ -73,12 +70,12 @@ const OF_ROWS: Readonly<
   min_by: (rows) => valueWhere(rows, isLess),
 };
 
-/** Texts are in the order of their bytes. */
+/** Strings compare by their UTF-8 bytes. */
 function isLess(a: Value, b: Value): boolean {
   return typeof a === "string" ? Buffer.compare(Buffer.from(a), Buffer.from(String(b))) < 0 : a < b;
 }
 
-/** The first input where the second one beats all others. Of equal ones, the first counts. */
+/** Returns the first input of the row whose second input is best. On a tie, the first row wins. */
 function valueWhere(rows: readonly AggregatedRow[], isBetter: (value: Value, than: Value) => boolean): Cell["value"] {
   const numbers = rows.filter(({ inputs: [, by] }) => by !== undefined && by.value !== null && !Number.isNaN(by.value));
   const byOf = ({ inputs }: AggregatedRow) => inputs[1]?.value as Value;
@@ -88,7 +85,7 @@ function valueWhere(rows: readonly AggregatedRow[], isBetter: (value: Value, tha
   return best.inputs[0]?.value ?? null;
 }
 
-/** The value that beats all others. NaN takes no part. */
+/** Picks the best value, ignoring NaN. */
 function best(isBetter: (value: Value, than: Value) => boolean): Rule {
   return (points) =>
     points.reduce<Value | null>((found, { value }) => {
@@ -97,7 +94,7 @@ function best(isBetter: (value: Value, than: Value) => boolean): Rule {
     }, null);
 }
 
-/** At one time, several series may have a value: the greatest counts, and NaN is the greatest. */
+/** Returns the greatest value that any series has at this time. NaN counts as greatest. */
 function greatestAt(points: readonly Point[], time: bigint | undefined): Value | null {
   const values = points.flatMap((point) => (point.time === time ? [point.value] : []));
   return values.find(Number.isNaN) ?? values.sort((a, b) => (a > b ? -1 : 1))[0] ?? null;
@@ -136,7 +133,7 @@ function size(value: Value): number | bigint {
   return number < 0 ? -number : number;
 }
 
-/** The value with most points; of several, the one that came first. */
+/** Returns the most frequent value; on a tie, the one that occurs first. */
 function mostFrequent(points: readonly Point[]): Value | null {
   const ofValues = [...Map.groupBy(points, ({ value }) => value).values()];
   const [first] = ofValues.sort((a, b) => b.length - a.length || (isEarlier(a[0], b[0]) ? -1 : 1));

@@ -7,8 +7,7 @@ export interface ResultRow {
 }
 
 /**
- * The clauses that work on the rows of a result. The model applies them to the answer of the same query without them,
- * row by row.
+ * The clauses that operate on result rows. The model applies them row by row to the result of the query without them.
  */
 export interface Clauses {
   readonly columns?: { readonly limit: number; readonly offset: number };
@@ -39,22 +38,22 @@ export interface Answer {
   readonly rows: readonly ResultRow[];
 }
 
-/** The answer without clauses. FILL also looks at the rows around it, which are in order of time. */
+/** The result before the clauses are applied. FILL also uses the rows before and after it, which are in time order. */
 interface Unfilled extends Answer {
   readonly before?: readonly ResultRow[];
   readonly after?: readonly ResultRow[];
 }
 
-/** What the result is made of. */
+/** The structure of a result. */
 export interface Shape {
-  /** As written, in the order of the columns. */
+  /** The select items as written, in column order. */
   readonly items: readonly string[];
-  /** How many of them, the last ones, only serve clauses. Left out: none. */
+  /** Number of trailing items that only clauses use. Default: 0. */
   readonly hidden?: number;
   readonly byDevice: boolean;
   /** ORDER BY TIME puts the rows of all devices in one order. */
   readonly mixesDevices: boolean;
-  /** Rows have at least one value. */
+  /** Rows without any value are dropped. */
   readonly isPlain: boolean;
 }
 
@@ -82,7 +81,7 @@ function orderSql({ by, descending, nullsFirst }: Order): string {
   return `${by}${descending ? " DESC" : ""}${hasNulls && nullsFirst ? " NULLS FIRST" : ""}`;
 }
 
-/** The clauses with one less, in each possible way. */
+/** Yields every variant with one clause or key removed. */
 export function* smallerClauses(clauses: Clauses): Generator<Clauses> {
   const { fill, orderBy } = clauses;
   for (const at of fill.keys()) yield { ...clauses, fill: fill.toSpliced(at, 1) };
@@ -147,7 +146,7 @@ function choose(
   };
 }
 
-/** Without a method of their own, these types take that of the type which stores them. */
+/** Without a fill method of their own, these types use that of their storage type. */
 const STORED_AS: Readonly<Record<string, string>> = { STRING: "TEXT", DATE: "INT32", TIMESTAMP: "INT64" };
 
 function fillAll(
@@ -194,7 +193,7 @@ function filled(
   const { TEXT, BOOLEAN, INT32, INT64, STRING, TIMESTAMP, DATE, BLOB } = SeriesType;
   const type = typeOfColumn === STRING ? TEXT : typeOfColumn === TIMESTAMP ? INT64 : typeOfColumn;
   const isWhole = type === INT32 || type === INT64;
-  // No constant here is a date or bytes, and they have no lines.
+  // None of these constants is a date or a blob, and neither type can be interpolated.
   if ((type === DATE || type === BLOB) && !method.startsWith("previous")) return null;
   if (method === "'none'") return type === TEXT ? "none" : null;
   if (method === "true") return type === TEXT ? "true" : type === BOOLEAN ? true : null;
@@ -203,14 +202,14 @@ function filled(
     if (type === BOOLEAN || (isWhole && method === "2.5")) return null;
     return type === INT64 ? 5n : Number(method);
   }
-  // A window before the range can have a later time than a row whose window the range has cut.
+  // A window before the range can have a later label than a window that the range has truncated.
   const isNear = (gap: bigint) => distance === undefined || gap <= distance;
   if (before === undefined || !isNear(time - before.time)) return null;
   if (method === "previous") return before.value;
   if (after === undefined) return null;
   if (method === "previousUntilLast") return before.value;
   if (!isNear(after.time - time) || type === TEXT || type === BOOLEAN) return null;
-  // A line to or from an infinite number is infinite all the way.
+  // Interpolation to or from an infinite value is infinite throughout.
   const ends = [before.value, after.value];
   if (ends.includes(Infinity) || ends.includes(-Infinity)) return Number(before.value) + Number(after.value);
   const [passed, whole] = [time - before.time, after.time - before.time];
@@ -221,7 +220,7 @@ function filled(
   const [from, to] = [Number(before.value), Number(after.value)];
   const added = ((to - from) * Number(passed)) / Number(whole);
   const part = Number(passed) / Number(whole);
-  // Beside an infinite value, the line is infinite, too.
+  // If the increment overflows, use the weighted form.
   const value = Number.isFinite(added) ? from + added : from * (1 - part) + to * part;
   return type === SeriesType.FLOAT ? Math.fround(value) : value;
 }
@@ -234,7 +233,7 @@ function inOrder(
 ): readonly ResultRow[] {
   const staysInDevices = byDevice && !mixesDevices && orderBy.length === 1 && orderBy[0]?.by === "time";
   const keys = staysInDevices ? [{ by: "device", descending: false, nullsFirst: false }, ...orderBy] : orderBy;
-  // Windows of months may have the same label. The last of them comes first then.
+  // Month windows may have equal labels. In descending order, the last of them comes first.
   const isTurned = orderBy.length === 1 && orderBy[0]?.by === "time" && orderBy[0].descending && !mixesDevices;
   return (isTurned ? rows.toReversed() : rows).toSorted((a, b) => {
     for (const { by, descending, nullsFirst } of keys) {
@@ -248,14 +247,14 @@ function inOrder(
 
 function compare(a: Value | null, b: Value | null, nullsFirst: boolean): number {
   if (a === null || b === null) return a === b ? 0 : (a === null) === nullsFirst ? -1 : 1;
-  // Texts are in the order of their bytes, and NaN is the largest number.
+  // Strings compare by their UTF-8 bytes, and NaN is the largest number.
   if (typeof a === "string") return Buffer.compare(Buffer.from(a), Buffer.from(String(b)));
   if (Number.isNaN(a) || Number.isNaN(b)) return Number(Number.isNaN(a)) - Number(Number.isNaN(b));
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 interface Result extends Pick<Shape, "items" | "byDevice"> {
-  /** What ORDER BY can name though it is not selected. Left out: nothing. */
+  /** Keys that ORDER BY may use although they are not selected. Default: none. */
   readonly others?: readonly string[];
   readonly hasTime: boolean;
   /** Each item has one column, so that clauses can name it. */
@@ -264,7 +263,7 @@ interface Result extends Pick<Shape, "items" | "byDevice"> {
   readonly unit: bigint;
 }
 
-/** Clauses for such a result. */
+/** Draws random clauses that are valid for this result. */
 export function randomClauses(dice: Dice, { items, others = [], byDevice, hasTime, isSingle, unit }: Result): Clauses {
   const method = () =>
     dice.pick(["previous", "previous", "previousUntilLast", "linear", "5", "2.5", "true", "'none'"] as const);
@@ -282,7 +281,7 @@ export function randomClauses(dice: Dice, { items, others = [], byDevice, hasTim
     });
   const limit = dice.chance(0.4) ? { limit: 1 + dice.below(12) } : {};
   const count = dice.chance(0.2) ? { limit: 1 + dice.below(3), offset: dice.below(items.length) } : undefined;
-  // Clauses take a name for the first item that has it.
+  // In a clause, a name refers to the first item that has it.
   const isShown = (at: number) => count === undefined || (at >= count.offset && at < count.offset + count.limit);
   const shown = items.filter((text) => isShown(items.indexOf(text)));
   const left = isSingle ? shown : [];

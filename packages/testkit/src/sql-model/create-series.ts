@@ -20,7 +20,9 @@ export function templateStatements(series: readonly RandomSeries[]): readonly st
   });
 }
 
-/** The statements that create the series of a device. Some series get their properties later, in place of others. */
+/**
+ * Yields the statements that create the series of a device. Some series start with other properties and are altered.
+ */
 export function* createStatements(dice: Dice, device: string, series: readonly RandomSeries[]): Generator<string> {
   const ofTemplate = series.filter(({ template }) => template !== undefined);
   const [used] = ofTemplate;

@@ -15,7 +15,7 @@ function cut<T>(rows: readonly T[], { descending, limit, offset = 0 }: Cut): T[]
   return ordered.slice(offset, limit === undefined ? undefined : offset + limit);
 }
 
-/** The values of several series side by side, with one row for each time. */
+/** Joins several series into one row per timestamp. */
 export function raw(model: Model, paths: readonly string[], keep: Keep = always, how: Cut = {}): Answer {
   return { names: paths, rows: cut(rawRows(model, paths, keep), how) };
 }
@@ -102,7 +102,8 @@ function functions(model: Model, columns: readonly Column[], keep: Keep): Cell[]
 export type Window = readonly [label: bigint, from: bigint, to: bigint];
 
 /**
- * The windows that begin in `[start, end)`, cut off at `cut`. Windows of `(start, end]` are labelled with their ends.
+ * Returns the windows that begin in `[start, end)`, truncated at `cut`. Windows of `(start, end]` are labeled with
+ * their ends.
  */
 export function windows(
   start: bigint,
@@ -146,8 +147,7 @@ export type Shape =
   | { readonly kind: "grouped"; readonly functions: readonly string[]; readonly windows: readonly Window[] };
 
 /**
- * The rows of each device below each other, in path order. `measurements` and `shape.functions` belong together by
- * position.
+ * Returns the rows of each device in turn, in path order. `measurements` and `shape.functions` correspond by position.
  */
 export function byDevice(
   model: Model,
@@ -207,7 +207,7 @@ export interface FillRule {
   readonly after?: bigint;
 }
 
-/** The value at a time. When there is none, it is derived from the points around it. */
+/** Returns the value at a time, or derives it from the neighboring points if there is none. */
 export function filled(
   type: TypeName,
   points: readonly (readonly [bigint, Value])[],

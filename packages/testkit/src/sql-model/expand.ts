@@ -1,20 +1,20 @@
 import type { Expression } from "@ringtide/sql";
 
-/** What an operand stands for: names of columns, and the number of the FROM path that found each. */
+/** A column that an operand resolves to, and the index of the FROM path that matched it. */
 export interface Operand {
   readonly prefix: number;
   readonly name: string;
 }
 
 interface Expanded {
-  /** The number of the combination of FROM paths. */
+  /** The index of the combination of FROM paths. */
   readonly prefix: number;
   readonly expression: Expression;
 }
 
 /**
- * The expression once for each combination of what its operands stand for. FROM paths are combined first, then what
- * each of them has. `operandsOf` gives undefined for what is no operand.
+ * Expands an expression once for each combination of the columns that its operands resolve to. FROM paths are combined
+ * first, then the columns within each. `operandsOf` returns undefined for a node that is not an operand.
  */
 export function expand(
   expression: Expression,

@@ -8,13 +8,13 @@ import { type Question, sqlOf } from "./random-selects.ts";
 import { answerTo, namesNothing, type Series } from "./selects.ts";
 import { looksAround } from "./series-columns.ts";
 
-/** The error that a query gets because of the series that there are. */
+/** The errors that depend on which series exist. */
 type Refusal = Extract<ErrorCode, "PATH_NOT_FOUND" | "SQL_SEMANTIC">;
 
-/** Where clients of IoTDB get other rows. Left out: false. */
+/** The rules by which IoTDB clients get different rows. All default to false. */
 export type DialectRules = Partial<Pick<Place, "cutsBackwards"> & Pick<Shape, "mixesDevices">>;
 
-/** What the model answers. Columns that are computed have no names. */
+/** Returns the model's result for a query. Computed columns have no names. */
 export function expectedAnswer(
   question: Question,
   series: readonly Series[],
@@ -27,7 +27,8 @@ export function expectedAnswer(
 ): Answer | Refusal {
   const statement = parse(sqlOf(question), options) as SelectStatement;
   const texts = question.items.map(textOf);
-  // The trees that the text was made of show what the parser gets wrong. It turns ends of windows into functions.
+  // Use the trees that the SQL text was generated from, so that parser bugs show up. The exception is `__endTime`,
+  // which the parser turns into a function.
   const shown = statement.items.map((item, at) => {
     const expression = question.items[at];
     return expression === undefined || texts[at] === "__endTime" ? item : { ...item, expression };
@@ -39,7 +40,7 @@ export function expectedAnswer(
   if (namesNothing(asked, series)) return "PATH_NOT_FOUND";
   const { zone } = options;
   const answer = answerTo(asked, series, { zone, nearly, cutsBackwards, side: "inside" });
-  // With GROUP BY, FILL looks around the range, too.
+  // With GROUP BY, FILL also uses windows outside the range.
   const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(looksAround);
   const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
   const outside = (side: "before" | "after") =>
@@ -47,7 +48,7 @@ export function expectedAnswer(
   const names = answer.names.map((name) => name ?? "");
   if (names.length === 0) return { names, types: [], rows: [] };
   const valueColumns = answer.items.filter((item) => item < texts.length).length;
-  // Which columns there are is known only now.
+  // The columns are known only at this point.
   if (clauses.columns !== undefined && clauses.columns.offset >= valueColumns) return "SQL_SEMANTIC";
   const all = {
     names,
@@ -70,7 +71,7 @@ export function answerType(name: TypeName): SeriesType {
   return SeriesType[name];
 }
 
-/** What ORDER BY names and the result does not show. */
+/** Returns the ORDER BY keys that are not in the result. */
 function hiddenItems(
   { orderBy = [] }: SelectStatement,
   clauses: Clauses,
@@ -85,7 +86,7 @@ function resultRows({ rows }: Pick<ReturnType<typeof answerTo>, "rows">): readon
   return rows.map(({ time, cells }) => ({ time, values: cells.map(({ value }) => value) }));
 }
 
-/** The first difference between two answers, in words. */
+/** Describes the first difference between two results. */
 export function differenceBetween(actual: Answer, expected: Answer): string | undefined {
   const names = expected.names.map((name, at) => (name === "" ? actual.names[at] : name));
   if (String(names) !== String(actual.names)) return `columns ${actual.names.join(", ")}, not ${names.join(", ")}`;

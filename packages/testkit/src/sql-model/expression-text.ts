@@ -1,6 +1,6 @@
 import type { Call, Expression } from "@ringtide/sql";
 
-/** The expression as users write it, with parentheses around all that has operators. */
+/** Formats an expression as SQL, with parentheses around every operator expression. */
 export function textOf(expression: Expression): string {
   switch (expression.kind) {
     case "time":
@@ -15,7 +15,7 @@ export function textOf(expression: Expression): string {
       if (value.kind === "null") return "NULL";
       if (value.kind === "text") return quoted(value.value);
       if (value.kind === "blob") return `X'${value.value.slice(2)}'`;
-      // Without a point, it would be a whole number.
+      // Without an exponent, it would parse as an integer.
       if (value.kind === "decimal" && Object.is(value.value, -0)) return "-0e0";
       if (value.kind === "decimal" && Number.isInteger(value.value)) return value.value.toExponential();
       return String(value.value);
@@ -48,7 +48,7 @@ function textOfCall({ function: name, inputs, parameters = new Map<string, strin
     case "case":
       return caseText("CASE", texts);
     case "case of":
-      // A sign behind CASE would belong to a series of that name.
+      // A minus sign after CASE would parse as a subtraction from a series named `case`.
       return caseText(`CASE ${first.startsWith("-") ? `(${first})` : first}`, others);
     default:
       if (!/^[a-z]\w*$/.test(name) || name === "and" || name === "or") return `(${texts.join(` ${name} `)})`;

@@ -1,19 +1,19 @@
 import { isUtf8 } from "node:buffer";
 import type { Call, Expression, FunctionName, Literal, TypeName } from "@ringtide/sql";
 
-/** A value as JavaScript has it. INT64 and TIMESTAMP are bigints, a DATE is 20261231, a BLOB `0xcafe`. */
+/** A value in JavaScript form. INT64 and TIMESTAMP are bigints, a DATE is 20261231, a BLOB is `0xcafe`. */
 type Value = boolean | number | bigint | string;
 
-/** Null: there is no value. */
+/** A typed value, which is null if missing. */
 export interface Cell {
   readonly type: TypeName;
   readonly value: Value | null;
 }
 
-/** What an expression can read. */
+/** The row that an expression is evaluated on. */
 export interface Row {
   readonly time: bigint;
-  /** By the name that stands in the expression. */
+  /** Keyed by the name used in the expression. */
   readonly series: Pick<ReadonlyMap<string, Cell>, "get">;
 }
 
@@ -104,7 +104,7 @@ function called(call: Call, row: Row): Cell {
   return { type, value: value === null ? null : fitted(type, value) };
 }
 
-/** The value behind the first condition that holds. */
+/** Returns the result of the first CASE branch whose condition holds. */
 function chosen({ function: name, inputs }: Call, row: Row): Cell {
   const [subject] = inputs as [Expression];
   const rest = name === "case" ? inputs : inputs.slice(1);
@@ -137,7 +137,7 @@ function compared(sign: Sign, inputs: readonly Expression[], row: Row): boolean 
   const [left, right] = inputs as [Expression, Expression];
   const cells = [valueIn(left, row), valueIn(right, row)] as const;
   const [a, b] = cells.some(({ type }) => type === "DATE") ? [asDate(cells[0]), asDate(cells[1])] : cells;
-  // A constant beside a FLOAT has the precision of a FLOAT: 1.1 means the FLOAT nearest to 1.1.
+  // A constant compared with a FLOAT has FLOAT precision: 1.1 means the FLOAT nearest to 1.1.
   const x = b.type === "FLOAT" && isConstant(left) ? rounded(a.value) : a.value;
   const y = a.type === "FLOAT" && isConstant(right) ? rounded(b.value) : b.value;
   if (x === null || y === null) return null;
@@ -157,12 +157,12 @@ function rounded(value: Cell["value"]): Cell["value"] {
   return typeof value === "number" ? Math.fround(value) : value;
 }
 
-/** Texts compare by their bytes. Their order as hexadecimal digits is the same. */
+/** Strings compare by their bytes, which have the same order in hexadecimal. */
 function bytesOf(text: string): string {
   return Buffer.from(text).toString("hex");
 }
 
-/** The value as its type holds it. */
+/** Rounds or wraps a value to its type. */
 function fitted(type: TypeName, value: Value): Value {
   if (type === "FLOAT") return Math.fround(Number(value));
   if (type === "INT32") return Number(value) | 0;
@@ -173,7 +173,7 @@ function fitted(type: TypeName, value: Value): Value {
 interface Rule {
   /** `named`: the type that the parameter `type` names. */
   readonly type: TypeName | "input" | "named";
-  /** One input with a value is enough. Left out: all have values. */
+  /** One non-null input is enough. By default, all inputs must be non-null. */
   readonly skipsMissing?: true;
   readonly value: (inputs: readonly Cell[], parameters: Readonly<Record<string, string>>) => Value | null;
 }
@@ -201,7 +201,7 @@ function ofTexts(
   };
 }
 
-/** Halves go to the even neighbour. */
+/** Rounds half to even. */
 function nearest(value: number): number {
   const below = Math.floor(value);
   const isHalf = value - below === 0.5;
@@ -209,7 +209,7 @@ function nearest(value: number): number {
   return Object.is(value, -0) || (value < 0 && whole === 0) ? -0 : whole;
 }
 
-/** Characters, not UTF-16 units. */
+/** Splits into code points, not UTF-16 units. */
 function characters(text: string): string[] {
   return Array.from(text);
 }
@@ -297,7 +297,7 @@ const RULES: Partial<Readonly<Record<FunctionName, Rule>>> = {
   },
 };
 
-/** Null for what does not fit the type. */
+/** Returns null if the value cannot be converted. */
 function cast({ type: from, value }: Cell, type: TypeName): Value | null {
   if (type === from || value === null) return value;
   if (from === "BLOB") {

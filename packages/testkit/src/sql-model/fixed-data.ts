@@ -22,7 +22,7 @@ export const MONTHS =
 
 type Sessions = readonly [Session, Session, Session];
 
-/** Runs every writing statement through all three nodes, one after the other. `model` remembers the expected data. */
+/** Writes the fixed data set with every kind of write statement, through all three nodes. `model` records the data. */
 export async function writeFixed(sessions: Sessions, model: Model): Promise<void> {
   await writeRoom(sessions, model);
   await writeOverwrites(sessions, model);
@@ -97,7 +97,7 @@ async function writeRoom([one, two, three]: Sessions, model: Model): Promise<voi
       [60n, 50.5],
     ],
   );
-  // Devices with names that others have, too.
+  // Devices that share their names with others.
   for (const device of ["root.next.d2", "root.next.x.d3"]) {
     for (const name of ["n", "m"]) model.create(`${device}.${name}`, "DOUBLE");
     await insertRows(two, model, device, ["n", "m"], [[20n, 1, 2]]);
@@ -297,6 +297,6 @@ async function writeNames([one, two, three]: Sessions, model: Model): Promise<vo
   // Keywords as names of series. A SELECT needs their device before them, or they are keywords only at some places.
   for (const name of ["last", "from", "select", "count"]) model.create(`root.words.d.${name}`, "DOUBLE");
   await insertRows(two, model, "root.words.d", ["last", "from", "select", "count"], [[1n, 1, 2, 3, 4]]);
-  // Each node knows at once of a storage group that another node has just created.
+  // Each node must immediately see a storage group that another node has just created.
   await three.execute("FLUSH root.words");
 }

@@ -20,7 +20,7 @@ import { TYPES } from "./random-expressions.ts";
 import type { Question } from "./random-selects.ts";
 import { MEASUREMENTS, type RandomData, randomValue } from "./random-series.ts";
 
-/* Each function of the catalogue in each place of a SELECT. */
+/* Generates queries that put each function of the catalog into each position of a SELECT. */
 
 export const FUNCTIONS: readonly FunctionName[] = [...new Set([...OF_ROWS, ...CALLED])];
 
@@ -40,7 +40,7 @@ export function placesData(dice: Dice): RandomData {
   return { series, expired: [], zone: "UTC", unit: 1n };
 }
 
-/** Calls that differ from the example of the catalogue. `#` is the input, `@` another one of its type, `$` a constant. */
+/** Calls that differ from the catalog's example. `#` is the input, `@` another input of that type, `$` a constant. */
 const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   ...Object.fromEntries("< <= > >= = != + - * / % and or".split(" ").map((sign) => [sign, `(# ${sign} @)`])),
   not: "(NOT #)",
@@ -67,7 +67,7 @@ const CONSTANTS: Partial<Readonly<Record<TypeName, string>>> = {
   BLOB: "X'61'",
 };
 
-/** A call over series of the type. `wrap` makes its inputs of the series. */
+/** Returns a call over series of the given type. `wrap` turns each series into an input. */
 export function callText(name: FunctionName, type: TypeName, wrap = (series: string) => series): string {
   const pattern = CALLS[name] ?? entryOf(name).example?.replace(/\([stb]\b/, "(#");
   if (pattern === undefined) throw new Error(`no call of ${name}`);
@@ -78,7 +78,7 @@ export function callText(name: FunctionName, type: TypeName, wrap = (series: str
     .replaceAll("@", wrap(second));
 }
 
-/** A SELECT in pieces. Left out: it reads one device. */
+/** The parts of a SELECT. Without `devices`, it reads one device. */
 interface Pieces {
   readonly items: readonly string[];
   readonly where?: string;
@@ -88,7 +88,7 @@ interface Pieces {
   readonly clauses?: Partial<Clauses>;
 }
 
-/** What a place is filled with. */
+/** The expression to put into a position. */
 interface Filling {
   readonly value: string;
   /** A condition on the value. */
@@ -103,7 +103,7 @@ const filled = (method: "previous" | "linear") => ({ fill: [{ type: "ALL", metho
 
 type Place = (filling: Filling) => Pieces;
 
-/** Places for what has a value in each row. */
+/** Positions for per-row expressions. */
 const IN_ROWS: Readonly<Record<string, Place>> = {
   SELECT: ({ value }) => ({ items: [value] }),
   "SELECT, descending": ({ value }) => ({ items: [value, "i2"], clauses: { ...DESC, limit: 5, offset: 1 } }),
@@ -126,7 +126,7 @@ const IN_ROWS: Readonly<Record<string, Place>> = {
   "GROUP BY CONDITION": ({ test }) => ({ items: ["sum(i2)"], groupBy: `CONDITION(${test})`, clauses: DESC }),
 };
 
-/** Places for what has a value in each window. */
+/** Positions for per-window expressions. */
 const IN_WINDOWS: Readonly<Record<string, Place>> = {
   "SELECT of all rows": ({ value }) => ({ items: [value, "count(i2)"] }),
   "SELECT with windows": ({ value }) => ({ items: [value, "count(i2)"], groupBy: WINDOWS, clauses: DESC }),
@@ -187,13 +187,13 @@ function positions(places: Readonly<Record<string, Place>>, nestings: readonly (
   return Object.values(places).map((place) => nestings.map((name): Position => ({ place, nesting: NESTINGS[name] })));
 }
 
-/** For each place, the ways in which a call can stand there. */
+/** For each position, the ways to nest a call there. */
 export const POSITIONS: readonly (readonly Position[])[] = [
   ...positions(IN_ROWS, ["alone", "around change_points", "in change_points"]),
   ...positions(IN_WINDOWS, ["alone", "in change_points", "around last_value", "in last_value"]),
 ];
 
-/** One of the positions, and a type of series. Mostly the call has a meaning with them. */
+/** Picks a position and a series type, usually such that the call is valid. */
 export function randomCall(
   dice: Dice,
   name: FunctionName,
@@ -208,9 +208,9 @@ export function randomCall(
 
 export interface PlacedCall {
   readonly sql: string;
-  /** Undefined: the statement has no meaning, and has to be refused. */
+  /** Undefined if the statement is invalid and must be rejected. */
   readonly question: Question | undefined;
-  /** The result begins with a column for the tag. The question joins the same series by level, and lacks it. */
+  /** The result begins with a tag column. `question` groups the same series by level, so it has no such column. */
   readonly hasTags: boolean;
 }
 
@@ -251,7 +251,7 @@ export function placedCall(name: FunctionName, type: TypeName, { place, nesting 
   return { sql, question, hasTags };
 }
 
-/** What the manual says about where functions may stand. */
+/** Implements the manual's rules for where functions are allowed. */
 function isAllowed({ items, where, groupBy = "" }: Pieces, value: Expression, place: Place): boolean {
   const names = functionsIn(value);
   if (Object.values(IN_ROWS).includes(place)) {
@@ -280,7 +280,7 @@ function expressionOf(text: string): Expression {
 
 const types = new Map<string, TypeName | undefined>();
 
-/** Undefined when the catalogue does not allow the types of the inputs, or aggregates are nested. */
+/** Returns undefined if the catalog does not allow the input types, or aggregates are nested. */
 function typeOfText(text: string): TypeName | undefined {
   try {
     if (!types.has(text)) types.set(text, typeOf(expressionOf(text)));

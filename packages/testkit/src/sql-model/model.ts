@@ -35,7 +35,7 @@ export class Model {
     return this.get(path).points.get(time);
   }
 
-  /** The number at a time. NaN, which compares false with everything, when there is none. */
+  /** Returns the number at a time, or NaN (which fails every comparison) if there is none. */
   number(path: string, time: bigint): number {
     return Number(this.at(path, time) ?? Number.NaN);
   }
@@ -62,7 +62,7 @@ function stored(type: TypeName, value: Value): Value {
   return type === "DOUBLE" || type === "INT32" ? Number(value) : value;
 }
 
-/** An answer in the form in which answers are compared: names and rows. The time is the first cell if there is one. */
+/** A result in comparable form: column names and rows. The time, if any, is the first cell. */
 export interface Answer {
   readonly names: readonly string[];
   readonly rows: readonly (readonly Cell[])[];

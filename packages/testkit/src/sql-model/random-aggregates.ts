@@ -6,7 +6,7 @@ import { randomExpression, TYPES } from "./random-expressions.ts";
 import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
-/** They look at neighbours or at several series. GROUP BY LEVEL does not take them. */
+/** Aggregates that depend on adjacent rows or on several series. GROUP BY LEVEL does not support them. */
 const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
 const RANKED: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE", "STRING", "DATE", "TIMESTAMP"];
 
@@ -18,7 +18,7 @@ function takes(name: FunctionName, type: TypeName): boolean {
   return entryOf(name).takes[0]?.types.includes(type) === true;
 }
 
-/** An aggregate of series: replicas answer most of them. */
+/** Draws an aggregate of plain series, most of which are pushed down to replicas. */
 export function plainAggregate(dice: Dice, subject: Subject, joinsLevels: boolean): Call {
   const type = dice.pick(TYPES);
   const series = (of: TypeName) => columnOf(dice.pick(subject.measurements[of]));
@@ -27,7 +27,7 @@ export function plainAggregate(dice: Dice, subject: Subject, joinsLevels: boolea
   return called(dice, name, [isOfAll ? columnOf("*") : series(type)], () => series(dice.pick(RANKED)));
 }
 
-/** An aggregate with a result of the type. Its input may be computed, unless levels are joined. */
+/** Draws an aggregate with the given result type. Its input may be an expression, except with GROUP BY LEVEL. */
 export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsLevels: boolean): Expression {
   const name = dice.pick(
     namesFor(joinsLevels).filter((one) => {

@@ -9,11 +9,11 @@ import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } fro
 import { type Series, seriesTexts } from "./selects.ts";
 import type { Subject } from "./subject.ts";
 
-/** A question, and the data that it is about. */
+/** A query and the data that it runs on. */
 export interface Asked {
   readonly question: Question;
   readonly data: RandomData;
-  /** Makes what is compared of the rows of the SELECT. Left out: they are compared. */
+  /** Transforms the expected result before the comparison. Default: no change. */
   readonly shaped?: (answer: Answer) => Answer;
   readonly rules?: DialectRules;
 }
@@ -22,7 +22,7 @@ const WITH_ALIASES = Object.fromEntries(
   Object.entries(MEASUREMENTS).map(([type, names]) => [type, [...names, aliasOf(names[0])]]),
 ) as unknown as Subject["measurements"];
 
-/** What random questions about the data can name. */
+/** Returns the devices, series and functions that random queries on this data can use. */
 export function subjectOf({ series, unit }: RandomData): Subject {
   const times = series.flatMap(({ points }) => points.map(({ time }) => time));
   return {
@@ -36,7 +36,7 @@ export function subjectOf({ series, unit }: RandomData): Subject {
   };
 }
 
-/** A random question with an answer that the manual decides. */
+/** Draws a query whose result the manual specifies. */
 export function randomQuestion(dice: Dice, data: RandomData): Question {
   const subject = subjectOf(data);
   for (;;) {
@@ -46,8 +46,9 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
 }
 
 /**
- * ALIGN BY DEVICE takes names that no device has. Nothing tells their type, so it is open which constants fill their
- * columns. With a condition, it depends on where that runs whether a query is refused that selects nothing else.
+ * True if the result is unspecified. ALIGN BY DEVICE accepts names that no device has. Their type is unknown, so it is
+ * unspecified which constants fill their columns. If a query selects only such names and has a condition, whether it is
+ * rejected depends on where the condition runs.
  */
 function namesTooLittle({ items, from, where, clauses }: Question, data: RandomData): boolean {
   const series = modelSeries(data);
@@ -58,13 +59,13 @@ function namesTooLittle({ items, from, where, clauses }: Question, data: RandomD
   return (isConstant && !names.every(isThere)) || (where !== undefined && !names.some(isThere));
 }
 
-/** Each name stands for a series of each FROM path. Very many combinations are refused. */
+/** Each name expands to a series per FROM path. The server rejects queries with too many combinations. */
 const TOO_MANY = /stands for \d+ combinations of series/;
 
-/** The outcome for a question whose answer hangs on the last digits of a sum, which may be others. */
+/** The outcome for a query whose result depends on the rounding of a sum. */
 export const UNDECIDED = "the last digits of a sum decide";
 
-/** Compares an answer with that of the model. Undefined: they are the same. */
+/** Compares a result with the model's. Returns the difference, or undefined if they are equal. */
 export async function differenceOf(asked: Asked, ask: (sql: string) => Promise<Answer>): Promise<string | undefined> {
   const { question } = asked;
   const expected = expectedOf(asked);
@@ -83,7 +84,7 @@ type Expected = ReturnType<typeof expectedAnswer>;
 
 const answers = new WeakMap<Asked, { readonly answer: Expected }>();
 
-/** The answer of the model. The same question may be asked in several ways. */
+/** Returns the model's result. It is cached because the same query may be run in several ways. */
 export function expectedOf(asked: Asked): Expected {
   const known = answers.get(asked) ?? { answer: answerWith(asked) };
   answers.set(asked, known);
@@ -102,11 +103,11 @@ function answerWith({ question, data, shaped, rules }: Asked, nearly?: Nearly): 
 
 type Nearly = (sum: number, size: number) => number;
 
-/** The error of sums that the manual allows. */
+/** The relative error of sums that the manual allows. */
 const ALLOWED_ERROR = 1e-12;
 const TRIES = 30;
 
-/** True when sums that are slightly different give another order, choice or text. */
+/** True if slightly different sums change an order, a selection or a string in the result. */
 function hangsOnDigits(expected: Answer, asked: Asked): boolean {
   const dice = new Dice(1);
   const nearly: Nearly = (sum, size) => sum + size * ALLOWED_ERROR * (2 * dice.next() - 1);
@@ -118,7 +119,7 @@ function hangsOnDigits(expected: Answer, asked: Asked): boolean {
 
 const seriesOf = new WeakMap<RandomData, readonly Series[]>();
 
-/** The data as the model has them. Many questions are about the same. */
+/** Returns the data in the model's form. It is cached because many queries share it. */
 export function modelSeries(data: RandomData): readonly Series[] {
   const known = seriesOf.get(data);
   if (known !== undefined) return known;
@@ -135,7 +136,7 @@ export function modelSeries(data: RandomData): readonly Series[] {
 
 const MOST_TRIES = 500;
 
-/** The smallest question and the fewest data found that still give a wrong answer, as text. */
+/** Shrinks a failing query and its data while the result stays wrong, and returns the smallest case as text. */
 export async function told<One extends Asked>(
   asked: One,
   difference: string,
@@ -154,7 +155,7 @@ export async function told<One extends Asked>(
     for (const smaller of smallerThan(least)) {
       if (triesLeft-- === 0) break;
       const left = await differenceOf(smaller).catch(() => undefined);
-      // Other errors would only show that the smaller question has no meaning.
+      // A different kind of error would only show that the smaller query is invalid.
       if (left === undefined || kindOf(left) !== kindOf(difference)) continue;
       [next, least, found] = [smaller, smaller, left];
       break;

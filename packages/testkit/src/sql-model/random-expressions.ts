@@ -3,7 +3,7 @@ import { type Call, type Expression, entryOf, type FunctionName } from "@ringtid
 import type { Dice } from "./dice.ts";
 import { textOfDate } from "./expressions.ts";
 
-/** What random expressions are made of. */
+/** The series and functions that random expressions can use. */
 export interface Ingredients {
   /** Series by their types. Each type has some. */
   readonly series: Readonly<Record<TypeName, readonly string[]>>;
@@ -13,19 +13,19 @@ export interface Ingredients {
 const NUMBERS: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE"];
 const WORDS: readonly TypeName[] = ["TEXT", "STRING"];
 export const TYPES: readonly TypeName[] = ["BOOLEAN", ...NUMBERS, ...WORDS, "DATE", "TIMESTAMP", "BLOB"];
-/** Comparisons have two inputs of one of these kinds. Numbers come more often. */
+/** Both inputs of a comparison come from one of these type families. Numbers are more frequent. */
 const ORDERED: readonly (readonly TypeName[])[] = [NUMBERS, NUMBERS, WORDS, ["DATE"], ["TIMESTAMP", "INT64"]];
 const KINDS: readonly (readonly TypeName[])[] = [...ORDERED, ["BOOLEAN"], ["BLOB"]];
 const WITH_CONSTANTS = ["BOOLEAN", "INT64", "DOUBLE", "TEXT", "BLOB"] as const;
 type ConstantType = (typeof WITH_CONSTANTS)[number];
 
 export const DATES = [10000101, 19691231, 20240229, 20240301, 20261231, 99991231];
-/** Some are texts in UTF-8. */
+/** Some of these are valid UTF-8. */
 export const BLOBS = ["0x", "0x00", "0x37", "0x61", "0x6100", "0xcafe", "0xe6b3b5", "0xff"];
 
 const INTEGERS = [0n, 1n, -1n, 2n, 7n, -128n, 2n ** 31n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n)];
 const DECIMALS = [0, -0, 0.1, 1.5, -2.5, 1e-300, 1e300, 2 ** 63, -(2 ** 53), Number.NaN];
-/** With characters of one to four bytes, and some whose order differs between UTF-8 and UTF-16. */
+/** Includes characters of one to four bytes, and some whose order differs between UTF-8 and UTF-16. */
 export const TEXTS = [
   "",
   "a",
@@ -43,11 +43,11 @@ export const TEXTS = [
 
 interface Wanted {
   readonly types?: readonly TypeName[];
-  /** How many calls may stand in one another. */
+  /** Maximum nesting depth of calls. */
   readonly depth?: number;
 }
 
-/** An expression of one of the types. */
+/** Draws an expression of one of the wanted types. */
 export function randomExpression(dice: Dice, ingredients: Ingredients, wanted: Wanted = {}): Expression {
   const { types = TYPES, depth = 3 } = wanted;
   const type = dice.pick(types);
@@ -81,25 +81,25 @@ function randomInputs(
       const value = () => of(type === "DOUBLE" ? NUMBERS : type === "TEXT" ? WORDS : [type]);
       const pairs = some(dice, () => [of(name === "case" ? ["BOOLEAN"] : kind), value()]).flat();
       const all = dice.chance(0.5) ? pairs : [...pairs, value()];
-      // Behind CASE, a sign belongs to a series of that name.
+      // A minus sign after CASE would parse as a subtraction from a series named `case`.
       return name === "case" ? all : [varying(() => of(kind)), ...all];
     }
     default:
       return inputTypes(dice, name, type).map((types, at) => {
         if (at > 0 && entryOf(name).compares === true && types.includes("DATE") && dice.chance(0.5))
           return writtenDate(dice);
-        // The first input of a function is a series, also when it looks like a number.
+        // The first input of a function parses as a series, even if it looks like a number.
         return at === 0 && entryOf(name).example !== undefined ? varying(() => of(types)) : of(types);
       });
   }
 }
 
-/** A text, which is a date where it is compared with one. */
+/** Returns a string constant that acts as a date when compared with one. */
 function writtenDate(dice: Dice): Expression {
   return { kind: "constant", value: { kind: "text", value: textOfDate(dice.pick(DATES)) } };
 }
 
-/** The first expression that is no constant. */
+/** Draws expressions until one is not a constant. */
 function varying(make: () => Expression): Expression {
   let made = make();
   while (made.kind === "constant") made = make();
@@ -114,7 +114,7 @@ function callOf(name: FunctionName, inputs: readonly Expression[], parameters?: 
   return { kind: "call", function: name, typed: name, inputs, ...(parameters !== undefined && { parameters }) };
 }
 
-/** Functions with a rule for their result have a parameter that says its type. */
+/** True if the function can return this type. Functions with a computed result type take it from a parameter. */
 function canGive(name: FunctionName, type: TypeName): boolean {
   const { result, takes } = entryOf(name);
   if (name === "case" || name === "case of") return type === "DOUBLE" || type === "TEXT" || type === "BOOLEAN";
@@ -123,7 +123,7 @@ function canGive(name: FunctionName, type: TypeName): boolean {
   return typeof result === "string" ? result === type : true;
 }
 
-/** Patterns that mean the same to all engines for regular expressions. */
+/** Patterns that mean the same in every regular expression engine. */
 const PATTERNS = ["a.*", "[a-p]+", "(a|b)*", "p.mp( [0-9]+)?", "\\w+", ".", "(a+)+", "[^a]*x?"];
 
 const WILDCARDS = ["%", "", "a%", "%mp%", "p_mp", "%_", "_", "\\%\\_%", "%a%b%c", "%\\\\", "p%p%7", "%__b", "a%_%b"];
@@ -163,7 +163,7 @@ function inputTypes(dice: Dice, name: FunctionName, type: TypeName): readonly (r
   );
 }
 
-/** Only texts become bytes. What day a time is on would depend on the zone. */
+/** Only strings cast to BLOB. DATE and TIMESTAMP do not cast to each other, which would depend on the time zone. */
 function canCast(from: TypeName, to: TypeName): boolean {
   if (to === "BLOB") return from === to || WORDS.includes(from);
   return from === to || ![from, to].every((type) => type === "DATE" || type === "TIMESTAMP");

@@ -5,17 +5,17 @@ import { randomExpression, TYPES } from "./random-expressions.ts";
 import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
-/** GROUP BY. */
+/** A GROUP BY clause. */
 export interface Grouping {
   readonly kind: "time" | "rows" | "levels";
   readonly sql: string;
-  /** It has a LEVEL, perhaps beside windows. */
+  /** The clause has a LEVEL, possibly in addition to windows. */
   readonly joinsLevels: boolean;
 }
 
 interface Result {
   readonly byDevice: boolean;
-  /** A name stands for one column. */
+  /** Each name resolves to one column. */
   readonly isFewDevices: boolean;
 }
 
@@ -40,7 +40,7 @@ export function timeWindows(dice: Dice, { times, unit }: Subject): string {
   return `(${range}, ${interval}, ${dice.pick([interval, randomDuration(dice, unit, 25)])})`;
 }
 
-/** Days and months are as long as the calendar says. */
+/** Draws a duration. Days and months follow the calendar. */
 function randomDuration(dice: Dice, unit: bigint, most: number): string {
   if (unit > 1n && dice.chance(0.7)) return dice.pick(["1d", "1d", "2d", "1w", "24h", "1d12h", "1mo"]);
   return `${BigInt(1 + dice.below(most)) * unit}ms`;

@@ -6,12 +6,12 @@ import { type Asked, expectedOf, randomQuestion } from "./random-answers.ts";
 import type { Question } from "./random-selects.ts";
 import type { RandomData } from "./random-series.ts";
 
-/** No random query reads below it. */
+/** The parent path of INTO targets. No random query reads below it. */
 export const TARGETS = "root.targets";
 
-/** A question whose result is written to series. Its answer is what these have then. */
+/** A query whose result is written with INTO. The expected result is the content of the target series. */
 export interface AskedInto extends Asked {
-  /** Without the device. */
+  /** Excludes the device column. */
   readonly columnCount: number;
 }
 
@@ -22,7 +22,7 @@ export function randomInto(dice: Dice, data: RandomData): AskedInto {
   }
 }
 
-/** Undefined when the question cannot have INTO, or has no rows. */
+/** Returns undefined if the query cannot have INTO, or has no rows. */
 export function withInto(question: Question, data: RandomData): AskedInto | undefined {
   const { from, clauses, byDevice } = question;
   if (from.includes("root") || clauses.columns !== undefined) return undefined;
@@ -34,7 +34,7 @@ export function withInto(question: Question, data: RandomData): AskedInto | unde
 
 const MOST_COLUMNS = 90;
 
-/** The names are in the order of their numbers. */
+/** The names sort in column order. */
 function targetName(column: number): string {
   return `c${column + 10}`;
 }
@@ -44,7 +44,7 @@ function targetDevice(device: string): string {
   return device.split(".").slice(1, 3).join("_");
 }
 
-/** What `askInto` reads back: a row for each point. Results without times are written at time 0. */
+/** Returns what `askInto` reads back: a row for each point. Results without times are written at time 0. */
 function asWritten({ rows, types }: Answer, byDevice: boolean): Answer {
   const first = byDevice ? 1 : 0;
   const points = rows.flatMap(({ time = 0n, values }) =>
@@ -56,7 +56,7 @@ function asWritten({ rows, types }: Answer, byDevice: boolean): Answer {
   return pointsAnswer(points);
 }
 
-/** Path, type and value. The values have all types, so they are compared without one. */
+/** Returns rows of path, type and value. The value column mixes all types, so its declared type is arbitrary. */
 function pointsAnswer(points: readonly ResultRow[]): Answer {
   const rows = points.toSorted((a, b) => {
     const [one, other] = [String(a.values[0]), String(b.values[0])];
@@ -83,6 +83,6 @@ export async function askInto(
     }),
   );
   const written = report.rows.reduce((sum, { values }) => sum + Number(values.at(-1)), 0);
-  if (written !== points.length) throw new Error(`INTO tells of ${written} points, and wrote ${points.length}`);
+  if (written !== points.length) throw new Error(`INTO reported ${written} points but wrote ${points.length}`);
   return pointsAnswer(points);
 }

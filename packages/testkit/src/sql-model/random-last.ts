@@ -7,7 +7,7 @@ import { valueIn } from "./expressions.ts";
 import type { RandomSeries } from "./random-properties.ts";
 import { DEVICES, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
 
-/** A statement with the one answer that it can have. */
+/** A statement with its only valid result. */
 export interface FixedQuestion {
   readonly sql: string;
   readonly expected: Answer;
@@ -66,7 +66,7 @@ function lastRow(series: RandomSeries, passes: Test): readonly ResultRow[] {
   return [{ time: last.time, values: [`${device}.${measurement}`, value, cell.type] }];
 }
 
-/** Asks the question. Throws for a wrong answer. */
+/** Runs the query and throws if the result is wrong. */
 export async function askFixed({ sql, expected }: FixedQuestion, ask: (sql: string) => Promise<Answer>): Promise<void> {
   const difference = differenceBetween(await ask(sql), expected);
   if (difference !== undefined) throw new Error(`${sql}\n${difference}`);

@@ -14,18 +14,18 @@ export interface RandomSeries extends Typed {
   readonly points: readonly Point[];
 }
 
-/** With keys that are special to JavaScript, to JSON and to the grammar. */
+/** Includes keys that are special to JavaScript, to JSON and to the grammar. */
 export const TAG_KEYS = ["unit", "hall 2", "__proto__", "10", "9", "time"];
 export const TAG_VALUES = ["C", "c", "cm", "7", `a "b", 'c'.\\`, "泵\u{1f30a}"];
-/** The paths that templates are set on, by their names. */
+/** Maps each template to the path that it is set on. */
 export const TEMPLATES = { t1: "root.b", t2: "root.a.x", t3: "root.c.d1" } as const;
 
-/** The second name that series of one type have in turn: `bx` for `b1` or `b2`. */
+/** The alias that one series of each type gets: `bx` for `b1` or `b2`. */
 export function aliasOf(measurement: string): string {
   return `${measurement.slice(0, -1)}x`;
 }
 
-/** The series with aliases, tags and attributes. Some devices are aligned, and some have series of a template. */
+/** Adds aliases, tags and attributes to the series. Makes some devices aligned, and gives some a template. */
 export function withProperties(dice: Dice, series: readonly RandomSeries[]): readonly RandomSeries[] {
   const devices = Map.groupBy(series, ({ device }) => device);
   const described = [...devices.values()].flatMap((ofDevice) => ofOneDevice(dice, ofDevice));
@@ -34,7 +34,7 @@ export function withProperties(dice: Dice, series: readonly RandomSeries[]): rea
     .reduce((all, [name, path]) => withTemplate(dice, all, name, path), described);
 }
 
-/** One series of each type has the alias. Now and then a further one has that as its name instead. */
+/** Gives one series of each type the alias. Sometimes an extra series gets that as its name instead. */
 function ofOneDevice(dice: Dice, series: readonly RandomSeries[]): RandomSeries[] {
   const isAligned = dice.chance(0.5);
   const ofTypes = Map.groupBy(series, ({ measurement }) => aliasOf(measurement));
@@ -56,7 +56,7 @@ function randomPairs(dice: Dice, keys: readonly string[]): ReadonlyMap<string, s
   return pairs.length === 0 ? undefined : new Map(pairs);
 }
 
-/** The template has some of the measurements that all devices at and below the path have. */
+/** Puts some of the measurements that all devices at and below the path share into a template. */
 function withTemplate(dice: Dice, all: readonly RandomSeries[], template: string, path: string): RandomSeries[] {
   const isBelow = ({ device }: RandomSeries) => `${device}.`.startsWith(`${path}.`);
   const below = all.filter(isBelow);

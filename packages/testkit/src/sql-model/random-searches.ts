@@ -8,7 +8,7 @@ import type { RandomSeries } from "./random-properties.ts";
 import { TAG_KEYS, TAG_VALUES, TEMPLATES } from "./random-properties.ts";
 import { living, type RandomData, typeNameOf } from "./random-series.ts";
 
-/** A piece of a statement, and what it lets through. */
+/** A fragment of SQL and the equivalent predicate. */
 interface Filter<Item> {
   readonly sql: string;
   readonly passes: (item: Item) => boolean;

@@ -10,7 +10,7 @@ import { ofRows, ofSeries, STEADY } from "./random-series-calls.ts";
 import { seriesTexts } from "./selects.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
-/** A SELECT in pieces, so that a failure can be told with fewer of them. */
+/** A SELECT in separate parts, so that a failing one can be shrunk. */
 export interface Question {
   readonly items: readonly Expression[];
   readonly from: readonly string[];
@@ -25,7 +25,7 @@ export interface Question {
 /** An item becomes a column for each combination of its series. */
 const MOST_COMBINATIONS = 40;
 
-/** A SELECT whose functions come from the catalogue. */
+/** Draws a SELECT whose functions come from the catalog. */
 export function randomSelect(dice: Dice, subject: Subject): Question {
   const isAggregated = dice.chance(0.5);
   const isPlain = dice.chance(0.3);
@@ -43,7 +43,7 @@ export function randomSelect(dice: Dice, subject: Subject): Question {
   };
   const fits = (item: Expression) => isSelectable(item) && hasFew(item);
   const items = [
-    // An end alone has no series.
+    // `__endTime` alone would select no series.
     until(makeItem, (item) => fits(item) && textOf(item) !== "__endTime"),
     ...Array.from({ length: dice.below(3) }, () => until(makeItem, fits)),
   ].filter(
@@ -68,14 +68,14 @@ export function randomSelect(dice: Dice, subject: Subject): Question {
     unit: subject.unit,
   });
   const where = randomCondition(dice, subject, { hasFew, byDevice });
-  // Such a query has a row at that time, whether or not there are points. The fixed questions have these.
+  // With FILL, such a query returns a row at that time even without points. The fixed questions cover that.
   const isOneTime =
     !isAggregated && where?.kind === "call" && where.function === "=" && where.inputs[0]?.kind === "time";
   const filled = isOneTime ? { ...clauses, fill: [] } : clauses;
   return { items, from, where, grouping, having, byDevice, isAggregated, clauses: filled };
 }
 
-/** FROM paths, and the number of devices that they may stand for. */
+/** Draws FROM paths, and returns the number of devices that they can match. */
 function randomFrom(dice: Dice, { devices, wildcards, wide }: Subject, isWide: boolean) {
   if (isWide && dice.chance(0.3)) {
     const from = Array.from({ length: 1 + dice.below(2) }, () => dice.pick([...devices, ...wildcards, ...wide]));
@@ -106,7 +106,7 @@ function randomCondition(
   return { kind: "call", function: name, typed: name, inputs: dice.shuffled([full, ofTime]) };
 }
 
-/** The condition with full paths of a device, which may be in another group than those of FROM. */
+/** Rewrites the condition with the full paths of a device, which may be in another group than those of FROM. */
 function ofDevice(part: Expression, device: string): Expression {
   if (part.kind === "series") return columnOf(`${device}.${part.path.text}`);
   return part.kind === "call" ? { ...part, inputs: part.inputs.map((input) => ofDevice(input, device)) } : part;
@@ -134,7 +134,7 @@ export function sqlOf({ items, from, where, grouping, having, byDevice, clauses 
   ].join(" ");
 }
 
-/** The same question with a piece less, in each possible way. */
+/** Yields every variant of the query with one part removed. */
 export function* smallerQuestions(question: Question): Generator<Question> {
   const { items, from, where, clauses } = question;
   if (items.length > 1) for (const at of items.keys()) yield { ...question, items: items.toSpliced(at, 1) };
@@ -165,7 +165,7 @@ function plainItem(dice: Dice, { measurements }: Subject): Expression {
   return columnOf(dice.chance(0.2) ? "*" : dice.pick(measurements[dice.pick(TYPES)]));
 }
 
-/** An aggregate, or what is computed of several. */
+/** Draws an aggregate, or an expression over several. */
 function ofAggregates(dice: Dice, subject: Subject, joinsLevels: boolean): Expression {
   const aggregate = (types: readonly TypeName[]) => aggregateOf(dice, subject, dice.pick(types), joinsLevels);
   if (dice.chance(0.5)) return aggregate(TYPES);

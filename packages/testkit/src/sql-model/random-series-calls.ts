@@ -6,11 +6,11 @@ import { SERIES_RULES } from "./series-functions.ts";
 import { randomParameters } from "./series-parameters.ts";
 import { ingredients, isSelectable, type Subject, until } from "./subject.ts";
 
-/** An expression of series, perhaps with functions that look at several points. */
+/** Draws an expression over series, possibly with multi-point functions. */
 export function ofRows(dice: Dice, subject: Subject, depth: number): Expression {
   const plainInput = (types: readonly TypeName[]) =>
     until(() => randomExpression(dice, ingredients(subject), { types, depth: dice.below(2) }), isSelectable);
-  // Such functions may take one another.
+  // Multi-point functions may be nested.
   const inputOf = (types: readonly TypeName[]) =>
     types.includes("INT64") && dice.chance(0.15)
       ? ofSeries(dice, ["zero_count", "time_difference"], plainInput)
@@ -20,10 +20,10 @@ export function ofRows(dice: Dice, subject: Subject, depth: number): Expression 
 }
 
 const SERIES_FUNCTIONS = Object.keys(SERIES_RULES) as FunctionName[];
-/** Those that change little when their input does: aggregates may differ in their last digits. */
+/** Functions that are insensitive to small input changes, because aggregates may differ in their last digits. */
 export const STEADY: readonly FunctionName[] = ["difference", "derivative", "diff", "time_difference"];
 
-/** A function that looks at several points, sometimes within another expression. */
+/** Draws a multi-point function, sometimes within another expression. */
 export function ofSeries(
   dice: Dice,
   names: readonly FunctionName[],
@@ -43,7 +43,7 @@ export function ofSeries(
   return { kind: "call", function: "+", typed: "+", inputs: [written, inputOf(["DOUBLE"])] };
 }
 
-/** A function that looks at several points of a series, and gives values of the same type. */
+/** Draws a multi-point function whose result has the type of its input. */
 export function ofSameType(dice: Dice, { measurements }: Subject, type: TypeName): Expression {
   const names = SERIES_FUNCTIONS.filter((name) => {
     const { result, takes } = entryOf(name);

@@ -4,7 +4,7 @@ import type { Dice } from "./dice.ts";
 import { BLOBS, DATES, TEXTS } from "./random-expressions.ts";
 import { type RandomSeries, withProperties } from "./random-properties.ts";
 
-/** They lie in several storage groups and data groups. */
+/** These devices span several storage groups and data groups. */
 export const DEVICES = ["root.a.d1", "root.a.d2", "root.a.x.d3", "root.b.d1", "root.b.d2", "root.c.d1"];
 export const STORAGE_GROUPS = ["root.a", "root.b", "root.c"];
 export const MEASUREMENTS = {
@@ -24,10 +24,10 @@ const TYPES = Object.keys(MEASUREMENTS) as TypeName[];
 
 export interface RandomData {
   readonly series: readonly RandomSeries[];
-  /** The times to live of storage groups end there. */
+  /** In these storage groups, points before `from` have expired. */
   readonly expired: readonly { readonly storageGroup: string; readonly from: bigint }[];
   readonly zone: string;
-  /** Ticks between two points: one, or an hour where clocks change. */
+  /** Ticks between two points: one, or an hour for data around a daylight saving change. */
   readonly unit: bigint;
 }
 
@@ -40,8 +40,8 @@ const CHANGES = [
 ] as const;
 
 /**
- * Series with gaps, some of them empty, some expired in part. Some devices lack a measurement. With `present`, some data
- * begins then.
+ * Draws series with gaps; some are empty, some partly expired. Some devices are missing a measurement. If `present` is
+ * given, the data sometimes begins at that time.
  */
 export function randomData(dice: Dice, present?: bigint): RandomData {
   const span = dice.pick([8, 25, 25, 70]);
@@ -71,7 +71,7 @@ export function randomData(dice: Dice, present?: bigint): RandomData {
   return { series: dice.chance(0.75) ? withProperties(dice, series) : series, expired, zone, unit };
 }
 
-/** The series as queries see them. */
+/** Returns the series without their expired points. */
 export function living({ series, expired }: RandomData): readonly RandomSeries[] {
   return series.map((one) => {
     const from = expired.find(({ storageGroup }) => one.device.startsWith(`${storageGroup}.`))?.from;
@@ -83,14 +83,14 @@ export function typeNameOf(series: RandomSeries): TypeName {
   return typeName(seriesTypeOf(series));
 }
 
-/** The living series under each of their names. */
+/** Returns the unexpired series once per name: under the measurement and under the alias. */
 export function underAllNames(data: RandomData): readonly (RandomSeries & { readonly isAlias?: true })[] {
   return living(data).flatMap((one) =>
     one.alias === undefined ? [one] : [one, { ...one, measurement: one.alias, isAlias: true as const }],
   );
 }
 
-/** The data with fewer points, in a few ways. */
+/** Yields variants of the data with fewer points. */
 export function* smallerData(data: RandomData): Generator<RandomData> {
   if (data.expired.length > 0) yield { ...data, expired: [] };
   const times = [...new Set(data.series.flatMap(({ points }) => points.map(({ time }) => time)))];

@@ -17,7 +17,7 @@ import type { RandomData } from "./random-series.ts";
 import { matching, type Series, seriesTexts } from "./selects.ts";
 import { until } from "./subject.ts";
 
-/** The last digits of sums would show in the root of a variance that is 0. */
+/** Excluded, because rounding errors of sums become visible in the square root of a variance of 0. */
 const UNSTEADY = /^stddev|^var/;
 
 /** A SELECT with GROUP BY TAGS, and its answer. */
@@ -70,7 +70,7 @@ interface Column {
   readonly series: readonly Series[];
 }
 
-/** The series by the values of their tags, in the order of these. Those without the tag come last. */
+/** Groups the series by their tag values, sorted by value. Series without the tag come last. */
 function groupsOf(columns: readonly Column[], keys: readonly string[]) {
   const valuesOf = ({ tags }: Series) => keys.map((key) => tags?.get(key) ?? null);
   const rank = (series: Series) => valuesOf(series).map((value) => (value === null ? "1" : `0${value}`));
@@ -86,7 +86,7 @@ interface Asked {
   readonly zone: string;
 }
 
-/** A row for each window. The names of its cells are the places of the columns. */
+/** Returns a row for each window. Its cells are keyed by column index. */
 function rowsOfGroup(columns: readonly Column[], members: readonly Series[], asked: Asked): readonly Row[] {
   const { statement, passes, zone } = asked;
   const all = columns.flatMap(({ series }) => series);
@@ -100,7 +100,7 @@ function rowsOfGroup(columns: readonly Column[], members: readonly Series[], ask
   const there = new Set<Aggregate>();
   const aggregates = columns.map(({ call, series }, at): Aggregate => {
     const own = series.filter((one) => members.includes(one));
-    // A series of another group still tells the type.
+    // A series of another group still provides the type.
     const inputs = (own.length > 0 ? own : series.slice(0, 1)).map(({ path }) => [columnOf(path)]);
     const aggregate = { call, name: String(at), prefix: 0, inputs };
     if (own.length > 0) there.add(aggregate);

@@ -5,11 +5,11 @@ type Keep = Extract<RowWindows, { kind: "condition" }>["keep"];
 
 export interface PlainRow {
   readonly time: bigint;
-  /** What decides where windows end. */
+  /** The value of the expression that determines where windows end. */
   readonly decider: Value | null;
 }
 
-/** The rows of each window, one row after the other. Shares nothing with the code under test. */
+/** Splits rows into windows, one row at a time. Shares nothing with the code under test. */
 export function cutRows<Row extends PlainRow>(rows: readonly Row[], windows: RowWindows): Row[][] {
   const ignoresNull = windows.kind !== "session" && windows.ignoresNull;
   const seen = rows.filter(({ decider }) => decider !== null || !ignoresNull);

@@ -5,7 +5,7 @@ import { expand, type Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { looksAround, withSeriesColumns } from "./series-columns.ts";
 
-/** A series, whose points stand by their times. */
+/** A series with its points keyed by time. */
 export interface Series {
   readonly path: string;
   readonly device: string;
@@ -18,22 +18,22 @@ export interface Series {
 }
 
 export interface Answer {
-  /** Undefined for what is computed. */
+  /** Undefined for computed columns. */
   readonly names: readonly (string | undefined)[];
-  /** The number of each column's item. */
+  /** The index of the select item of each column. */
   readonly items: readonly number[];
   readonly rows: readonly { readonly time: bigint | undefined; readonly cells: readonly Cell[] }[];
 }
 
-/** Where the rows of a result come from: all series side by side, or those of one device. */
+/** A source of result rows: all series joined by time, or the series of one device. */
 interface Part {
   readonly device: string | undefined;
-  /** By the names that stand in the columns. */
+  /** Keyed by the names used in the columns. */
   readonly series: ReadonlyMap<string, Series>;
-  /** By the same names, also of series that only other devices have. */
+  /** Keyed by the same names, including series that only other devices have. */
   readonly types: ReadonlyMap<string, Cell["type"]>;
   readonly passes: (row: Row) => boolean;
-  /** What the condition reads. */
+  /** The series that the condition reads. */
   readonly filters: readonly string[];
 }
 
@@ -64,7 +64,7 @@ export function answerTo(statement: SelectStatement, all: readonly Series[], pla
   );
   const having = statement.having === undefined ? [] : expand(statement.having, operandsOf);
   const decider = statement.groupByRows?.decider;
-  // It stands for one column.
+  // The expression resolves to a single column.
   const deciding = decider && expand(decider, (part) => (part.kind === "series" ? find(part.path.text) : undefined))[0];
   const names = columns.map(({ name }) => name?.replace(NO_ALIAS, ""));
   const device = statement.alignByDevice ? ["Device"] : [];
@@ -77,8 +77,8 @@ export function answerTo(statement: SelectStatement, all: readonly Series[], pla
 }
 
 /**
- * True when a full name stands for no series below any FROM path. Such a query is refused. With ALIGN BY DEVICE, one name
- * that stands for something is enough.
+ * True if a name without wildcards matches no series below any FROM path, so the query is rejected. With ALIGN BY
+ * DEVICE, one matching name is enough.
  */
 export function namesNothing(
   { from, items, where, having, groupByRows, alignByDevice }: SelectStatement,
@@ -105,7 +105,7 @@ function sideBySide({ from, where }: SelectStatement, all: readonly Series[]) {
   return { parts: [part], find };
 }
 
-/** Marks a name that a wildcard has found: where it is an alias, the column has no values. */
+/** Marks a name that a wildcard matched. On devices where that name is an alias, the column has no values. */
 const NO_ALIAS = "\0";
 
 function namesOf({ measurement, isAlias }: Series): readonly string[] {
@@ -148,7 +148,7 @@ export function matching(all: readonly Series[], prefix: string, text: string): 
 
 const nodesOf = once(splitPath);
 
-/** Computes the answer for each text once. */
+/** Memoizes a function of a string. */
 function once<T>(answer: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {
@@ -168,7 +168,7 @@ function nameOf(expression: Expression): string | undefined {
   return expression.kind === "series" && !expression.path.text.startsWith("#") ? expression.path.text : undefined;
 }
 
-/** The aggregates that a call stands for: one for each combination of its series, or for each name by level. */
+/** Expands a call into aggregates: one for each combination of its series, or for each name by level. */
 function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefined): readonly Aggregate[] {
   const [input] = call.inputs;
   const isPlain = input?.kind === "series" && call.inputs.length === 1 && call.parameters === undefined;
@@ -187,7 +187,7 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
   if (levels === undefined) return found;
   const seriesOf = ({ inputs }: Aggregate) => (inputs[0] ?? []).flatMap(seriesTexts)[0] ?? "";
   const joined = Map.groupBy(found, (one) => atLevel(seriesOf(one), levels));
-  // `count(*)` and `count(s)` have columns of one name, and other series where `s` is an alias.
+  // `count(*)` and `count(s)` have columns with the same name, but different series where `s` is an alias.
   const mark = seriesTexts(call).some((text) => text.endsWith("*")) ? NO_ALIAS : "";
   return Array.from(joined, ([path, same]) => ({
     call,
@@ -227,13 +227,13 @@ function rowsOf(
   const textsOf = ({ inputs }: Aggregate) => inputs.flat().flatMap(seriesTexts);
   const has = (one: Aggregate) => textsOf(one).some((name) => part.series.has(name));
   if (isAggregated && !aggregates.some(has)) return [];
-  // A device has no value, not even a count of 0, where it has none of the series.
+  // A device that has none of the series gets null, not even a count of 0.
   const isThere = (one: Aggregate) => textsOf(one).length === 0 || has(one);
   const all = isAggregated
     ? aggregateRows(rows, aggregates, { ...statement, decider }, { ...place, types: part.types, isThere })
     : rows;
   const passes = (tests: readonly Expression[]) => (row: Row) => tests.every((one) => valueIn(one, row).value === true);
-  // HAVING chooses the rows before anything is computed of the aggregates, unless it looks at other windows itself.
+  // HAVING filters the rows before expressions over the aggregates are computed, unless it uses other windows.
   const { rows: computed, expressions: both } = withSeriesColumns(
     [...columns.map(({ expression }) => expression), ...conditions],
     conditions.some(looksAround) ? all : all.filter(passes(conditions)),

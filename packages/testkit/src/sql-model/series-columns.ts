@@ -2,15 +2,15 @@ import { type Expression, resultTypeOf } from "@ringtide/sql";
 import { type Row, valueIn } from "./expressions.ts";
 import { type Point, SERIES_RULES } from "./series-functions.ts";
 
-/** True when a function in the expression looks at several points. */
+/** True if the expression contains a multi-point function, that is, one that uses more than the current point. */
 export function looksAround(expression: Expression): boolean {
   if (expression.kind !== "call") return false;
   return expression.function in SERIES_RULES || expression.inputs.some(looksAround);
 }
 
 /**
- * Computes the functions that look at several points, inner ones first. Each becomes a column of the rows, and its name
- * takes the place of the call.
+ * Computes the multi-point functions, innermost first. Each becomes a column of the rows, and its name replaces the
+ * call.
  */
 export function withSeriesColumns(
   expressions: readonly Expression[],

@@ -4,10 +4,10 @@ type Value = boolean | number | bigint | string;
 export type Point = readonly [time: bigint, value: Value];
 export type Parameters = Readonly<Record<string, string>>;
 
-/** What functions make of the points of a series, in order of time. This model is slow, and shares no code with them. */
+/** Models a multi-point function over the points of a series in time order. Shares no code with the real functions. */
 type Rule = (points: readonly Point[], parameters: Parameters, type: TypeName) => readonly Point[];
 
-/** Whole numbers wrap around, FLOAT has fewer digits. */
+/** Wraps integers and rounds FLOAT values to their type. */
 function fitted(type: TypeName, value: Value): Value {
   if (type === "FLOAT") return Math.fround(Number(value));
   if (type === "INT32") return Number(BigInt.asIntN(32, BigInt(value)));
@@ -28,20 +28,20 @@ function ofPairs(join: (point: Point, before: Point, type: TypeName) => Value): 
     points.slice(1).map((point, at): Point => [point[0], join(point, points[at] as Point, type)]);
 }
 
-/** A rate is a DOUBLE, so the difference of whole numbers need not fit their type. */
+/** A rate is a DOUBLE, so the difference of two integers need not fit their type. */
 function rate(point: Point, before: Point, type: TypeName): number {
   const [value, earlier] = [point[1], before[1]];
   const change = typeof value === "bigint" ? value - BigInt(earlier) : Number(value) - Number(earlier);
   return Number(type === "FLOAT" ? Math.fround(Number(change)) : change) / Number(point[0] - before[0]);
 }
 
-/** Texts are ordered by their UTF-8 bytes. */
+/** Strings compare by their UTF-8 bytes. */
 function compared(a: Value, b: Value): number {
   if (typeof a === "string") return Buffer.compare(Buffer.from(a), Buffer.from(String(b)));
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** The k best points. Of equal ones the earliest; NaN only if there are no others. */
+/** Picks the k best points. On a tie the earliest wins; NaN comes last. */
 function best(sign: 1 | -1): Rule {
   const rankOf = (value: Value) => (Number.isNaN(value) ? 1 : 0);
   return (points, { k }) =>
@@ -74,7 +74,7 @@ function runs(zeros: boolean, measure: (run: readonly Point[]) => bigint): Rule 
 const count = (run: readonly Point[]) => BigInt(run.length);
 const duration = (run: readonly Point[]) => (run.at(-1)?.[0] ?? 0n) - (run[0]?.[0] ?? 0n);
 
-/** `times` points of each bucket stand for the wanted proportion. */
+/** Applies `rule` to buckets, which are sized so that `times` points of each make up the requested proportion. */
 function ofBuckets(times: (parameters: Parameters) => number, rule: Rule): Rule {
   return (points, parameters, type) => {
     const size = times(parameters) * Math.floor(1 / Number(parameters["proportion"] ?? "0.1"));
@@ -210,7 +210,7 @@ export const SERIES_RULES: Readonly<Record<string, Rule>> = {
   non_zero_count: runs(false, count),
   zero_duration: runs(true, duration),
   non_zero_duration: runs(false, duration),
-  // Only buckets of one point leave no choice.
+  // The result is deterministic only for buckets of one point.
   equal_size_bucket_random_sample: ofBuckets(
     () => 1,
     (bucket) => bucket,

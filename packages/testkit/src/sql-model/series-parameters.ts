@@ -33,7 +33,7 @@ const PARAMETERS: Readonly<Record<string, (dice: Dice) => Parameters>> = {
   },
 };
 
-/** Parameters of a function that looks at several points, as users write them. */
+/** Draws the parameters of a multi-point function, as users write them. */
 export function randomParameters(dice: Dice, name: string): Parameters {
   return PARAMETERS[name]?.(dice) ?? {};
 }

@@ -1,6 +1,6 @@
 import type { Duration, GroupByTime, TimeExpression } from "@ringtide/sql";
 
-/** The times from `start` to `stop`, without `stop`. */
+/** The times from `start` to `stop`, excluding `stop`. */
 export interface Window {
   readonly start: bigint;
   readonly stop: bigint;
@@ -14,14 +14,14 @@ function ticks(time: TimeExpression): bigint {
   return time.kind === "ticks" ? time.value : 1000n + time.offset;
 }
 
-/** The windows in the range of a query, and those around it as far as there are points. */
+/** Returns the windows in the range of a query, and those before and after it as far as there are points. */
 export function windowsOf(
   { bounds, start, end, step, ...groupBy }: GroupByTime,
   zone: string,
   [oldest, newest]: readonly [bigint, bigint],
 ): { readonly before: Window[]; readonly inside: Window[]; readonly after: Window[] } {
   const shift = bounds === "(]" ? 1n : 0n;
-  // A window of days that moves on by hours has days of 24 hours.
+  // If the step is in hours, the days of a window have exactly 24 hours.
   const { months, ticks: length } = groupBy.interval;
   const interval =
     months === 0 && step.months === 0 && step.days === undefined ? { months, ticks: length } : groupBy.interval;

@@ -17,8 +17,8 @@ interface Piece {
 const DAY_MS = 86_400_000n;
 
 /**
- * Writes the data through any node, in place of what was there before. Rows come late and in any order. Some points are
- * first written with other values, some are deleted and written again, and some are written in vain.
+ * Replaces the cluster's data with `data`, writing through random nodes. Rows arrive late and in any order. Some points
+ * are first written with other values, some are deleted and rewritten, and some extra points are written and deleted.
  */
 export async function writeSeries(dice: Dice, sessions: readonly Session[], data: RandomData): Promise<void> {
   const execute = async (sql: string) => await dice.pick(sessions).execute(sql);
@@ -29,8 +29,7 @@ export async function writeSeries(dice: Dice, sessions: readonly Session[], data
   for (const [name] of await rowsOf(dice.pick(sessions), "SHOW SCHEMA TEMPLATES"))
     await execute(`DROP SCHEMA TEMPLATE ${String(name)}`);
   for (const sql of templateStatements(data.series)) await execute(sql);
-  // Statements about different devices may run side by side. Each device has dice of its own, so that a seed can be
-  // replayed.
+  // Statements for different devices run concurrently. Each device has its own generator, so a seed can be replayed.
   const plans = ofDevices.map(([device, series]) => ({ device, series, own: new Dice(dice.below(2 ** 31)) }));
   await Promise.all(
     plans.map(async ({ device, series, own }) => {
@@ -39,7 +38,7 @@ export async function writeSeries(dice: Dice, sessions: readonly Session[], data
     }),
   );
   for (const { storageGroup, from } of data.expired) await expire(dice, execute, data, { storageGroup, from });
-  // By then, every node has learnt of the times to live.
+  // After this query, every node knows the TTLs.
   for (const session of sessions) await rowsOf(session, "SHOW ALL TTL");
 }
 
@@ -51,7 +50,7 @@ async function rowsOf(session: Session, sql: string): Promise<readonly (readonly
 
 type Write = (session: Session) => Promise<unknown>;
 
-/** What leaves the points of a device, one after the other. */
+/** Yields a sequence of writes that leaves exactly the device's points. */
 function* writesOf(dice: Dice, device: string, series: readonly RandomSeries[]): Generator<Write> {
   const pieces = piecesOf(dice, device, series);
   for (const piece of pieces) {
@@ -136,8 +135,8 @@ function inVain(dice: Dice, { device, columns, rows }: Piece): Write {
 }
 
 /**
- * Takes away what is older than `from`: by a time to live if all points of the storage group are near the present, else
- * by a deletion.
+ * Removes the points older than `from`. If all remaining points of the storage group are recent, also sets a TTL and
+ * writes some points that have already expired.
  */
 async function expire(
   dice: Dice,
