@@ -1,8 +1,8 @@
 import { asRingtideError } from "@ringtide/common";
 
 /**
- * Runs a program to its end and then ends the process, whatever work is left. The exit code is the result of `main`. It
- * is 2 when `main` rejects: the program then knows neither that there is a fault nor that there is none.
+ * Runs `main` and then exits with its result, even if work is still pending. If `main` rejects, the exit code is 2,
+ * which means "no verdict".
  */
 export function runMain(main: (argv: readonly string[]) => Promise<number>): void {
   main(process.argv.slice(2)).then(

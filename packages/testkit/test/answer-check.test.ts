@@ -7,7 +7,7 @@ import { AnswerCheck } from "../src/sim/checks/answer-check.ts";
 const ADDRESS = { host: "server", port: 7000 };
 const LIMITS = { maxConnections: 10, maxMessageBytes: 1e6 };
 
-/** A node that answers statements and inserts only when the test says so, with a client. */
+/** Starts a client and a node that answers statements and inserts only when the test releases them. */
 async function openDoor(answers: AnswerCheck) {
   const world = new World(1);
   const [server, client] = [world.addMachine("server").start(), world.addMachine("client").start()];

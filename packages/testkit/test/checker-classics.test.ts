@@ -7,17 +7,17 @@ describe("linearizable", () => {
   it.each<[string, string[]]>([
     ["nothing at all", []],
     ["a read of nothing at first", ["[r-]"]],
-    ["one after the other", ["[w1] [r1] [d] [r-] [w2] [r2]"]],
-    ["a read beside a write, either way", ["[w1    ]", "[r-] [r1]"]],
-    ["two writes at once, read in the order of one choice", ["[w1      ]", "[w2      ]", "           [r2] [r2]"]],
+    ["sequential operations", ["[w1] [r1] [d] [r-] [w2] [r2]"]],
+    ["a read concurrent with a write, ordered either way", ["[w1    ]", "[r-] [r1]"]],
+    ["two concurrent writes, read in one consistent order", ["[w1      ]", "[w2      ]", "           [r2] [r2]"]],
     [
-      "two writes at once, both seen in the order of their ends reversed",
+      "two concurrent writes, both read, in the order of their returns",
       ["[w1           ]", " [w2 ]", "       [r2]    [r1]"],
     ],
     ["a write of unknown outcome, seen late", ["[w1?", "     [r-] [r-] [r1] [r1]"]],
     ["a write of unknown outcome, never seen", ["[w1?", "     [r-] [w2] [r2]"]],
     ["a delete of unknown outcome, seen late", ["[w1] [d?", "         [r1] [r-]"]],
-    ["one delete of unknown outcome a disappearance", ["[w1] [d?", "     [d?      [w2]", "         [r-]      [r-]"]],
+    ["one delete of unknown outcome per disappearance", ["[w1] [d?", "     [d?      [w2]", "         [r-]      [r-]"]],
     ["a write without effect", ["[w1] [w2!   [r1]"]],
     ["a read without an answer says nothing", ["[w1] [r?", "         [r1]"]],
     ["a delete between write and read", ["[w1]   [r-]", "   [d   ]"]],
@@ -122,7 +122,7 @@ describe("effort", () => {
     }
   });
 
-  it("ends at the limit of steps with the verdict undecided, which is no pass", () => {
+  it("stops at the step limit with the verdict undecided, which is not a pass", () => {
     const overlapping = Array.from({ length: 24 }, (_, client): Operation => {
       const isWrite = client % 2 === 0;
       const value = isWrite ? 100 + client : null;

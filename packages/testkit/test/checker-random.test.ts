@@ -114,7 +114,7 @@ function readingWhatIsWritten(history: readonly Operation[]): Operation[] {
   });
 }
 
-/** The input of the search. */
+/** The precondition of the search. */
 function isWrittenBefore(read: Operation, history: readonly Operation[]): boolean {
   if (read.op !== "read" || read.value === null || read.return === null) return true;
   const write = history.find(({ op, value }) => op === "write" && value === read.value);

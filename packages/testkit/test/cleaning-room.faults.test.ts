@@ -3,12 +3,12 @@ import { SimCluster } from "../src/index.ts";
 
 const MIB = 1024 * 1024;
 const LOW_WATER_BYTES = 2 * MIB;
-/** Room for one of the largest data files, beside what is kept free. */
+/** Space for one of the largest data files, above the low watermark. */
 const ROOM_BYTES = 1.5 * MIB;
 const DEVICES = 24;
 const FILES = 5;
 const ROWS_A_FILE = 96;
-/** The log is cut behind the checkpoint of the meta group, which it makes every 30 s. */
+/** The log is truncated only up to the meta group's checkpoint, which is written every 30 s. */
 const LOG_IS_TRUNCATED_MS = 70_000;
 
 const textOf = (row: number) => `${row} `.repeat(8000);
@@ -44,7 +44,7 @@ async function withFiles(): Promise<SimCluster> {
   return cluster;
 }
 
-it("cleans the files of all groups that have split with room for one file", async () => {
+it("cleans the files of all groups that have split with disk space for one file", async () => {
   const cluster = await withFiles();
   for (const { disk } of cluster.nodes.map(({ machine }) => machine))
     disk.totalBytes = disk.usedBytes + LOW_WATER_BYTES + ROOM_BYTES;

@@ -16,14 +16,14 @@ const NOTHING_IGNORED = {
   ...{ malformed: 0, contradictions: 0, overloaded: 0 },
 };
 
-/** The status of node 1 as the leader that term 1 begins with. */
+/** The status of node 1 as leader at the start of term 1. */
 const begun: CheckedStatus = {
   ...{ role: "leader", term: 1, vote: 1, mayVote: true, quiet: false, leaseUntilMs: 0, unappliedBytes: 0 },
   ...{ commit: 0, applied: 0, firstIndex: 1, lastIndex: 0, durableIndex: 0 },
   ...{ configuration: FOUNDERS, configurationIndex: 0, ignored: NOTHING_IGNORED },
 };
 
-/** The logs of five nodes, and the checks of what node 1 says. */
+/** Creates the logs of five nodes, and the checks on node 1's status. */
 function checked() {
   const entries = new EntryCheck();
   const images = new Map([1, 2, 3, 4, 5].map((id) => [id, new LogImage(id, entries)]));
@@ -45,8 +45,8 @@ function checked() {
 }
 
 /**
- * Node 1 leads, and has committed entry 1 and begun to change the members with entry 2 in one event. Its own disk has
- * neither, and those of `holders` have entry 1.
+ * In a single event, the leader (node 1) commits entry 1 and begins a membership change with entry 2. Its own disk has
+ * neither entry; the disks of `holders` have entry 1.
  */
 function commitBeforeChange(holders: readonly NodeId[]): void {
   const { images, observe } = checked();
@@ -63,7 +63,7 @@ function commitBeforeChange(holders: readonly NodeId[]): void {
   observe({ ...begun, commit: 1, lastIndex: 2, configuration: CHANGED, configurationIndex: 2 });
 }
 
-it("an entry may have been committed by the members before a change that is behind it", () => {
+it("an entry may have been committed by the configuration before a later membership change", () => {
   expect(() => commitBeforeChange([2, 3])).not.toThrow();
 });
 

@@ -67,7 +67,7 @@ describe("a chain of continuous queries", () => {
     expect((await at.values("eights")).slice(-2)).toEqual([9, 8]);
   });
 
-  it("says for which query it waits, and goes on when that one does", async () => {
+  it("reports which query it waits for, and resumes when that one does", async () => {
     const at = await running();
     await at.fill("root.raw.d", EPOCH_MS, 60);
     await at.sql("CREATE TIMESERIES root.a.d.v TEXT", "CREATE TIMESERIES root.b.d.v DOUBLE");
@@ -113,7 +113,7 @@ describe("the runs of a continuous query", () => {
     expect(await at.rows("SELECT v FROM root.odd.d")).toContain(`${EPOCH_MS + 8000} 4`);
   });
 
-  it("leave windows alone of which a part has expired, and count those that they never wrote", async () => {
+  it("skip partly expired windows, and count those that they never wrote", async () => {
     const at = await running();
     await at.fill("root.raw.d", EPOCH_MS, 400, 250);
     await at.sql("SET TTL TO root.raw 7000", summing("sums", "raw", "2s", "RESAMPLE FOR 10s"));
@@ -148,7 +148,7 @@ describe("CREATE CONTINUOUS QUERY", () => {
     ["SELECT count(v) * 1 INTO root.t.h(v) FROM root.t.h* GROUP BY (1s)", "", "reads what it writes"],
   ] as const;
 
-  it("refuses what no schedule can compute; stored queries of that kind run on, and doctor names them", async () => {
+  it("refuses what no schedule can compute; stored queries of that kind keep running, and doctor names them", async () => {
     const at = await running();
     await at.fill("root.raw.d", EPOCH_MS, 60);
     await at.fill("root.t.h", 1, 1);
@@ -272,7 +272,7 @@ describe("continuous queries and TTL", () => {
     expect(await notes()).toMatch(/query secret expire .* after 1s by the TTL of root.secret/);
   });
 
-  it("the first example of the manual keeps raw rows for a week, and their means for ever", async () => {
+  it("the first example of the manual keeps raw rows for a week, and their means forever", async () => {
     const manual = readFileSync(new URL("../../../docs/continuous-queries.md", import.meta.url), "utf8");
     const at = await running({ nodes: 1, flags: { default_ttl: `${DAY}` } });
     const insert = (time: number, value: number) =>

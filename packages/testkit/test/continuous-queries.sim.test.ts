@@ -112,7 +112,7 @@ describe("continuous queries", () => {
     expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, BigInt(runs - 1), 0n, BigInt(runs - 9), 0n]);
   });
 
-  it("stand still while their target does not fit, say why, and go on by themselves", async () => {
+  it("stall while their target has the wrong type, report why, and resume automatically", async () => {
     const at = await running();
     await at.sql("CREATE TIMESERIES root.t.c.n TEXT", counting("c"));
     await at.cluster.run(15_000);
@@ -131,7 +131,7 @@ describe("continuous queries", () => {
     expect(await at.doctor()).toEqual([]);
   });
 
-  it("have the rights that their creator has at each run, and never those of a later user of his name", async () => {
+  it("use their creator's current privileges in each run, never those of a later user with that name", async () => {
     const at = await running();
     const ann = { user: "ann", password: "secret" };
     const all = "READ_TIMESERIES, INSERT_TIMESERIES, CREATE_CONTINUOUS_QUERY";
@@ -177,7 +177,7 @@ describe("continuous queries", () => {
     await at.expectAll("c");
   });
 
-  it("run two at a time in the process list, are repeated when killed, and are named when they fall behind", async () => {
+  it("run two at a time in the process list, are retried when killed, and are reported when they fall behind", async () => {
     const at = await running();
     await at.sql(...["a", "b", "c"].map((name) => counting(name)));
     await at.cluster.run(3000);
@@ -194,7 +194,7 @@ describe("continuous queries", () => {
     expect(await at.doctor()).toMatchObject(Array(3).fill({ problem: "continuous-query-behind" }));
   });
 
-  it("go on at once when all clocks are set back", async () => {
+  it("continue immediately when all clocks are set back", async () => {
     const at = await running();
     await at.sql(counting("c", "TIMEOUT POLICY DISCARD"));
     const { machine } = at.cluster.node(0);
@@ -205,7 +205,7 @@ describe("continuous queries", () => {
     expect(await at.windows("c")).toContain(Math.floor(at.nowMs() / 1000) * 1000 - 2000);
   });
 
-  it("are shared out, write the meta log by time and not by window, and go on in a restored cluster", async () => {
+  it("are spread over the nodes, write the meta log by time, not per window, and resume in a restored cluster", async () => {
     const at = await running({ nodes: 3 });
     const names = ["a", "b", "c", "d", "e", "f"];
     await at.sql("CREATE DATABASE root.t", ...names.map((name) => counting(name)));
@@ -223,7 +223,7 @@ describe("continuous queries", () => {
     for (const name of names) await at.expectAll(name, 1000, restored);
   });
 
-  it("write no log entry while 1,000 wait for their hour, and there is no room for more", async () => {
+  it("write no log entry while 1,000 wait for their hour, and no more can be created", async () => {
     const at = await running();
     await at.sql(...Array.from({ length: 1000 }, (_, i) => counting(`q${i}`, "", "1h")));
     expect(await refusal(at.sql(counting("more")))).toMatch(/^CONTINUOUS_QUERY_LIMIT/);

@@ -32,11 +32,11 @@ const OF_ROWS = [
 
 interface Timing {
   readonly every: string;
-  /** Interval and step. Empty: the query has no windows. */
+  /** Interval and step. Empty if the query has no windows. */
   readonly windows: readonly string[];
   readonly range: readonly string[];
   readonly boundary: string;
-  /** Where the manual says that the windows are counted from. */
+  /** The origin of the windows according to the manual. */
   readonly origin: string;
 }
 
@@ -46,7 +46,7 @@ interface Query extends Timing {
   readonly source: string;
   readonly where: string;
   readonly clauses: string;
-  /** Rows that are older have to be in the target. */
+  /** Rows older than this must be in the target. */
   readonly delayMs: number;
 }
 
@@ -115,7 +115,7 @@ async function site(seed: number, zone: string) {
   const { session } = await during(cluster.connect({ zone }));
   const run = (sql: string) => during(session.execute(sql));
   const nowMs = () => Math.floor(EPOCH_MS + cluster.world.nowMs);
-  /** One text for each value: time, device and value. */
+  /** Returns one string per value: time, device and value. */
   const points = async (sql: string) => {
     const result = await run(sql);
     const isByDevice = sql.includes("ALIGN");
@@ -144,7 +144,7 @@ async function site(seed: number, zone: string) {
     await cluster.run(forMs);
     await cluster.form();
   };
-  /** The target has nothing that the SELECT does not give, and all that it gives since the query was created. */
+  /** Checks that the target has only rows that the SELECT returns, and all of those since the query was created. */
   const expectRule = async (query: Query, createdMs: number, source = query.source) => {
     const { name, item, where, windows, origin, clauses, delayMs } = query;
     const dueMs = nowMs() - delayMs;

@@ -12,7 +12,7 @@ const COUNT = `SELECT count(v) FROM ${DEVICE}`;
 const ROWS = 20;
 const LIMIT_MS = 120_000;
 
-/** Whole nodes with the default settings, one device with one row, and clients. */
+/** A cluster with the default settings, one device with one row, and helpers for clients. */
 class Scene {
   readonly cluster: SimCluster;
   #time = 0;
@@ -40,14 +40,14 @@ class Scene {
     return node?.cluster.replica(group)?.raft;
   }
 
-  /** The leader of the group first, and last a node that leads neither it nor the meta group. */
+  /** Orders the nodes: the group's leader first, and last a node that leads neither it nor the meta group. */
   roles(): [SimNode, SimNode, SimNode, ...SimNode[]] {
     const leads = (node: SimNode, group: number) => Number(this.raftAt(node, group)?.status().role === "leader");
     const rank = (node: SimNode) => 2 * leads(node, this.group) + leads(node, META_GROUP);
     return this.cluster.nodes.toSorted((a, b) => rank(b) - rank(a)) as [SimNode, SimNode, SimNode];
   }
 
-  /** A session that begins at this node. With `isAlone` it reaches no other, like a client of IoTDB. */
+  /** Opens a session at this node. With `isAlone` it can reach no other node, like an IoTDB client. */
   async sessionAt(
     node: SimNode,
     { isAlone = false, ...options }: Partial<ConnectOptions> & { isAlone?: boolean } = {},
@@ -72,7 +72,7 @@ class Scene {
     }
   }
 
-  /** Writes where the client library sends inserts: to the leader, once it knows that one. */
+  /** Writes a tablet, which the client library sends to the leader once it knows it. */
   async insert(session: Session): Promise<void> {
     const time = ++this.#time;
     const columns = [{ name: "v", type: "DOUBLE", values: [time] }] as const;
@@ -98,7 +98,7 @@ async function answerOf(session: Session, sql: string, options?: ExecuteOptions)
 const namesOf = (nodes: readonly SimNode[]) => nodes.map(({ name }) => name);
 const counted = (rows: number, served: string): Answer => ({ rows: [[String(rows)]], served });
 
-/** A change of schema or meta state, a statement that shows it, and a text in the answer. */
+/** A change of schema or meta state, a statement that shows it, and a string expected in the result. */
 const CHANGES = [
   ["CREATE TIMESERIES root.plant.d.added WITH DATATYPE=INT32", "SHOW TIMESERIES root.plant", "root.plant.d.added"],
   ["SET STORAGE GROUP TO root.added", "SHOW STORAGE GROUP", "root.added"],
@@ -157,7 +157,7 @@ describe("while a majority can confirm a leader", () => {
     expect(await scene.ask(next, COUNT)).toEqual(counted(2, "leader"));
   });
 
-  it("a session whose node is cut off reads its writes through another node", async () => {
+  it("a session whose node is isolated reads its writes through another node", async () => {
     const scene = await Scene.of(3);
     const [leader, , follower] = scene.roles();
     const session = await scene.sessionAt(follower);
@@ -168,7 +168,7 @@ describe("while a majority can confirm a leader", () => {
     await scene.ask(await scene.sessionAt(leader), "CREATE ROLE added");
     expect(await scene.ask(session, COUNT)).toEqual(counted(3, "leader"));
     expect(await scene.ask(lister, "LIST ROLE")).toEqual({ rows: [["added"]], served: "leader" });
-    // The node that is cut off knows no such role.
+    // The isolated node does not know this role.
     expect(await scene.ask(asker, "LIST ROLE PRIVILEGES added")).toEqual({ rows: [], served: "leader" });
   });
 
@@ -184,7 +184,7 @@ describe("while a majority can confirm a leader", () => {
 });
 
 describe("when no majority can confirm a leader", () => {
-  it("a read takes the newest replica that its node reaches, and the meta state is not shown older than there", async () => {
+  it("a read uses the newest reachable replica, and never shows older meta state than that one has", async () => {
     const scene = await Scene.of(5);
     const [leader, ...followers] = scene.roles();
     const [third, fourth, current, behind] = followers as [SimNode, SimNode, SimNode, SimNode];
@@ -219,7 +219,7 @@ describe("when no majority can confirm a leader", () => {
     expect(await scene.ask(session, COUNT)).toEqual(counted(2, "local"));
   });
 
-  it("reads fall back at once and say so, and lists heed the level", async () => {
+  it("reads fall back immediately and report it, and lists respect the level", async () => {
     const scene = await Scene.of(3);
     const { cluster } = scene;
     const [leader, other, follower] = scene.roles();

@@ -4,7 +4,7 @@ import { type Process, World } from "../src/index.ts";
 
 const LIMITS = { service: "test.Service", maxMessageBytes: 1e6 };
 
-/** A small program that uses every port. */
+/** A small program that uses every environment interface. */
 async function program(self: Process, peer: string): Promise<void> {
   const { clock, disk, random, net, metrics, logger } = self;
   const handlers = { unary: { Echo: async (request: Uint8Array) => request } };

@@ -9,7 +9,7 @@ const line = (message: string) =>
 const FOUND = line("replicas differ, though they have applied the same log");
 const REPLACED = line("the state of a replica is kept aside");
 
-it("lets nodes find only differences that were planted, and replace only the replica that has one", () => {
+it("lets nodes find only injected differences, and replace only the replica that has one", () => {
   const differences = new DifferenceCheck();
   expect(() => differences.look(FOUND, 1)).toThrow("no difference that was not planted");
   expect(() => differences.look(REPLACED, 3)).toThrow("only a minority replaces itself");
@@ -19,7 +19,7 @@ it("lets nodes find only differences that were planted, and replace only the rep
   expect(() => differences.look(REPLACED, 1)).toThrow("only a minority replaces itself");
 });
 
-it("takes a replica for mended when it agrees with the others behind the entry, not before it", () => {
+it("treats a replica as repaired when it agrees with the others after the entry, not before it", () => {
   const differences = new DifferenceCheck();
   differences.plant({ node: 3, group: GROUP, index: 10 });
   const known = (index: number) => `digest at ${index}`;
@@ -32,7 +32,7 @@ it("takes a replica for mended when it agrees with the others behind the entry, 
   expect(differences.open).toBeUndefined();
 });
 
-it("lets a difference spread only by a snapshot of which its node has said that nobody could compare it", () => {
+it("lets a difference spread only through a snapshot that its node has logged as unverified", () => {
   const differences = new DifferenceCheck();
   differences.plant({ node: 3, group: GROUP, index: 10 });
   const has = (node: number, digest: string) =>

@@ -56,14 +56,14 @@ class FileModel {
   }
 }
 
-/** True when the last write was torn within this sector: its bytes up to some point, and an older version behind. */
+/** True if the last write was torn within this sector: its bytes up to some point, then an older version. */
 function isTorn(got: Uint8Array, last: Uint8Array, versions: readonly Uint8Array[]): boolean {
   let same = 0;
   while (same < got.length && got[same] === last[same]) same++;
   return versions.some((version) => equalBytes(version.subarray(same), got.subarray(same)));
 }
 
-/** Does random operations on one file, one after the other. The model knows what each may leave behind. */
+/** Runs random operations on one file, one at a time, and records in the model what each may leave behind. */
 async function work(file: DiskFile, model: FileModel, random: SeededRandom, steps: number): Promise<void> {
   for (let step = 0; step < steps; step++) {
     const size = model.content.length;
@@ -207,7 +207,7 @@ describe("names after the loss of power", () => {
 });
 
 describe("a disk", () => {
-  it("is full at its size, does a part of the last write, and has room again after an unlink", async () => {
+  it("fills up, completes part of the last write, and has space again after an unlink", async () => {
     const { world, machine, process } = started(1);
     machine.disk.totalBytes = 10_000;
     const file = await run(world, process.disk.open("/d/f", "create"));
@@ -221,7 +221,7 @@ describe("a disk", () => {
     expect(await run(world, process.disk.space("/d"))).toEqual({ freeBytes: 10_000, totalBytes: 10_000 });
   });
 
-  it("keeps what a second process of the machine reads when the first one ends, and then frees its room", async () => {
+  it("keeps what a second process of the machine reads when the first one ends, and then frees its space", async () => {
     const { world, machine, process } = started(1);
     const beside = machine.startBeside();
     const written = await run(world, process.disk.open("/d/f", "create"));

@@ -25,7 +25,7 @@ function create() {
   return { failpoints, disk: failpointDisk(createDisk(), failpoints) };
 }
 
-describe("the catalogue", () => {
+describe("the catalog", () => {
   it("has at least 30 failpoints with unique names, and describes what a crash at each leaves", () => {
     const names = CATALOGUE.map(({ name }) => name);
     expect(names.length).toBeGreaterThanOrEqual(30);
@@ -129,7 +129,7 @@ describe("a disk with failpoints", () => {
     ]);
   });
 
-  it("tells the job and the copy that a repair makes from other notes and data files", async () => {
+  it("distinguishes a repair's job file and copy from other state and data files", async () => {
     const { failpoints, disk } = create();
     await disk.mkdir(`${directory}/repair`);
     await disk.replaceFile(`${directory}/job.json`, utf8Bytes("{}"));
@@ -161,7 +161,7 @@ describe("a disk with failpoints", () => {
     await file.close();
   });
 
-  it("is full on command, and has room again later", async () => {
+  it("is full on command, and has space again later", async () => {
     const { failpoints, disk } = create();
     const file = await disk.open(path(), "create");
     failpoints.isFull = true;

@@ -12,12 +12,12 @@ async function portsOfCluster(): Promise<number[]> {
   return Array.from({ length: CLUSTER_PORTS }, (_, i) => first + i);
 }
 
-it("gives clusters that start at once no port in common", async () => {
+it("gives clusters that start concurrently no port in common", async () => {
   const ports = (await Promise.all(Array.from({ length: 4 }, portsOfCluster))).flat();
   expect(new Set(ports).size).toBe(4 * CLUSTER_PORTS);
 });
 
-it("passes over a port that is in use", async () => {
+it("skips a port that is in use", async () => {
   const taken = await freePort();
   const server = createServer().listen(taken, "127.0.0.1");
   onTestFinished(() => void server.close());

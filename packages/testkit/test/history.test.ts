@@ -36,7 +36,7 @@ describe("the recorder", () => {
     recorder.begin(2, "read", KEY, null);
     for (const operation of recorder.operations())
       expect(operation).toMatchObject({ ok: false, return: expect.any(Number) });
-    expect(() => recorder.begin(3, "read", KEY, null).unknown()).toThrow(/what a read does is known/);
+    expect(() => recorder.begin(3, "read", KEY, null).unknown()).toThrow(/a read cannot have an unknown outcome/);
   });
 
   it("keeps the order of events while the clock stands still", () => {
@@ -76,23 +76,23 @@ describe("JSON lines", () => {
   const good = { client: 3, op: "write", key: KEY, value: 42, call: 5, return: 9 };
   const read = { ...good, op: "read" };
   it.each<[string, unknown, RegExp]>([
-    ["no JSON", undefined, /no JSON/],
-    ["no object", [1], /no JSON object/],
+    ["no JSON", undefined, /invalid JSON/],
+    ["no object", [1], /not a JSON object/],
     ["an unknown field", { ...good, node: 1 }, /unknown field 'node'/],
-    ["a missing field", { ...good, return: undefined }, /return has to be/],
-    ["a client that is no number", { ...good, client: "3" }, /client has to be/],
-    ["an unknown operation", { ...good, op: "append" }, /op has to be write, read or delete/],
-    ["an empty key", { ...good, key: "" }, /key has to be/],
-    ["a value that is no number", { ...good, value: "42" }, /value has to be/],
-    ["a time before the run", { ...good, call: -1 }, /call has to be/],
-    ["a fraction of a nanosecond", { ...good, return: 9.5 }, /return has to be/],
+    ["a missing field", { ...good, return: undefined }, /return must be/],
+    ["a client that is no number", { ...good, client: "3" }, /client must be/],
+    ["an unknown operation", { ...good, op: "append" }, /op must be write, read or delete/],
+    ["an empty key", { ...good, key: "" }, /key must be/],
+    ["a value that is no number", { ...good, value: "42" }, /value must be/],
+    ["a time before the run", { ...good, call: -1 }, /call must be/],
+    ["a fraction of a nanosecond", { ...good, return: 9.5 }, /return must be/],
     ["a return before its call", { ...good, return: 4 }, /returns at 4, before its call at 5/],
-    ["a write of nothing", { ...good, value: null }, /a write has a value/],
-    ["a delete with a value", { ...good, op: "delete" }, /the value of a delete is null/],
+    ["a write of nothing", { ...good, value: null }, /a write must have a value/],
+    ["a delete with a value", { ...good, op: "delete" }, /the value of a delete must be null/],
     ["a value without a result", { ...read, return: null }, /a read without a result/],
     ["a value of a failed read", { ...read, ok: false }, /a read without a result/],
-    ["a known outcome that is unknown", { ...good, return: null, ok: false }, /the outcome is known/],
-    ["ok: true", { ...good, ok: true }, /ok has to be false or left out/],
+    ["a known outcome that is unknown", { ...good, return: null, ok: false }, /known outcome\) contradicts/],
+    ["ok: true", { ...good, ok: true }, /ok must be false or omitted/],
   ])("are refused, naming file and line: %s", (_, line, problem) => {
     const text = `${JSON.stringify({ ...good, value: 1 })}\n${line === undefined ? "{" : JSON.stringify(line)}\n`;
     expect(() => fromJsonLines(text, "run.jsonl")).toThrow(problem);
@@ -125,7 +125,7 @@ describe("history:check", () => {
     });
   }
 
-  it("tells by its exit code whether a history is linearizable", async () => {
+  it("reports by its exit code whether a history is linearizable", async () => {
     const history = linearizableHistory(new SeededRandom(2), { operations: 100, clients: 4 });
     expect(await check(toJsonLines(history))).toEqual({ code: 0, output: "linearizable: 100 operations on 1 keys\n" });
     const lost: Operation = { client: 9, op: "read", key: KEY, value: 12_345, call: 1, return: 2 };
@@ -134,6 +134,6 @@ describe("history:check", () => {
       code: 1,
       output: expect.stringMatching(/^root\.h\.d1\.v@1000 is not linearizable/),
     });
-    expect(await check("{}\n")).toMatchObject({ code: 2, output: expect.stringMatching(/line 1: client has to be/) });
+    expect(await check("{}\n")).toMatchObject({ code: 2, output: expect.stringMatching(/line 1: client must be/) });
   });
 });

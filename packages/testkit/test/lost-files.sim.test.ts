@@ -8,7 +8,7 @@ const ROWS = 20;
 /** The node dies after the n-th operation of a kind. */
 const STEPS = amount(1, 12);
 
-/** A cluster with so many data files in each group. Names the largest one. */
+/** Creates a cluster with `count` data files in each group. Also returns the largest file. */
 async function withFiles(seed: number, count: number) {
   const cluster = new SimCluster({ seed });
   await cluster.form();
@@ -42,7 +42,7 @@ function accept(cluster: SimCluster, file: string, lossId?: string, losesOthers 
   return losses.accept({ file, lossId, losesOthers });
 }
 
-/** Orders it until the file is gone: a node that dies, or a group without a leader, ends an attempt. */
+/** Retries the command until the file is gone, because an attempt fails when a node dies or a group has no leader. */
 async function acceptAtLast(cluster: SimCluster, file: string, { lossId }: Shown): Promise<void> {
   for (let attempt = 0; attempt < 30; attempt++) {
     const attempted = accept(cluster, file, lossId).then(() => undefined, asRingtideError);
@@ -63,7 +63,7 @@ function filesOf({ node }: SimNode): string {
 const isWhole = ({ node }: SimNode) =>
   node?.cluster.localStatus().replicas.every(({ damagedFiles = 0, serves }) => serves && damagedFiles === 0) === true;
 
-/** All nodes have the same files, nothing is damaged, and every row is there that was not named. */
+/** Checks that all nodes have the same intact files, and that only the rows reported as lost are missing. */
 async function expectRest(cluster: SimCluster, file: string, { groups }: Shown, rows = ROWS): Promise<void> {
   const areSame = () => {
     const [first = "", ...others] = cluster.nodes.map(filesOf);
@@ -118,7 +118,7 @@ it.for([
   },
 );
 
-it("a node that merged its whole copy before it heard of the loss gets what the others have", async () => {
+it("a node that compacted its intact copy before it learned of the loss gets the others' files", async () => {
   const { cluster, path, file } = await withFiles(1, 2);
   const group = Number(path.split("/").at(-2));
   const storageOf = (position: number) => cluster.node(position).node?.cluster.replica(group)?.storage;
@@ -128,12 +128,12 @@ it("a node that merged its whole copy before it heard of the loss gets what the 
     cluster.node(position).machine.disk.flipBit(path, 40);
     await cluster.runFor(storageOf(position)?.verify(new AbortController().signal) ?? Promise.reject(), 20_000);
   }
-  // The damaged replicas have to wait with the merge. The third one merges, and dies before it can help them.
+  // The damaged replicas must postpone the compaction. The third compacts, and dies before it can repair them.
   const merge = cluster.node(0).node?.cluster.coordinator.compactFiles(group, true);
   await cluster.runFor(merge ?? Promise.reject(), 60_000);
   last.machine.disk.device.onNext("unlink", file, () => last.losePower());
   last.start();
-  await cluster.runUntil(() => last.state === "off", 60_000, "the third node has merged the file");
+  await cluster.runUntil(() => last.state === "off", 60_000, "the third node has compacted the file");
   expect([0, 1].map((position) => storageOf(position)?.damagedFiles().length)).toEqual([1, 1]);
   await expect(cluster.runFor(accept(cluster, file), 60_000)).rejects.toMatchObject({ code: "LOSS_REFUSED" });
   const shown = await cluster.runFor(accept(cluster, file, undefined, true), 60_000);

@@ -54,7 +54,7 @@ describe("a run of the simulator", () => {
   });
 });
 
-describe("a seed without a planted bug", () => {
+describe("a seed without an injected bug", () => {
   it.each([
     [3, true],
     [4, false],
@@ -93,7 +93,7 @@ describe("the table", () => {
       { mutation: MUTATION, commit: "5d6e7f8", isFair: true, outcome: { kind: "not caught", seeds: 200 } },
     ];
     const table = renderTable(rows);
-    expect(table).toMatch(/^1 of 2 planted bugs were caught\. Without them, all/);
+    expect(table).toMatch(/^1 of 2 injected bugs were caught\. Without them, all/);
     expect(renderTable(rows.map((row) => ({ ...row, isFair: false })))).toContain("fail without them too");
     expect(table).toContain("| `disk-forgets` | the disk a\\|b forgets | 16 | linearizable | `1a2b3c4` |");
     expect(table).toContain("| **none of 200** | | `5d6e7f8` |");

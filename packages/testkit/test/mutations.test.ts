@@ -25,7 +25,7 @@ function node(args: readonly string[], env: Record<string, string> = {}): Promis
   });
 }
 
-describe("the catalogue", () => {
+describe("the catalog", () => {
   it("has many mutations, with unique names and descriptions", () => {
     expect(ALL_MUTATIONS.length).toBeGreaterThanOrEqual(26);
     for (const kind of ["name", "what"] as const)
@@ -37,7 +37,7 @@ describe("the catalogue", () => {
   });
 
   it.each(ALL_MUTATIONS.map((mutation) => [mutation.name, mutation] as const))(
-    "%s fits the present code, and still parses",
+    "%s matches the current code, and still parses",
     (_, mutation) => {
       const source = readFileSync(join(ROOT, mutation.file), "utf8");
       const mutated = mutate(mutation, source);
@@ -47,7 +47,9 @@ describe("the catalogue", () => {
   );
 
   it("refuses unknown names", () => {
-    expect(() => mutationNamed("vote-lost")).toThrow(/no mutation 'vote-lost'; there are: vote-not-persisted, /);
+    expect(() => mutationNamed("vote-lost")).toThrow(
+      /unknown mutation 'vote-lost'; known mutations: vote-not-persisted, /,
+    );
   });
 });
 
@@ -78,7 +80,7 @@ describe("the load hook", () => {
   ])("fails loudly when the pattern %s", async (_, pattern, times) => {
     const { code, stderr } = await plant(pattern);
     expect(code).not.toBe(0);
-    expect(stderr).toContain(`mutation other-answer: its pattern is ${times} times in answer.ts`);
+    expect(stderr).toContain(`mutation other-answer: its pattern occurs ${times} times in answer.ts`);
   });
 
   it("fails with an error when the file is never loaded", async () => {
@@ -98,7 +100,7 @@ describe("the load hook", () => {
     });
     expect(await node(hook, { MUTATION: "" })).toMatchObject({ stderr: expect.stringContaining("set MUTATION") });
     expect(await node(hook, { MUTATION: "none" })).toMatchObject({
-      stderr: expect.stringContaining("no mutation 'none'"),
+      stderr: expect.stringContaining("unknown mutation 'none'"),
     });
   });
 });

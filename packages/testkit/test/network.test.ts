@@ -79,8 +79,8 @@ async function opened(method?: string): Promise<Pair> {
   return pair;
 }
 
-describe("a way that is cut", () => {
-  it("delivers the waiting messages in order when it opens again soon", async () => {
+describe("a partition", () => {
+  it("delivers the waiting messages in order when it heals soon", async () => {
     const pair = await opened();
     pair.world.network.cutBoth("client", "server");
     pair.say("a", "b");
@@ -93,7 +93,7 @@ describe("a way that is cut", () => {
     expect(pair.closed).toEqual([]);
   });
 
-  it("breaks connections at both ends after the keepalive time, even when only one direction is cut", async () => {
+  it("breaks connections at both ends after the keepalive time, even when only one direction is blocked", async () => {
     for (const [from, to] of [
       ["client", "server"],
       ["server", "client"],
@@ -114,7 +114,7 @@ describe("a way that is cut", () => {
     }
   });
 
-  it("lets a connection attempt through when it opens in time", async () => {
+  it("lets a connection attempt through when it heals in time", async () => {
     const pair = await opened();
     pair.world.network.reset("client", "server");
     await pair.run(100);
@@ -127,7 +127,7 @@ describe("a way that is cut", () => {
 });
 
 describe("the end of a process", () => {
-  it("is reported to its peers at once when it is killed", async () => {
+  it("is reported to its peers immediately when it is killed", async () => {
     const pair = await opened();
     pair.server.kill();
     await pair.run(100);
@@ -199,7 +199,7 @@ describe("a paused process", () => {
 });
 
 describe("messages of a method with faults", () => {
-  it("are dropped, doubled and reordered; messages of other methods are not", async () => {
+  it("are dropped, duplicated and reordered; messages of other methods are not", async () => {
     const numbers = Array.from({ length: 500 }, (_, i) => String(i));
     for (const method of ["Raft", "Forward"]) {
       const pair = await opened(method);
@@ -250,7 +250,7 @@ describe("the network", () => {
     expect(pair.got).toEqual(["hello", "before"]);
   });
 
-  it("measures the time-out of a call by the caller's clock", async () => {
+  it("measures the timeout of a call by the caller's clock", async () => {
     const pair = await opened();
     pair.client.setClockRate(0.5);
     pair.world.network.cutBoth("client", "server");

@@ -11,7 +11,7 @@ async function rowsAt(cluster: SimCluster, host: string): Promise<number> {
   return Number((await cluster.runFor(result.toArray(), 20_000))[0]?.values[0]);
 }
 
-/** A cluster with rows in files, of which the third node has an older copy of its disk. */
+/** Creates a cluster with flushed rows, whose third node has a stale copy of its disk. */
 async function withOlderCopy(seed: number): Promise<SimCluster> {
   // The logs do not reach back to the first row.
   const flags = { max_persist_raft_log_number_on_disk: "20", max_number_of_persist_raft_log_files: "1" };
@@ -34,7 +34,7 @@ async function withOlderCopy(seed: number): Promise<SimCluster> {
   return cluster;
 }
 
-it("an older copy is refused, and --replace uses its data files again", async () => {
+it("a stale copy is refused, and --replace reuses its data files", async () => {
   const cluster = await withOlderCopy(1);
   const node = cluster.node(2);
   node.start();

@@ -10,7 +10,7 @@ const HOOK = "./packages/testkit/src/mutations/load-hook.ts";
 const QUESTIONS = "packages/query/test/support/ask-questions.ts";
 
 it.each(QUERY_MUTATIONS.slice(0, amount(1, QUERY_MUTATIONS.length)).map(({ name, what }) => [name, what] as const))(
-  "random queries find the planted bug %s: %s",
+  "random queries find the injected bug %s: %s",
   async (name) => {
     const env = { ...process.env, MUTATION: name };
     const run = promisify(execFile)(process.execPath, ["--import", HOOK, QUESTIONS, "1", "500"], { cwd: ROOT, env });

@@ -6,7 +6,7 @@ import { clientAddress } from "../src/sim/sim-config.ts";
 const REFUSED = "READ_ONLY: the cluster is read-only until SET SYSTEM TO WRITABLE";
 const INSERT = "INSERT INTO root.a.d0(time, s) VALUES (2, 2)";
 
-it("every node refuses writes as soon as the cluster is read-only, and the rest goes on", async () => {
+it("every node refuses writes as soon as the cluster is read-only, and everything else continues", async () => {
   const at = await backingUp();
   const { cluster } = at;
   const nodes = [];

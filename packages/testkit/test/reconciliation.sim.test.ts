@@ -2,7 +2,7 @@ import { META_GROUP } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
 
-it("the log says what a lost leader left: up to where a majority agrees, and what the leader alone had", async () => {
+it("nodes log what a lost leader left: the index that a majority has, and the entries that only it had", async () => {
   const cluster = new SimCluster({ seed: 5 });
   await cluster.form();
   const { network, logs } = cluster.world;

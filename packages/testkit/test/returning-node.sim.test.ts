@@ -35,7 +35,7 @@ const ABSENCES: Readonly<Record<string, Absence>> = {
   },
 };
 
-/** So that a node needs a while to learn what it has missed. */
+/** Delays messages so that a node needs a while to learn what it has missed. */
 function slowDownLinks(cluster: SimCluster, delayMs: number): void {
   for (const node of cluster.nodes)
     for (const other of othersOf(cluster, node)) cluster.world.network.delay(node.name, other, delayMs);
@@ -81,7 +81,7 @@ describe.each(Object.entries(ABSENCES))("a node that was %s", (_, { leave, comeB
 });
 
 it.each([0, 300])(
-  "all nodes take a password that was changed just before they lost power (links: %i ms)",
+  "all nodes take a password that was changed just before they lost power (delay: %i ms)",
   async (delayMs) => {
     const at = await backingUp();
     const { cluster } = at;

@@ -29,7 +29,7 @@ const versionsOf = (cluster: SimCluster) =>
     return `${state?.encoderVersion} ${state?.clusterVersion}`;
   });
 
-describe("a cluster whose nodes are updated one after the other", () => {
+describe("a cluster whose nodes are updated one at a time", () => {
   it("writes only what its oldest node can read, and has the same files on all nodes throughout", async () => {
     const cluster = new SimCluster({ seed: 1 });
     for (const node of cluster.nodes) node.release = "0.1.0";
@@ -52,7 +52,7 @@ describe("a cluster whose nodes are updated one after the other", () => {
 
     const [files = [], ...others] = filesOf(cluster);
     for (const other of others) expect(other).toEqual(files);
-    // Earlier files may have been merged.
+    // Earlier files may have been compacted.
     const packed = files.at(-1)?.sizeBytes ?? 0;
     const plain = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, -packed);
     expect(plain).toBeGreaterThan(3 * 8 * ROWS);

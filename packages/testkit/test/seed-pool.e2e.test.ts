@@ -19,7 +19,7 @@ it("a program that does not start fails the run, not a seed", async () => {
   expect(JSON.parse(stdout)).toEqual({ said: "the program did not start: the process ended with 1", results: [] });
 });
 
-it("a worker that has not loaded the planted bug never becomes ready", async () => {
+it("a worker that has not loaded the injected bug never becomes ready", async () => {
   const register = pathToFileURL(join(SIM, "../mutations/register.ts")).href;
   const plant = `
     import { registerMutation } from ${JSON.stringify(register)};

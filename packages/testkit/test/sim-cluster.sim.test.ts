@@ -5,7 +5,7 @@ import { misplaced } from "../src/sim/placement.ts";
 
 const ROWS = 200;
 
-/** Enough rows to close memtables and end log segments during the test. */
+/** Rows large enough to cause flushes and new log segments during the test. */
 const textOf = (row: number) => `row ${row} `.repeat(100);
 
 /** Forms a cluster, writes with three clients while a node is killed and restarted, and reads everything back. */
@@ -71,7 +71,7 @@ describe("a simulated cluster", () => {
     expect(cluster.nodes.map(({ state }) => state)).toEqual(["runs", "runs", "runs", "runs", "runs"]);
   });
 
-  it("takes in a machine, and takes it in again with an empty disk after it was removed", async () => {
+  it("admits a machine, and admits it again with an empty disk after it was removed", async () => {
     const cluster = new SimCluster({ seed: 1 });
     await cluster.form();
     const state = () => cluster.node(0).node?.cluster.metaState;

@@ -32,7 +32,7 @@ describe("npm run sim", () => {
     ["--seed", "3", "--seed", "4"],
     ["--trace"],
     ["--mutation", "unknown"],
-  ])("takes no mistake on its command line for a seed that failed: %s %s", async (...args) => {
+  ])("does not report a usage error as a failed seed: %s %s", async (...args) => {
     const { code, stdout, stderr } = await sim(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).not.toBe("");

@@ -4,5 +4,5 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds with backups and tidyings restore all that was acknowledged`, () =>
+it(`${SEEDS} seeds with backups and pruning restore all that was acknowledged`, () =>
   expectSeedsToPass(SEEDS, "--backup"));

@@ -5,4 +5,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 /** Coverage is judged only from 100 seeds on, which `npm run test:full` runs. */
 const SEEDS = amount(3, 500);
 
-it(`${SEEDS} seeds of the simulator keep every promise`, () => expectSeedsToPass(SEEDS));
+it(`${SEEDS} seeds of the simulator keep every invariant`, () => expectSeedsToPass(SEEDS));

@@ -41,7 +41,7 @@ function appliedBy(cluster: SimCluster, position: number): string {
 const areLevel = (cluster: SimCluster) => () => appliedBy(cluster, 2) === appliedBy(cluster, 0);
 
 describe("a cluster with small disks", () => {
-  it("gives up the log that it keeps for a node that is away rather than refuse rows for good", async () => {
+  it("truncates the log that it keeps for an absent node rather than reject rows forever", async () => {
     const { cluster, insert } = await form(() => SMALL_DISK);
     cluster.node(2).kill();
     let row = 1;
@@ -59,7 +59,7 @@ describe("a cluster with small disks", () => {
     await cluster.runUntil(areLevel(cluster), 60_000, "the node that was away has caught up");
   });
 
-  it("closes files early for a follower whose disk is nearly full, so that it can cut its log", async () => {
+  it("flushes early for a follower whose disk is nearly full, so that it can truncate its log", async () => {
     const { cluster, insert } = await form((position) => (position === 2 ? SMALL_DISK : {}));
     const fill = async () => {
       for (let row = 1; row < ROWS; row++) await insert(row);

@@ -8,7 +8,10 @@ const NODES = 5;
 const WRITE_TIMEOUT_MS = 4000;
 const DEVICES = 20;
 
-/** The home and the other members of a group. The leader of the meta group is none of them, so it can commit without them. */
+/**
+ * Returns the members of a group, preferred leader first. The meta group's leader is not among them, so it can commit
+ * without them.
+ */
 function membersBeside(cluster: SimCluster): readonly [SimNode, SimNode, SimNode] {
   const leads = ({ node }: SimNode) => node?.cluster.replica(META_GROUP)?.raft.status().role === "leader";
   const leader = cluster.nodes.findIndex(leads);
@@ -16,7 +19,7 @@ function membersBeside(cluster: SimCluster): readonly [SimNode, SimNode, SimNode
   return [after(1), after(2), after(3)];
 }
 
-it("a group splits once, though its leader tries again before it has applied the split", async () => {
+it("a group splits once, though its leader retries before it has applied the split", async () => {
   const flags = {
     write_operation_timeout_ms: String(WRITE_TIMEOUT_MS),
     disk_stall_limit_ms: "60000",
@@ -36,16 +39,20 @@ it("a group splits once, though its leader tries again before it has applied the
   const own = home.node?.cluster as RunningCluster;
   const group = dataGroup(own.self, 0);
   const status = () => own.replica(group)?.raft.status() as RaftStatus;
-  await cluster.runUntil(() => status().leaderReady, 10_000, "the home of the group leads it");
+  await cluster.runUntil(() => status().leaderReady, 10_000, "the preferred leader leads the group");
   await cluster.runFor(own.coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }), 10_000);
   const splitIndex = status().lastIndex + 2;
-  await cluster.runUntil(() => status().lastIndex === splitIndex, 10_000, "the leader has closed a file, and splits");
+  await cluster.runUntil(
+    () => status().lastIndex === splitIndex,
+    10_000,
+    "the leader has flushed and proposed the split",
+  );
 
   // The others commit the split, and the leader cannot apply it.
   home.machine.disk.device.stall();
   await cluster.run(WRITE_TIMEOUT_MS - 100);
   for (const { machine } of others) machine.disk.device.stall();
-  await cluster.runUntil(() => status().lastIndex > splitIndex, 10_000, "the leader closes a file to try again");
+  await cluster.runUntil(() => status().lastIndex > splitIndex, 10_000, "the leader flushes to retry");
   home.machine.disk.device.release();
   await cluster.runUntil(() => own.metaState.epochOf(group) === splitIndex, 10_000, "the plan has the split");
   for (const { machine } of others) machine.disk.device.release();

@@ -1,8 +1,8 @@
 import { Scheduler } from "../src/index.ts";
 
 /**
- * A world whose time passes by itself, for tests that wait in their own way. `stop` ends it, and fails if something
- * went wrong in it.
+ * Starts a scheduler whose time passes automatically, for tests that wait in real time. `stop` ends it, and rethrows
+ * any error from it.
  */
 export function pumped(): { readonly scheduler: Scheduler; readonly stop: () => void } {
   const scheduler = new Scheduler();

@@ -8,7 +8,7 @@ import { clientAddress } from "../src/sim/sim-config.ts";
 const CREATE = "CREATE SCHEMA TEMPLATE t (a INT32 ENCODING=PLAIN, b FLOAT)";
 const SET = "SET SCHEMA TEMPLATE t TO root.f";
 const USERS = "SHOW PATHS USING SCHEMA TEMPLATE t";
-/** Enough to have some in each group. */
+/** Enough devices to have some in each group. */
 const FLEET = Array.from({ length: 10 }, (_, i) => `root.f.d${i}`);
 
 /** A simulated cluster with the template `t` on `root.f`. */
@@ -61,7 +61,7 @@ describe("a template", () => {
     expect(await at.rows("SHOW DEVICES DETAILS root.f")).toEqual(["root.f.d true t"]);
   });
 
-  it("is taken back step by step, and leaves other series alone", async () => {
+  it("is removed step by step, and leaves other series alone", async () => {
     const at = await fleet({}, [CREATE, SET, insert("root.f.d1"), insert("root.f.d1", "own")]);
     const inUse = "TEMPLATE_IN_USE: root.f.d1 uses template t: DEACTIVATE it first";
     expect(await refusal(at.sql("UNSET TEMPLATE t FROM root.f"))).toBe(inUse);
@@ -175,7 +175,7 @@ describe("a template", () => {
 });
 
 describe("on several nodes, a template", () => {
-  it.each([0, 1, 2])("holds at once for all devices, also when node %i hears late", async (late) => {
+  it.each([0, 1, 2])("applies immediately to all devices, even when node %i learns of it late", async (late) => {
     const at = await fleet({}, []);
     const asked = await at.through((late + 1) % 3);
     const { network } = at.cluster.world;

@@ -87,7 +87,7 @@ describe("the answer to a change of a TTL", () => {
 it("UNSET TTL brings back flushed rows for expiry_interval_ms after a TTL was set too short", async () => {
   const { sql, rows, cluster } = await oneNode({ expiry_interval_ms: "10000" });
   await sql("FLUSH");
-  // Wherever the rounds of deletion fall, one of these periods has one.
+  // However the expiry rounds are timed, one of these periods contains one.
   for (let period = 0; period < 2; period++) {
     await sql("SET TTL TO root.a 7");
     await cluster.run(9000);
@@ -160,7 +160,7 @@ describe("rows that are already expired when they are written", () => {
     expect(await metric()).toBeGreaterThan(2);
   });
 
-  it("are counted by the sync client when the receiving cluster has the TTL", async () => {
+  it("are counted by the sync client when the target cluster has the TTL", async () => {
     const reports: RoundReport[] = [];
     const onRound = (report: RoundReport) => void reports.push(report);
     const both = new TwoClusters({

@@ -30,7 +30,7 @@ it.each(["0.1.0", "0.2.0"] as const)("the later types wait for the last node of 
   expect(await typesOf("root.a.early")).toEqual(["INT32", "TEXT", "INT64"]);
   expect(await rows("SELECT s FROM root.a.early WHERE s = '2026-12-31'")).toEqual([["2026-12-31"]]);
 
-  // A node that does not answer is named as one of another release is.
+  // The error names an unreachable node just like one with an older release.
   last.kill();
   const refused = `UNSUPPORTED: series can be STRING, BLOB, DATE or TIMESTAMP once all nodes have version .*: node \\d+ does not answer`;
   for (const sql of [

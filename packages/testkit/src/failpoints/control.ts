@@ -3,17 +3,17 @@ import { RingtideError } from "@ringtide/common";
 import { findFailpoint } from "./catalogue.ts";
 import type { Failpoints } from "./failpoints.ts";
 
-/** The failpoint at which the process is told to die. */
+/** The failpoint at which the process kills itself. */
 export interface Death {
   readonly name: string;
   readonly hit: number;
-  /** Passes count only after this failpoint was passed. For a step that also happens on other occasions. */
+  /** If set, passes count only after this other failpoint was passed. Use it for a step that has several causes. */
   readonly behind?: string;
 }
 
-/** The content of the control file, as JSON. Whatever is left out is off. Each version replaces the one before. */
+/** The JSON content of the control file. Omitted fields are off. Each version replaces the previous one. */
 export interface Orders {
-  /** The report shows this number once the orders are in force. */
+  /** The report shows this number once the orders have taken effect. */
   readonly version: number;
   readonly die?: Death;
   /** Places whose calls hang. A place is the name of a failpoint without its last word: `log.segment.sync`. */
@@ -25,7 +25,7 @@ export interface Orders {
 /** The content of the report file. */
 export interface Report {
   readonly pid: number;
-  /** Version of the orders in force. 0 when there are none yet. */
+  /** Version of the current orders; 0 if there are none yet. */
   readonly version: number;
   /** The failpoint at which the process died. */
   readonly diedAt?: string;
@@ -54,14 +54,14 @@ export class Control {
     this.#files = files;
   }
 
-  /** Ends this process with SIGKILL: nothing is flushed or closed. */
+  /** Kills this process with SIGKILL: nothing is flushed or closed. */
   die(name: string, failpoints: Failpoints | undefined): never {
     this.#report(failpoints, name);
     process.kill(process.pid, "SIGKILL");
     throw new RingtideError("INTERNAL", `survived SIGKILL at ${name}`);
   }
 
-  /** Follows the control file until the process ends. */
+  /** Polls the control file until the process ends. */
   start(failpoints: Failpoints): void {
     process.on("exit", () => this.#report(failpoints));
     this.#poll(failpoints);
@@ -102,15 +102,12 @@ export class Control {
   }
 }
 
-/**
- * Arms a failpoint. Refuses a name that is not in the catalogue: the process would never reach it, and a test would
- * wait in vain.
- */
+/** Arms a failpoint. Rejects a name that is not in the catalog, because a test would wait for it forever. */
 export function armChecked(failpoints: Failpoints, { name, hit, behind }: Death): void {
   for (const known of behind === undefined ? [name] : [name, behind])
     if (findFailpoint(known) === undefined)
-      throw new RingtideError("CONFIG_INVALID_VALUE", `FAILPOINT '${known}' is not in the catalogue`);
+      throw new RingtideError("CONFIG_INVALID_VALUE", `FAILPOINT '${known}' is not in the catalog`);
   if (!Number.isInteger(hit) || hit < 1)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `FAILPOINT_HIT must be a whole number from 1, not ${hit}`);
+    throw new RingtideError("CONFIG_INVALID_VALUE", `FAILPOINT_HIT must be a positive integer, not ${hit}`);
   failpoints.arm(name, hit, behind);
 }

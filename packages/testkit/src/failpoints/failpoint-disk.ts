@@ -5,7 +5,7 @@ import { placeOfDirectory, placeOfFile } from "./places.ts";
 /** The temporary name that replaceFile of the real disk uses. */
 const temporaryOf = (path: string): string => `${path}.0.tmp`;
 
-/** A disk with a failpoint before and after each call that changes something, and in the middle of each write. */
+/** Wraps a disk with a failpoint before and after each modifying call, and in the middle of each write. */
 export function failpointDisk(inner: Disk, failpoints: Failpoints): Disk {
   /** Runs a call between its two failpoints. Waits while the place hangs. */
   async function step<T>(place: string, run: () => Promise<T>): Promise<T> {

@@ -2,7 +2,7 @@ import { type Kv, type OpenKv, RingtideError } from "@ringtide/common";
 import type { Failpoints } from "./failpoints.ts";
 import { placeOfBatch } from "./places.ts";
 
-/** Key-value stores with a failpoint before and after each batch. */
+/** Wraps key-value stores with a failpoint before and after each batch. */
 export function failpointKv(inner: OpenKv, failpoints: Failpoints): OpenKv {
   return async (directory) => wrap(await inner(directory), directory, failpoints);
 }

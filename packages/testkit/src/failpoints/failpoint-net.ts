@@ -2,10 +2,10 @@ import type { Address, Clock, Connection, MessageStream, Net, ServiceHandlers } 
 import { BeatBatch, decodeMessage, RaftBatch, RaftMessageType } from "@ringtide/proto";
 import type { Failpoints } from "./failpoints.ts";
 
-/** For each real address, the address that is dialled instead. Both are `host:port`. */
+/** Maps each real address to the address that is dialed instead. Both are `host:port`. */
 export type DialMap = Readonly<Record<string, string>>;
 
-/** The place of each message type, as it appears in names of failpoints. */
+/** The failpoint name prefix (the "place") of each message type. */
 const MESSAGE_PLACES: Readonly<Record<number, string>> = {
   [RaftMessageType.APPEND]: "send.append",
   [RaftMessageType.APPEND_RESPONSE]: "send.appendResponse",
@@ -17,10 +17,10 @@ const MESSAGE_PLACES: Readonly<Record<number, string>> = {
   [RaftMessageType.SNAPSHOT]: "send.snapshot",
 };
 
-/** The place of the answers on each stream that this node serves, by method. */
+/** The places of responses on the streams that this node serves, by method. */
 const ANSWER_PLACES: Readonly<Record<string, string>> = { Insert: "answer.insert", Forward: "answer.forward" };
 
-/** The same for calls with one answer, and for those that are answered with a stream of bytes. */
+/** The places of responses to unary calls and, below, to calls that return a byte stream. */
 const UNARY_PLACES: Readonly<Record<string, string>> = { Job: "answer.job" };
 const BYTES_PLACES: Readonly<Record<string, string>> = {
   BlockDigests: "answer.blockDigests",
@@ -41,7 +41,7 @@ function placesSent(method: string, message: Uint8Array): readonly string[] {
 }
 
 /**
- * A net with a failpoint before and after each message of a stream, and around the answers of a repair. `dial`
+ * Wraps a `Net` with a failpoint before and after each stream message, and around the responses of a repair. `dial`
  * redirects connections to other nodes.
  */
 export function failpointNet(inner: Net, clock: Clock, failpoints: Failpoints, dial: DialMap): Net {
@@ -124,7 +124,7 @@ function wrapAnswers(handlers: ServiceHandlers, clock: Clock, failpoints: Failpo
   return { unary: Object.fromEntries(unary), serverStream: Object.fromEntries(streams) };
 }
 
-/** `before` and `after` are those of the whole answer. `partial` is passed with each piece of it. */
+/** `before` and `after` refer to the whole response. `partial` is passed for each piece of it. */
 async function* answerBytes(
   pieces: AsyncIterable<Uint8Array>,
   place: string,
@@ -144,8 +144,8 @@ async function* answerBytes(
 }
 
 /**
- * True when the process is to die here. It does two turns of the main loop later. The kernel has the bytes by then, so
- * the other side still receives them.
+ * Returns true if the process is to die here, and kills it two event loop iterations later. The kernel has the bytes by
+ * then, so the peer still receives them.
  */
 function reachOnceSent(name: string, clock: Clock, failpoints: Failpoints): boolean {
   const isDue = failpoints.isDue(name);

@@ -8,7 +8,7 @@ export class Failpoints {
   /** Makes writes fail as on a full disk. */
   isFull = false;
 
-  /** `die` ends the process at once, as a power cut would. */
+  /** `die` must end the process immediately. */
   constructor(die: (name: string) => never) {
     this.#die = die;
   }
@@ -50,7 +50,7 @@ export class Failpoints {
     if (this.isDue(name)) this.#die(name);
   }
 
-  /** Like `reach`, for a caller that must prepare the death. When it returns true, the caller has to call `die`. */
+  /** Like `reach`, for a caller that must prepare the crash. If it returns true, the caller must call `die`. */
   isDue(name: string): boolean {
     this.#hits.set(name, (this.#hits.get(name) ?? 0) + 1);
     const armed = this.#armed;

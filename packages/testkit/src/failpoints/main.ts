@@ -15,7 +15,7 @@ const failpoints: Failpoints = new Failpoints((name) => control.die(name, failpo
 if (FAILPOINT !== undefined) armChecked(failpoints, { name: FAILPOINT, hit: Number(FAILPOINT_HIT ?? "1") });
 control.start(failpoints);
 
-// A test that is killed cannot end its nodes, so they end themselves.
+// A test that is killed cannot stop its nodes, so they exit when their parent is gone.
 const parent = process.ppid;
 setInterval(() => {
   if (process.ppid !== parent) process.kill(process.pid, "SIGKILL");

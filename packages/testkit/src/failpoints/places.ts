@@ -1,10 +1,10 @@
 import type { KvChange } from "@ringtide/common";
 
 /**
- * The part of a node that a path or key belongs to. A failpoint's name begins with it. The first matching pattern
- * counts.
+ * Maps paths and keys to the component of a node (the "place") that begins a failpoint's name. The first matching
+ * pattern wins.
  *
- * A new kind of file needs a row here, and rows in the catalogue.
+ * A new kind of file needs a row here, and rows in the catalog.
  */
 const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/groups\/\d+\/.*\.incoming$/, "install"],
@@ -13,7 +13,7 @@ const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/repair\/[^/]+$/, "repair"],
   [/\/identity\.json$/, "identity"],
   [/\/job\.json$/, "job"],
-  // What a node remembers of its own work, and of the other nodes.
+  // Generations and scrub progress.
   [/\/(ages|ages-copy|scrub)\.json$/, "notes"],
   [/\/segment-\d+\.log$/, "log.segment"],
   [/\/hardstate$/, "log.hardstate"],
@@ -37,8 +37,8 @@ const KEYS: readonly (readonly [pattern: RegExp, place: string])[] = [
   // Only an installed snapshot deletes a checkpoint.
   [/^-group\/\d+\/<1>/, "kv.install"],
   [/^meta\/state\//, "kv.meta"],
-  // The tag behind the prefix (packages/engine/src/store/store.ts): 7 marks merges that are still to be made, 1 marks
-  // the checkpoint. Every batch of a close has a checkpoint, so merges are looked for first.
+  // The tag after the prefix (packages/engine/src/store/store.ts): 7 marks pending compactions, 1 the checkpoint. Every
+  // batch of a flush has a checkpoint, so compactions are matched first.
   [/^-group\/\d+\/<7>/, "kv.merge"],
   [/^group\/\d+\/<1>/, "kv.checkpoint"],
   [/^-?group\/\d+\//, "kv.group"],
@@ -62,7 +62,7 @@ export function placeOfBatch(changes: readonly KvChange[]): string {
   return KEYS.find(([pattern]) => texts.some((text) => pattern.test(text)))?.[1] ?? "kv.other";
 }
 
-/** The key as text. Bytes that are no text become `<number>`. */
+/** Returns the key as text. Unprintable bytes become `<number>`. */
 function readable(key: Uint8Array): string {
   return Array.from(key, (byte) => (byte > 31 && byte < 127 ? String.fromCharCode(byte) : `<${byte}>`)).join("");
 }

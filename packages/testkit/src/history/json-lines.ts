@@ -13,7 +13,7 @@ function lineOf({ client, op, key, value, call, return: returned, ok }: Operatio
   return JSON.stringify({ client, op, key, value, call, return: returned, ...(ok === false && { ok }) });
 }
 
-/** Reads the output of toJsonLines and refuses anything else. FRAME_MALFORMED names `source` and the line. */
+/** Parses the output of toJsonLines. Throws FRAME_MALFORMED, with `source` and the line, for anything else. */
 export function fromJsonLines(text: string, source: string): Operation[] {
   const lines = text.split("\n");
   if (lines.at(-1) === "") lines.pop();
@@ -28,9 +28,10 @@ function parseLine(line: string, name: string): Operation {
   try {
     parsed = JSON.parse(line);
   } catch (error) {
-    throw malformed(name, `no JSON: ${error instanceof Error ? error.message : error}`);
+    throw malformed(name, `invalid JSON: ${error instanceof Error ? error.message : error}`);
   }
-  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw malformed(name, "no JSON object");
+  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))
+    throw malformed(name, "not a JSON object");
   const fields: Readonly<Record<string, unknown>> = { ...parsed };
   for (const field of Object.keys(fields)) if (!FIELDS.has(field)) throw malformed(name, `unknown field '${field}'`);
   const operation = operationOf(fields, name);
@@ -40,26 +41,26 @@ function parseLine(line: string, name: string): Operation {
 
 function operationOf(fields: Readonly<Record<string, unknown>>, name: string): Operation {
   const { client, op, key, value, call, return: returned, ok } = fields;
-  if (!isCount(client)) throw malformed(name, "client has to be a whole number from 0 on");
-  if (!isKind(op)) throw malformed(name, "op has to be write, read or delete");
-  if (typeof key !== "string" || key === "") throw malformed(name, "key has to be a text that is not empty");
-  if (value !== null && !isNumber(value)) throw malformed(name, "value has to be a number or null");
-  if (!isCount(call)) throw malformed(name, "call has to be a whole number of nanoseconds from 0 on");
+  if (!isCount(client)) throw malformed(name, "client must be a non-negative integer");
+  if (!isKind(op)) throw malformed(name, "op must be write, read or delete");
+  if (typeof key !== "string" || key === "") throw malformed(name, "key must be a non-empty string");
+  if (value !== null && !isNumber(value)) throw malformed(name, "value must be a number or null");
+  if (!isCount(call)) throw malformed(name, "call must be a non-negative integer of nanoseconds");
   if (returned !== null && !isCount(returned))
-    throw malformed(name, "return has to be a whole number of nanoseconds from 0 on, or null");
-  if (ok !== undefined && ok !== false) throw malformed(name, "ok has to be false or left out");
+    throw malformed(name, "return must be a non-negative integer of nanoseconds, or null");
+  if (ok !== undefined && ok !== false) throw malformed(name, "ok must be false or omitted");
   return { client, op, key, value, call, return: returned, ...(ok === false && { ok }) };
 }
 
 function checkMeaning({ op, value, call, return: returned, ok }: Operation, name: string): void {
   if (returned !== null && returned < call)
     throw malformed(name, `it returns at ${returned}, before its call at ${call}`);
-  if (op === "write" && value === null) throw malformed(name, "a write has a value");
-  if (op === "delete" && value !== null) throw malformed(name, "the value of a delete is null");
+  if (op === "write" && value === null) throw malformed(name, "a write must have a value");
+  if (op === "delete" && value !== null) throw malformed(name, "the value of a delete must be null");
   if (op === "read" && value !== null && (returned === null || ok === false))
-    throw malformed(name, "a read without a result has the value null");
+    throw malformed(name, "a read without a result must have the value null");
   if (ok === false && returned === null)
-    throw malformed(name, "ok: false says that the outcome is known, return: null that it is not");
+    throw malformed(name, "ok: false (known outcome) contradicts return: null (unknown outcome)");
 }
 
 function isCount(value: unknown): value is number {

@@ -5,7 +5,7 @@ import { fromJsonLines } from "./json-lines.ts";
 
 const USAGE = `usage: node packages/testkit/src/history/main.ts FILE
 
-Checks a history of client operations, one JSON object a line, for linearizability.
+Checks a history of client operations, one JSON object per line, for linearizability.
 Exit code: 0 linearizable, 1 not linearizable or undecided, 2 the file cannot be read.
 `;
 

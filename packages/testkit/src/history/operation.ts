@@ -24,8 +24,8 @@ export interface Operation {
 }
 
 /**
- * Throws FRAME_MALFORMED when a value is written to a key twice. The checker relies on unique values to know which
- * write a read has seen. `nameOf` names the place of operation i.
+ * Throws FRAME_MALFORMED if a value is written to a key twice. The checker relies on unique values to know which write
+ * a read has seen. `nameOf` describes the position of operation i.
  */
 export function requireUniqueWrites(operations: readonly Operation[], nameOf: (i: number) => string): void {
   const writers = new Map<string, Map<number, number>>();

@@ -4,10 +4,7 @@ import type { Operation, OperationKind } from "./operation.ts";
 /** An operation takes about 100 bytes. */
 const DEFAULT_MAX_OPERATIONS = 2_000_000;
 
-/**
- * Gives strictly ascending times. Two events that follow each other then never look concurrent because the clock stood
- * still.
- */
+/** Returns strictly ascending times, so that consecutive events never look concurrent. */
 class EventClock {
   readonly #nowNs: () => number;
   #lastNs = -1;
@@ -48,7 +45,7 @@ export class PendingOperation {
     return { ...this.#begun, return: this.#clock.lastNs, ok: false };
   }
 
-  /** The answer has come. `value` is what a read found, or null for nothing. Writes and deletes ignore it. */
+  /** Records the response. `value` is what a read found, or null for nothing. Writes and deletes ignore it. */
   done(value: number | null = null): void {
     this.#settle();
     const found = this.#begun.op === "read" ? { value } : {};
@@ -59,7 +56,7 @@ export class PendingOperation {
    * The operation may have taken effect, may do so later, or never. Not for reads: a read without an answer has failed.
    */
   unknown(): void {
-    assert(this.#begun.op !== "read", "what a read does is known: nothing");
+    assert(this.#begun.op !== "read", "a read cannot have an unknown outcome");
     this.#settle();
   }
 
@@ -108,7 +105,7 @@ export class HistoryRecorder {
     return pending;
   }
 
-  /** All operations so far. Of those under way, writes and deletes have an unknown outcome, and reads have failed. */
+  /** Returns all operations so far. Pending writes and deletes have an unknown outcome; pending reads have failed. */
   operations(): Operation[] {
     return this.#pending.map((pending) => pending.operation);
   }

@@ -15,7 +15,7 @@ import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import type { Mutation } from "./mutation.ts";
 
-/** Planted bugs that the simulator looks for. A test fails when a change of the code no longer fits the pattern of a bug. */
+/** The injected bugs that the simulator must catch. A test fails when a pattern no longer matches the source. */
 export const MUTATIONS: readonly Mutation[] = [
   ...ELECTION_MUTATIONS,
   ...REPLICATION_MUTATIONS,
@@ -43,6 +43,8 @@ export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATI
 export function mutationNamed(name: string): Mutation {
   const found = ALL_MUTATIONS.find((mutation) => mutation.name === name);
   if (found === undefined)
-    throw new Error(`no mutation '${name}'; there are: ${ALL_MUTATIONS.map((mutation) => mutation.name).join(", ")}`);
+    throw new Error(
+      `unknown mutation '${name}'; known mutations: ${ALL_MUTATIONS.map((mutation) => mutation.name).join(", ")}`,
+    );
   return found;
 }

@@ -2,7 +2,7 @@ import { mutationNamed } from "./catalogue.ts";
 import { registerMutation } from "./register.ts";
 
 /*
- * Plants a bug before the program is loaded. The environment names the bug:
+ * Injects a bug before the program is loaded. An environment variable names the bug:
  *   MUTATION=vote-not-persisted node --import ./packages/testkit/src/mutations/load-hook.ts PROGRAM
  */
 

@@ -13,10 +13,11 @@ const PAGE = new URL("./README.md", import.meta.url);
 const SIMULATOR = [process.execPath, fileURLToPath(new URL("../sim/main.ts", import.meta.url))];
 const USAGE = `usage: npm run mutations:table -- [--seeds N] [--jobs N] [--timeout-minutes N] [--results FILE] [NAME ...]
 
-Runs the simulator with each planted bug, and writes what caught it into packages/testkit/src/mutations/README.md. The seeds that did are run without it too.
-With names: only these, and the table goes to the standard output.
---results: outcomes are kept in that file as they come, and those that it has already are not found out again: an hour or two can be several runs.
-Exit code: 0 when all were caught, by seeds that pass without the bug; 1 when not.
+Runs the simulator with each injected bug and writes the results to packages/testkit/src/mutations/README.md.
+Each seed that catches a bug is also run without it.
+NAME: run only these mutations, and print the table to standard output.
+--results: save each outcome in FILE and skip those already there, so that a full run (an hour or two) can be resumed.
+Exit code: 0 if every bug was caught by a seed that passes without it, otherwise 1.
 `;
 
 function parse(argv: readonly string[]) {
@@ -44,8 +45,7 @@ function parse(argv: readonly string[]) {
 
 function count(option: string, text: string): number {
   const value = Number(text);
-  if (!Number.isInteger(value) || value < 1)
-    throw new Error(`${option} has to be a whole number from 1 on, not '${text}'`);
+  if (!Number.isInteger(value) || value < 1) throw new Error(`${option} must be a positive integer, not '${text}'`);
   return value;
 }
 

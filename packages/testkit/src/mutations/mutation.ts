@@ -1,4 +1,4 @@
-/** A planted bug: an edit of one source file that a reviewer might miss. */
+/** An injected bug: an edit of one source file that a reviewer might miss. */
 export interface Mutation {
   /** Words joined by hyphens. */
   readonly name: string;
@@ -9,7 +9,7 @@ export interface Mutation {
   readonly replacement: string;
   /** The bug, in one line. */
   readonly what: string;
-  /** Only seeds with this flag of the simulator can show it. */
+  /** The simulator mode that is needed to expose the bug. */
   readonly scenario?: "sync" | "export" | "backup" | "continuous" | "reads";
 }
 
@@ -21,7 +21,7 @@ export function mutate({ name, file, pattern, replacement }: Mutation, source: s
   const parts = source.split(pattern);
   if (parts.length !== 2)
     throw new Error(
-      `mutation ${name}: its pattern is ${parts.length - 1} times in ${file}, it has to be there once: ${JSON.stringify(pattern)}`,
+      `mutation ${name}: its pattern occurs ${parts.length - 1} times in ${file}, expected once: ${JSON.stringify(pattern)}`,
     );
   return parts.join(replacement);
 }

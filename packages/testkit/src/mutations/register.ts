@@ -11,17 +11,14 @@ const NOT_APPLIED = 3;
 /** Mutations whose file has not been loaded yet. */
 const waiting = new Set<Mutation>();
 
-/**
- * Ends the process if a mutation was not applied. For a process that has loaded all of its code and would not end by
- * itself.
- */
+/** Exits if a mutation was not applied. Call this from a long-running process once it has loaded all of its code. */
 export function exitUnlessApplied(): void {
   if (waiting.size > 0) process.exit();
 }
 
 /**
  * Makes this process load the mutation's file with the bug in it. Call this before anything imports the file: code that
- * is already loaded stays as it is, and the process then ends with an error. The path of the file starts from `root`.
+ * is already loaded stays unchanged, and the process then exits with an error. The file's path is relative to `root`.
  */
 export function registerMutation(mutation: Mutation, root = REPOSITORY): void {
   const target = pathToFileURL(join(root, mutation.file)).href;
@@ -39,7 +36,7 @@ export function registerMutation(mutation: Mutation, root = REPOSITORY): void {
       return { ...loaded, source: mutated };
     },
   });
-  // Each worker thread runs the hook too, but loads only a part of the program: only the main thread complains.
+  // Each worker thread runs the hook too but loads only part of the program, so only the main thread reports.
   if (isMainThread) process.on("exit", () => complain(mutation));
 }
 

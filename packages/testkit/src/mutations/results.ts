@@ -11,8 +11,8 @@ export interface Finding {
 }
 
 /**
- * Keeps findings in a file, one line of JSON each, so that several runs can fill one table. Without a path, nothing is
- * kept.
+ * Stores findings in a file, one JSON line each, so that several runs can fill one table. Without a path, nothing is
+ * stored.
  */
 export class Results {
   readonly #path: string | undefined;

@@ -18,7 +18,7 @@ export interface SimulatorRun {
 const KEPT_BYTES = 1024 * 1024;
 const CAUGHT = 1;
 
-/** Runs the simulator with a planted bug until a seed catches it or all seeds have passed. */
+/** Runs the simulator with an injected bug until a seed catches it or all seeds have passed. */
 export function runSimulator({ name }: Mutation, { command, seeds, timeoutMs }: SimulatorRun): Promise<Outcome> {
   const [program = "node", ...first] = command;
   // One seed at a time: every machine then finds the same seed, the first that catches the bug.
@@ -36,12 +36,12 @@ export function runSimulator({ name }: Mutation, { command, seeds, timeoutMs }: 
     child.on("error", (error) => resolve({ kind: "broken", reason: error.message }));
     child.on("close", (code, signal) => {
       if (signal === null) resolve(outcomeOf(code, stdout, stderr));
-      else resolve({ kind: "broken", reason: `ended by ${signal}, it may take ${timeoutMs} ms` });
+      else resolve({ kind: "broken", reason: `ended by ${signal} (the timeout is ${timeoutMs} ms)` });
     });
   });
 }
 
-/** True when the seed passes without a planted bug. */
+/** True if the seed passes without an injected bug. */
 export function passes([program = "node", ...first]: readonly string[], seed: number): Promise<boolean> {
   const child = spawn(program, [...first, "--seed", String(seed)], { stdio: "ignore" });
   return new Promise((resolve, reject) => {
@@ -58,10 +58,10 @@ export function outcomeOf(exitCode: number | null, stdout: string, stderr: strin
     return { kind: "caught", seed: failure.seed, invariant: failure.invariant, seeds: summary.seeds };
   if (summary !== undefined && exitCode === 0 && failure === undefined)
     return { kind: "not caught", seeds: summary.seeds };
-  return { kind: "broken", reason: `exit code ${exitCode} without a summary that fits it: ${complaintOf(stderr)}` };
+  return { kind: "broken", reason: `exit code ${exitCode} without a matching summary: ${complaintOf(stderr)}` };
 }
 
-/** The most telling line: for an uncaught error, Node.js prints a stack and its version behind the message. */
+/** Returns the most informative line. For an uncaught error, Node.js prints a stack and its version last. */
 function complaintOf(stderr: string): string {
   const lines = stderr.trim().split("\n");
   return lines.find((line) => /Error|mutation/.test(line)) ?? (lines.at(-1) || "nothing on stderr");

@@ -10,7 +10,7 @@ export interface Row extends Finding {
 export function renderPage(rows: readonly Row[]): string {
   return `# Mutations
 
-\`npm run mutations:table\` makes this page: it has the simulator look for each planted bug.
+\`npm run mutations:table\` generates this page by running the simulator with each injected bug.
 
 ${renderTable(rows)}
 `;
@@ -24,7 +24,7 @@ export function renderTable(rows: readonly Row[]): string {
       `| \`${mutation.name}\` | ${cell(mutation.what)} | ${cells(outcome)} | \`${commit}\` |`,
   );
   return [
-    `${caught} of ${rows.length} planted bugs were caught. ${sentenceOn(rows)}`,
+    `${caught} of ${rows.length} injected bugs were caught. ${sentenceOn(rows)}`,
     "",
     "| mutation | the bug | caught by seed | by invariant | at |",
     "|---|---|--:|---|---|",
@@ -35,7 +35,7 @@ export function renderTable(rows: readonly Row[]): string {
 function sentenceOn(rows: readonly Row[]): string {
   const unfair = rows.filter(({ isFair }) => !isFair).map(({ mutation }) => mutation.name);
   if (unfair.length === 0) return "Without them, all the seeds that caught one pass.";
-  return `**The seeds that caught ${unfair.join(", ")} fail without them too**, which counts for nothing.`;
+  return `**The seeds that caught ${unfair.join(", ")} fail without them too**, so they do not count.`;
 }
 
 function cells(outcome: Outcome): string {

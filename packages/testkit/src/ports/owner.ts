@@ -29,7 +29,7 @@ interface EventQueue {
 }
 
 /**
- * One life of a simulated process, or a part of the world such as the net. Every event belongs to an owner. A restarted
+ * The owner of events: one lifetime of a simulated process, or a part of the world such as the network. A restarted
  * process gets a new owner, and pending events of the old one never run.
  */
 export class Owner {
@@ -83,7 +83,7 @@ export class Owner {
     this.#held.push(event);
   }
 
-  /** Ends this life between two events. Its pending events never run. */
+  /** Ends this owner between two events. Its pending events never run. */
   end(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;

@@ -2,7 +2,7 @@ import { EventHeap } from "./event-heap.ts";
 import { Owner, SimEvent } from "./owner.ts";
 import { TraceHash } from "./trace-hash.ts";
 
-/** Number of events that run in one turn of the real main loop. */
+/** Number of events that run in one iteration of the real event loop. */
 const BATCH = 256;
 
 /** More events than this at one moment mean a loop in which no time passes. */
@@ -18,17 +18,17 @@ export interface Step {
 interface Goal {
   readonly untilMs: number;
   readonly holds: (() => boolean) | undefined;
-  /** True: when no event is left, wait for events from outside instead of ending. */
+  /** If true, an empty queue waits for outside events instead of ending the run. */
   readonly waits: boolean;
   readonly resolve: (reached: boolean) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /**
- * Virtual time, and the single queue of all events.
+ * Keeps virtual time and the single queue of all events.
  *
- * One event runs, then all promise reactions that follow from it, then the next event. For this, each event is an
- * immediate of the real main loop, which runs the reactions between two immediates.
+ * One event runs, then all promise reactions that follow from it, then the next event. To get this order, each event
+ * runs in its own `setImmediate` callback; Node.js runs the reactions between two of them.
  */
 export class Scheduler {
   readonly trace = new TraceHash();
@@ -105,14 +105,14 @@ export class Scheduler {
     return await work;
   }
 
-  /** Keeps running while a test waits on the real main loop in its own way. Returns a function that ends this. */
+  /** Keeps running while a test waits in real time. Returns a function that stops this. */
   pump(onError: (error: unknown) => void): () => void {
     this.#start(Number.POSITIVE_INFINITY, undefined, true).catch(onError);
     return () => this.#finish(true);
   }
 
   #start(untilMs: number, holds: (() => boolean) | undefined, waits: boolean): Promise<boolean> {
-    if (this.#goal !== undefined) throw new Error("the scheduler runs already");
+    if (this.#goal !== undefined) throw new Error("the scheduler is already running");
     return new Promise((resolve, reject) => {
       this.#goal = { untilMs, holds, waits, resolve, reject };
       this.#queueTurns();
@@ -130,7 +130,7 @@ export class Scheduler {
     goal?.resolve(reached);
   }
 
-  /** One immediate: runs the next event. Immediates left over from a run that has ended do nothing. */
+  /** Runs the next event. Callbacks left over from a finished run do nothing. */
   #turn(): void {
     this.#queued--;
     const goal = this.#goal;

@@ -4,7 +4,7 @@ import type { Scheduler } from "./scheduler.ts";
 
 /** Timers fire late by this much. Otherwise rounding could make a timer fire early. */
 const LATE_MS = 1e-3;
-/** Duration of a turn of a node's main loop without slow work. */
+/** Duration of one iteration of a node's event loop without slow work. */
 const TURN_MS = 0.01;
 
 /** Wall-clock time at which the world begins: 2026-01-01T00:00Z. */
@@ -17,7 +17,7 @@ export interface SimClockOptions {
   readonly rate?: number;
   /** Error of the wall clock at the start. */
   readonly wallOffsetMs?: number;
-  /** On a slow machine: how long each piece of work takes. Each piece then gets a turn of its own. */
+  /** On a slow machine, the duration of each piece of work. Each piece then takes an event loop iteration. */
   readonly slowWorkMs?: number | undefined;
 }
 
@@ -76,7 +76,7 @@ export class SimClock implements Clock {
     this.#owner.after(workMs ?? TURN_MS, "turn", callback);
   }
 
-  /** Virtual time stands still while a node works. So the time for slow work passes before the node's next turn. */
+  /** Virtual time stands still while a node works, so slow work delays the node's next event loop iteration. */
   shouldYield(): boolean {
     this.#hasWorked = this.#slowWorkMs !== undefined;
     return this.#hasWorked;

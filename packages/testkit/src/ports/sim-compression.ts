@@ -1,7 +1,7 @@
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { type Compression, RingtideError } from "@ringtide/common";
 
-/** Compresses at once: no thread decides when the result is there. */
+/** Compresses synchronously, so that no thread's timing affects the run. */
 export const simCompression: Compression = {
   compress: async (bytes) => zstdCompressSync(bytes),
   decompress: async (bytes, sizeBytes) => {

@@ -50,7 +50,7 @@ export class World {
 
   /** Adds a machine. Its name is also its host name. */
   addMachine(name: string, options: MachineOptions = {}): Machine {
-    if (this.#machines.has(name)) throw new Error(`there is a machine ${name} already`);
+    if (this.#machines.has(name)) throw new Error(`machine ${name} already exists`);
     const machine = new Machine(this, name, options);
     this.#machines.set(name, machine);
     return machine;
@@ -61,7 +61,7 @@ export class World {
   }
 }
 
-/** A machine. Its disk outlives the processes that run on it: a node, and perhaps a program beside it. */
+/** A simulated machine. Its disk outlives its processes: a node, and optionally a second program. */
 export class Machine {
   readonly name: string;
   readonly disk: DiskStore;
@@ -87,21 +87,21 @@ export class Machine {
     return this.#process;
   }
 
-  /** The program beside it, if there is one. */
+  /** The second process, if there is one. */
   get beside(): Process | undefined {
     return this.#beside;
   }
 
-  /** Starts a process with its own ports. Switches the machine on if it is off. */
+  /** Starts a process. Switches the machine on if it is off. */
   start(): Process {
-    if (this.#process !== undefined) throw new Error(`a process runs on ${this.name} already`);
+    if (this.#process !== undefined) throw new Error(`a process is already running on ${this.name}`);
     this.#process = this.#makeProcess();
     return this.#process;
   }
 
   /** Starts a second process, which shares the disk with the first one. */
   startBeside(): Process {
-    if (this.#beside !== undefined) throw new Error(`a second process runs on ${this.name} already`);
+    if (this.#beside !== undefined) throw new Error(`a second process is already running on ${this.name}`);
     this.#beside = this.#makeProcess();
     return this.#beside;
   }
@@ -155,7 +155,7 @@ export class Machine {
   }
 }
 
-/** A running process with its ports, which are those of a node (`ClusterOptions.ports`). */
+/** A running process with the environment interfaces that a node needs (`ClusterOptions.ports`). */
 export class Process {
   readonly owner: Owner;
   readonly clock: SimClock;

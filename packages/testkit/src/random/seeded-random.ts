@@ -1,6 +1,6 @@
 import type { Random } from "@ringtide/common";
 
-/** A seeded random generator (mulberry32): the same seed gives the same run. It also serves as the Random port. */
+/** A seeded random generator (mulberry32) that also implements `Random`. The same seed gives the same run. */
 export class SeededRandom implements Random {
   #state: number;
 
@@ -44,9 +44,7 @@ export class SeededRandom implements Random {
     return item;
   }
 
-  /**
-   * Makes an independent generator. One part of a run can then draw more often without changing what other parts draw.
-   */
+  /** Returns an independent generator, so that one part of a run can draw more numbers without affecting the others. */
   fork(): SeededRandom {
     return new SeededRandom(this.uint32());
   }

@@ -3,9 +3,9 @@ import { createServer, type Server } from "node:net";
 /**
  * The port allocator of all tests.
  *
- * A port of a node that is down looks free, so asking the system is not enough. Each process reserves a block of ports by
- * listening on the first of them for as long as it lives. That also keeps two test runs on one machine apart. The blocks
- * lie below the default `http_port`, the ports that `local-cluster.sh` picks, and those of outgoing connections.
+ * The port of a node that is down looks free, so asking the system is not enough. Each process reserves a block of
+ * ports by listening on the first of them until it exits. That also separates two test runs on one machine. The blocks
+ * are below the default `http_port`, the ports that `local-cluster.sh` picks, and the ephemeral range.
  */
 
 const HOST = "127.0.0.1";
@@ -15,7 +15,7 @@ const BLOCKS = 32;
 
 /** The first port of this process's block. */
 let block: Promise<number> | undefined;
-/** Goes round the block, so that a port is not handed out again before its user has had time to listen on it. */
+/** Cycles through the block, so that a port is not handed out again before its user has had time to listen on it. */
 let nextOffset = 1;
 
 /** Undefined when the port is in use. */

@@ -23,7 +23,7 @@ export interface KeySpaceShape {
   /** Data groups of the cluster. Each must own an equal range of slots, as in a newly formed cluster. */
   readonly groups: number;
   readonly slotStrategy: SlotStrategy;
-  /** With more than one, there are devices that share a group. */
+  /** With more than one, some devices share a group. */
   readonly devicesPerGroup: number;
   /** Number of frequently used points of each device, and of rarely used ones. */
   readonly hotTimes: number;
@@ -79,7 +79,7 @@ export class KeySpace {
   }
 }
 
-/** The first devices d1, d2, … so that each group owns `devicesPerGroup` of them. */
+/** Picks from the devices d1, d2, … until each group owns `devicesPerGroup` of them. */
 function devicesOver({ groups, devicesPerGroup, slotStrategy }: KeySpaceShape): string[] {
   const owned = new Array<number>(groups).fill(0);
   const devices: string[] = [];

@@ -4,7 +4,7 @@ import type { KeySpace, PointKey } from "./key-space.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
 
-/** The part of a session that a workload uses. Sessions of `@ringtide/client` fit. */
+/** The part of a session that a workload uses. Sessions of `@ringtide/client` implement it. */
 export interface WorkloadSession {
   execute(
     sql: string,

@@ -5,7 +5,7 @@ import { type KeySpace, keyText } from "./key-space.ts";
 import { type Consistency, readPoint, type WorkloadSession } from "./points.ts";
 
 export interface ReadEveryPointOptions {
-  /** Each session reads all points as a client of its own. Give one for each node, for example. */
+  /** Each session reads all points as a separate client. Pass one per node, for example. */
   readonly sessions: readonly WorkloadSession[];
   /** Client number of the first session. */
   readonly firstClient: number;
@@ -18,8 +18,8 @@ export interface ReadEveryPointOptions {
 }
 
 /**
- * Reads every point at the end of a history, when there are no faults any more. This shows points that were lost after
- * their last reader, or that have come back.
+ * Reads every point at the end of a history, after the faults. This exposes points that were lost after their last
+ * read, and deleted points that have reappeared.
  *
  * A session stops at its first failed read. Rejects with that error once all sessions have ended.
  */

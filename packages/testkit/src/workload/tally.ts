@@ -5,7 +5,7 @@ export interface Tally {
   readonly answered: number;
   /** Requests without an answer before their time limit. */
   readonly timedOut: number;
-  /** Number of errors by code, without the time-outs. */
+  /** Number of errors by code, excluding timeouts. */
   readonly errors: Readonly<Record<string, number>>;
 }
 

@@ -12,9 +12,7 @@ export interface WorkloadMix {
   readonly deletes: number;
   /** FLUSH statements, which make all groups write files. They do not appear in the history. */
   readonly flushes: number;
-  /**
-   * Statements that make and delete series outside of the history. A node has to keep and forget what belongs to them.
-   */
+  /** Statements that create and delete series outside the history, to exercise schema changes. */
   readonly passing: number;
   /** Share of the writes that are tablets with a few points. */
   readonly tablets: number;
@@ -45,7 +43,7 @@ const MAX_TABLET_POINTS = 4;
 const EAGER_THINK_MS = 100;
 const PASSING_DEVICES = 4;
 
-/** One client. It repeats an operation and a pause until `stop` is aborted. */
+/** One workload client. It alternates between an operation and a pause until `stop` is aborted. */
 export class WorkloadClient {
   readonly #options: WorkloadClientOptions;
   readonly #hotKeys: KeySpace;
@@ -59,7 +57,7 @@ export class WorkloadClient {
     return this.#options.eager() ? this.#hotKeys : this.#options.keys;
   }
 
-  /** Rejects only when the history is full, an answer makes no sense, or an error has no code. */
+  /** Rejects only if the history is full, a response is malformed, or an error has no code. */
   async run(): Promise<void> {
     const { clock, random, thinkMs, eager, stop } = this.#options;
     while (!stop.aborted) {

@@ -11,8 +11,8 @@ export interface WorkloadOptions {
   /** The sessions of each client, for example one for each node. At least three clients, which share all points. */
   readonly clients: readonly (readonly WorkloadSession[])[];
   /**
-   * Clients that only read hot points, with one session each and a short time limit. At nodes that are cut off, all
-   * other clients soon hang.
+   * Clients that only read hot points, with one session each and a short timeout. They keep querying isolated nodes,
+   * where all other clients soon hang.
    */
   readonly readers?: {
     readonly sessions: readonly WorkloadSession[];
@@ -41,8 +41,8 @@ const READS: WorkloadMix = { writes: 0, deletes: 0, flushes: 0, passing: 0, tabl
 const SETUP_PAUSE_MS = 200;
 
 /**
- * Creates the series of the points. Call this before the workload and while there are no faults: changes of the schema
- * do not appear in the history. Tries again until `timeoutMs`, then rejects with the last error.
+ * Creates the series of the points. Call this before the workload and while there are no faults, because schema changes
+ * are not in the history. Retries until `timeoutMs`, then rejects with the last error.
  */
 export async function prepareWorkload(
   session: WorkloadSession,
@@ -64,8 +64,8 @@ export async function prepareWorkload(
 }
 
 /**
- * Runs all clients until `stop` is aborted and their last requests have ended. The recorder then has what they saw.
- * When a client cannot go on (see WorkloadClient.run), rejects once all clients have ended.
+ * Runs all clients until `stop` is aborted and their last requests have ended. The recorder then holds their history.
+ * If a client fails (see WorkloadClient.run), rejects once all clients have ended.
  */
 export async function runWorkload(options: WorkloadOptions): Promise<Tally> {
   const { clients, random, consistency = "strong", mix = DEFAULT_MIX, eager = () => false } = options;

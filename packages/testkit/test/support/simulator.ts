@@ -7,7 +7,7 @@ import { isFull, SEED } from "../../src/testing/index.ts";
 const MAIN = join(import.meta.dirname, "../../src/sim/main.ts");
 
 /**
- * Runs `npm run sim` with so many seeds from SEED on, and expects all to pass.
+ * Runs `npm run sim` with `count` seeds starting at SEED, and expects all to pass.
  *
  * A short run uses one process: the other workers of the test run occupy the other cores, and each process has to load
  * and compile the code again. Each mode has its own test file, so that the workers share the modes.

@@ -14,10 +14,7 @@ export class Bitset {
     this.#words[i >>> 5] = this.#word(i >>> 5) & ~(1 << (i & 31));
   }
 
-  /**
-   * A key that differs for different sets, provided that they all hold every number below `from` and `count` further
-   * numbers.
-   */
+  /** Returns a key that is unique among the sets that contain every number below `from` and `count` further numbers. */
   keyFrom(from: number, count: number): string {
     let at = from >>> 5;
     let word = this.#word(at) & (-1 << (from & 31));

@@ -18,9 +18,9 @@ export type CheckResult =
       /** "undecided" means that the search reached its limit of steps. It does not count as a pass. */
       readonly verdict: "violated" | "undecided";
       readonly key: string;
-      /** An explanation for people, in several lines. */
+      /** A human-readable explanation, in several lines. */
       readonly reason: string;
-      /** Operations on the key. For a violation, the smallest prefix that violates (see prefix.ts). */
+      /** The operations on the key. For a violation, the smallest violating prefix (see prefix.ts). */
       readonly operations: readonly Operation[];
     };
 
@@ -28,8 +28,8 @@ export type CheckResult =
  * Checks whether the history is linearizable. Each key is a register, and each operation must take effect at one moment
  * between its call and its return.
  *
- * Keys are checked separately: a history is linearizable exactly if the history of each object is (Herlihy and Wing's
- * locality). Throws FRAME_MALFORMED when a value was written to a key twice.
+ * Keys are checked separately: a history is linearizable if and only if the history of each object is (Herlihy and
+ * Wing's locality). Throws FRAME_MALFORMED if a value was written to a key twice.
  */
 export function checkLinearizable(operations: readonly Operation[], options: CheckOptions = {}): CheckResult {
   const { maxSteps = DEFAULT_MAX_STEPS } = options;
@@ -56,6 +56,6 @@ function violation(key: string, history: readonly Operation[], decision: Decisio
 }
 
 function notDecided(key: string, history: readonly Operation[], maxSteps: number): CheckResult {
-  const reason = `${key} is undecided: a search of ${maxSteps} steps over ${history.length} operations found neither an order nor that there is none; allow more steps, or check a shorter history`;
+  const reason = `${key} is undecided: a search of ${maxSteps} steps over ${history.length} operations neither found an order nor ruled one out; allow more steps, or check a shorter history`;
   return { ok: false, verdict: "undecided", key, reason, operations: history };
 }

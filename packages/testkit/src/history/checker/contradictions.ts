@@ -1,6 +1,6 @@
 import { describeOperation, type Operation } from "../operation.ts";
 
-/** A reason why no order of the operations can be right, with the operations that show it. */
+/** A reason why no order of the operations is valid, with the operations that prove it. */
 export interface Contradiction {
   readonly reason: string;
   readonly witnesses: readonly Operation[];
@@ -26,10 +26,10 @@ interface Zone {
 }
 
 /**
- * Finds contradictions that a sentence can explain, without a search. Undefined when there is none of this kind.
+ * Finds contradictions that need no search and have a one-sentence explanation. Undefined if there is none.
  *
- * For a history without deletes and without reads of nothing, this test is complete (Gibbons and Korach, "Testing
- * shared memories", section 4).
+ * For a history without deletes and without empty reads, this test is complete (Gibbons and Korach, "Testing shared
+ * memories", section 4).
  */
 export function findContradiction(history: readonly Operation[]): Contradiction | undefined {
   const clusters = new Map<number, Cluster>();
@@ -72,7 +72,7 @@ function readBeforeItsWrite(read: Operation, write: Operation): Contradiction {
   };
 }
 
-/** The zones of all clusters that have one, by their start. */
+/** Returns the zones of all clusters that have one, sorted by start. */
 function zonesOf(clusters: Iterable<Cluster>): Zone[] {
   const zones: Zone[] = [];
   for (const { value, write, reads } of clusters) {
@@ -89,8 +89,8 @@ function zonesOf(clusters: Iterable<Cluster>): Zone[] {
 }
 
 /**
- * Finds two zones that overlap: the register would hold two values at once. The zone that begins first held its value
- * before the other. But its last reader still saw that value after the other had replaced it.
+ * Finds two overlapping zones, which would mean that the register held two values at once. The last reader of the
+ * earlier zone saw its value after the other value had replaced it.
  */
 function overlap(zones: readonly Zone[]): Contradiction | undefined {
   let longest: Zone | undefined;
@@ -112,7 +112,7 @@ interface Happening {
   readonly toNs: number;
 }
 
-/** Finds a write of another value, a delete or a read of nothing that took effect within the zone of a value. */
+/** Finds a write of another value, a delete or an empty read that took effect within the zone of a value. */
 function intruder(
   zones: readonly Zone[],
   clusters: Iterable<Cluster>,
@@ -154,7 +154,7 @@ function zoneAround(zones: readonly Zone[], fromNs: number, toNs: number): Zone 
   return zone !== undefined && toNs < zone.toNs ? zone : undefined;
 }
 
-/** Finds a read of nothing after a value was written or read, when no delete can have come in between. */
+/** Finds an empty read after a value was written or read, with no delete that could have come in between. */
 function lost(history: readonly Operation[]): Contradiction | undefined {
   const seen = history.filter(isAnswered).filter(({ value }) => value !== null);
   seen.sort((a, b) => a.return - b.return);
@@ -176,9 +176,7 @@ function lost(history: readonly Operation[]): Contradiction | undefined {
   return undefined;
 }
 
-/**
- * Counts the first items for which the condition holds. It must hold for none behind them, so halving finds the number.
- */
+/** Counts the leading items that satisfy the condition, by binary search. No later item may satisfy it. */
 function countWhile<T>(items: readonly T[], condition: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;

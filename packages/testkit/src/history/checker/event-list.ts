@@ -57,7 +57,7 @@ export class EventList {
     return this.#callOf[operation] as number;
   }
 
-  /** The operation that this event calls. Undefined for a return. */
+  /** Returns the operation whose call this event is. Undefined for a return. */
   callee(event: number): number | undefined {
     const owner = this.#owner[event] as number;
     return owner >= 0 && event !== HEAD ? owner : undefined;

@@ -4,7 +4,7 @@ import { renderTimeline } from "./timeline.ts";
 
 const SHOWN = 14;
 
-/** Explains a violation to people: a sentence, and a timeline of the operations around it. */
+/** Explains a violation in one sentence, followed by a timeline of the operations around it. */
 export function explain({ operations, decision, last }: BadPrefix): string {
   const { contradiction } = decision;
   const witnesses = new Set(contradiction?.witnesses ?? (last === undefined ? [] : [last]));
@@ -18,8 +18,8 @@ function withoutSentence(last: Operation | undefined): string {
 }
 
 /**
- * Selects the operations to show: the witnesses, and the closest others before or beside the last witness. Reads
- * without an answer are left out.
+ * Selects the operations to show: those that prove the violation, and the closest others before or concurrent with the
+ * last of them. Reads without a response are left out.
  */
 function around(operations: readonly Operation[], witnesses: ReadonlySet<Operation>): Operation[] {
   const endNs = Math.max(...Array.from(witnesses, ({ call, return: returned }) => returned ?? call));

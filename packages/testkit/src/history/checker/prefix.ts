@@ -4,14 +4,14 @@ import { type Decision, decide } from "./decide.ts";
 export interface BadPrefix {
   readonly operations: readonly Operation[];
   readonly decision: Decision;
-  /** The operation that returned last. Its answer made the violation. */
+  /** The operation that returned last. Its result caused the violation. */
   readonly last: Operation | undefined;
 }
 
 /**
- * Finds the shortest prefix of a violating history that violates too. A prefix ends when an operation returns;
- * operations that are still running then have an unknown outcome. Every prefix of a linearizable history is
- * linearizable, so halving finds it. `decision` is that of the whole history.
+ * Finds the shortest violating prefix of a violating history. A prefix ends when an operation returns; operations that
+ * are still running then have an unknown outcome. Every prefix of a linearizable history is linearizable, so a binary
+ * search works. `decision` is the verdict on the whole history.
  */
 export function smallestBadPrefix(history: readonly Operation[], decision: Decision, maxSteps: number): BadPrefix {
   const ends = history.flatMap((each) => (each.return === null ? [] : [each.return])).sort((a, b) => a - b);

@@ -2,7 +2,7 @@ import { assert } from "@ringtide/common";
 import type { Operation } from "../operation.ts";
 import type { Interval } from "./event-list.ts";
 
-/** The number of the value "nothing". A register holds it at first and after a delete. */
+/** The value number of an empty register: its initial state, and its state after a delete. */
 export const NOTHING = 0;
 
 /** A read or a write of a value. A delete writes NOTHING. */

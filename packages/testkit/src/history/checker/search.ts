@@ -10,7 +10,7 @@ const NONE = -2;
 /** Stands for every value that no remaining read has seen: all of them are equivalent. */
 const UNREAD = -1;
 
-/** One linearized operation, with what is needed to take it back. */
+/** One linearized operation, with what is needed to undo it. */
 interface Step {
   readonly move: number;
   readonly valueBefore: number;
@@ -102,7 +102,7 @@ export class RegisterSearch {
     return { move, valueBefore: this.#value, forced };
   }
 
-  /** True when an optional delete was called before the first return, and a read of nothing needs it. */
+  /** True if an optional delete was called before the first return, and an empty read needs it. */
   #helpsToDelete(firstReturn: number): boolean {
     const call = this.#optionalDeletes[this.#optionalUsed];
     if (call === undefined || this.#value === NOTHING || call > this.#events.timeOfReturn(firstReturn)) return false;
@@ -129,7 +129,7 @@ export class RegisterSearch {
     this.#events.lift(move);
   }
 
-  /** Takes back the last step. Returns the next move to try in its place. */
+  /** Undoes the last step. Returns the next move to try instead. */
   #takeBack(): Step {
     const { move, valueBefore, forced } = this.#steps.pop() as Step;
     this.#value = valueBefore;

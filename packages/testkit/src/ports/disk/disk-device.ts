@@ -47,8 +47,8 @@ export interface DiskOperation<T> {
   /** Runs instead of `effect` when the disk fails. */
   readonly failed?: (random: SeededRandom) => void;
   /**
-   * Receives the time at which the operation would complete, and returns the actual one. For operations that keep an
-   * order.
+   * Receives the time at which the operation would complete, and returns the actual one. Use it for operations that
+   * must complete in order.
    */
   readonly completesMs?: (atMs: number) => number;
 }
@@ -78,7 +78,7 @@ interface Pending {
   readonly tear: () => void;
 }
 
-/** Decides how long operations take, and which fail. */
+/** Simulates the latency and the failures of disk operations. */
 export class DiskDevice {
   readonly random: SeededRandom;
   readonly #scheduler: Scheduler;
@@ -103,7 +103,7 @@ export class DiskDevice {
     this.#slowness = factor;
   }
 
-  /** Lets no operation complete until `release`. */
+  /** Blocks all operations until `release`. */
   stall(): void {
     this.#isStalled = true;
   }

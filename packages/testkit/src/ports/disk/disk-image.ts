@@ -9,7 +9,7 @@ interface CopiedDirectory {
   readonly entries: readonly KvEntry[] | undefined;
 }
 
-/** Everything that a disk had at one moment, as a snapshot of its volume has it. */
+/** A point-in-time copy of a disk, like a volume snapshot. */
 export class DiskImage {
   readonly #directories: readonly CopiedDirectory[];
   /** Each file with all of its names. */
@@ -40,7 +40,7 @@ export class DiskImage {
       for (const name of others) tree.link(first, name);
     }
     disk.settle();
-    disk.losePower(); // nothing is lost, and the space is counted again
+    disk.losePower(); // loses nothing; recomputes the used space
     Object.assign(disk, { hasRotted, hasLostRecords });
   }
 }

@@ -22,7 +22,7 @@ export interface FileFacts {
 
 const DEFAULT_TOTAL_BYTES = 1024 ** 4;
 
-/** The disk of a machine. Its content outlives every process, and most of it a power loss. */
+/** The disk of a machine. Its content outlives every process, and its synced content survives a power loss. */
 export class DiskStore {
   readonly tree = new DiskTree();
   /** Latencies and failures. */
@@ -78,7 +78,7 @@ export class DiskStore {
     return this.tree.create(operation, path);
   }
 
-  /** Call when entries have lost a name or an open handle. The last one frees the space. */
+  /** Call when entries have lost a name or an open handle. Losing the last one frees the space. */
   released(...entries: readonly (Entry | undefined)[]): void {
     for (const entry of entries) {
       if (entry instanceof SimFile && entry.links === 0) {
@@ -99,7 +99,7 @@ export class DiskStore {
     if (replaced !== moved) this.released(replaced);
   }
 
-  /** The key-value store in this directory. Makes the directory if it is missing. */
+  /** Returns the key-value store in this directory. Creates the directory if it is missing. */
   kvIn(directory: string): KvStore {
     if (this.tree.find(directory) === undefined) this.tree.mkdir(directory);
     const found = this.tree.directory("open", directory);
@@ -154,7 +154,7 @@ export class DiskStore {
     }
   }
 
-  /** Makes a durable directory before any process runs, as an operator would. */
+  /** Creates a durable directory before any process runs, as an operator would. */
   prepareDirectory(path: string): void {
     this.tree.mkdir(path);
     this.settle();
@@ -189,7 +189,7 @@ export class DiskStore {
     return this.tree.file("read", path).durable();
   }
 
-  /** Bytes of the file that a power loss may take back now. */
+  /** Bytes of the file that a power loss could lose now. */
   unsyncedBytes(path: string): number {
     return this.tree.file("read", path).unsyncedBytes;
   }
@@ -223,7 +223,7 @@ export class DiskStore {
   }
 }
 
-/** Takes away the handles of a process. Returns whether others are left. */
+/** Drops the handles of a process. Returns whether other handles remain. */
 function isHeld(file: SimFile, ended: Owner): boolean {
   file.holders = file.holders.filter((owner) => owner !== ended);
   return file.holders.length > 0;

@@ -54,7 +54,7 @@ export class FileBytes {
     return chunk;
   }
 
-  /** Cuts off the end, or appends zeros. */
+  /** Truncates the file, or extends it with zeros. */
   resize(size: number): void {
     if (size < this.#size) {
       this.#chunks.length = Math.ceil(size / CHUNK_BYTES);

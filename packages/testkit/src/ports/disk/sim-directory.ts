@@ -4,7 +4,7 @@ import { SimFile } from "./sim-file.ts";
 
 export type Entry = SimFile | SimDirectory;
 
-/** The names that programs see, and the names that certainly survive a power loss. */
+/** A simulated directory: the names that programs see, and the names that are certain to survive a power loss. */
 export class SimDirectory {
   readonly names = new Map<string, Entry>();
   readonly durable = new Map<string, Entry>();
@@ -24,9 +24,7 @@ interface NameChange {
   parts: readonly NamePart[];
 }
 
-/**
- * Changes of names that are not durable yet, in their order. The parts of one change survive together or not at all.
- */
+/** The directory changes that are not durable yet, in order. The parts of one change survive together or not at all. */
 export class NameJournal {
   #pending: NameChange[] = [];
   #last = 0;

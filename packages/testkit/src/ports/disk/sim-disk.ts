@@ -6,7 +6,7 @@ import type { DiskStore } from "./disk-store.ts";
 import { OpenFile } from "./open-file.ts";
 import { SimDirectory } from "./sim-directory.ts";
 
-/** The Disk port of one process, on a simulated disk. */
+/** Implements `Disk` for one process on a simulated disk. */
 export class SimDisk implements Disk {
   readonly #scheduler: Scheduler;
   readonly #owner: Owner;

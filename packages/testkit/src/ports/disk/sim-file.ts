@@ -8,7 +8,7 @@ export const SECTOR_BYTES = 512;
 /** The state before the writes of one span. A span lies between two calls of datasync. */
 interface Span {
   readonly sizeBefore: number;
-  /** The earlier content of each sector that was overwritten or cut off. New sectors have no entry. */
+  /** The earlier content of each sector that was overwritten or truncated. New sectors have no entry. */
   readonly before: Map<number, Uint8Array>;
 }
 
@@ -17,10 +17,10 @@ function sectorsOf(size: number): number {
 }
 
 /**
- * The content of a file as programs see it, with what a power loss may take back.
+ * The content of a file as programs see it, with the older versions that a power loss may revert to.
  *
- * The spans go from the oldest one that is not durable to the one being written. A datasync ends a span, and makes it
- * durable once the datasync is done.
+ * The spans run from the oldest one that is not durable to the one being written. A datasync ends a span, and makes it
+ * durable when it completes.
  */
 export class SimFile {
   readonly id: number;
@@ -116,7 +116,7 @@ export class SimFile {
     else if (!this.#lost.has(sector)) this.#lost.set(sector, onDisk);
   }
 
-  /** Bytes that a power loss may take back, in whole sectors. */
+  /** Bytes that a power loss could lose, in whole sectors. */
   get unsyncedBytes(): number {
     if (!this.#changed && this.#spans.length === 1) return 0;
     const sectors = new Set<number>();

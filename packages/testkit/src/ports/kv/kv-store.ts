@@ -6,13 +6,13 @@ import type { Owner } from "../owner.ts";
 type Key = string;
 export type KvEntry = readonly [key: Key, value: Uint8Array];
 
-/** The values before a batch, to take the batch back. */
+/** The values before a batch, for undoing it. */
 interface Undo {
   readonly atMs: number;
   readonly before: readonly (readonly [key: Key, value: Uint8Array | undefined])[];
 }
 
-/** The system writes unsynced data to the disk by itself after this time. */
+/** The operating system writes back unsynced data after this time. */
 const WRITE_BACK_MS = 30_000;
 /** Up to this many new keys are inserted one by one into the sorted keys. */
 const FEW_KEYS = 8;
@@ -25,7 +25,7 @@ export function keyBytes(key: Key): Uint8Array {
   return new Uint8Array(Buffer.from(key, "latin1"));
 }
 
-/** The content of a key-value store. It also keeps the unsynced batches that a power loss may take back. */
+/** The content of a key-value store, with undo records for the batches that a power loss could lose. */
 export class KvStore {
   /** The process that has the store open. */
   holder: Owner | undefined;
@@ -59,7 +59,7 @@ export class KvStore {
     this.#damaged.add(keyText(key));
   }
 
-  /** The most by which the batch can make the store grow. */
+  /** An upper bound on how much the batch grows the store. */
   static growth(changes: readonly KvChange[]): number {
     return changes.reduce(
       (sum, change) => sum + (change.op === "put" ? change.key.length + change.value.length : 0),
@@ -115,7 +115,7 @@ export class KvStore {
 
   #keys(): readonly Key[] {
     if (this.#removed) {
-      // A key may have been removed and added again: sort anew, so that it appears once.
+      // A key may have been removed and added again: rebuild the list, so that it appears once.
       this.#sorted = [...this.#values.keys()].sort();
     } else if (this.#added.length > FEW_KEYS) {
       this.#sorted = this.#sorted.concat(this.#added).sort();

@@ -118,7 +118,7 @@ export class Network implements Medium {
     if (this.#cuts.delete(`${from}>${to}`)) this.#retry();
   }
 
-  /** Ends all cuts, delays and faults of messages. */
+  /** Ends all partitions, delays and message faults. */
   healAll(): void {
     this.#cuts.clear();
     this.#delays.clear();
@@ -126,7 +126,7 @@ export class Network implements Medium {
     this.#retry();
   }
 
-  /** Registers a pipe that has something to deliver while its way is cut. `retry` is called when the cut ends. */
+  /** Registers a pipe whose delivery is blocked by a partition. Its `retry` is called when the partition heals. */
   blocked(pipe: Route): void {
     this.#blocked.add(pipe);
   }
@@ -145,7 +145,7 @@ export class Network implements Medium {
     else this.#delays.set(`${from}>${to}`, extraMs);
   }
 
-  /** Breaks all connections between two machines. New connections are possible at once. */
+  /** Resets all connections between two machines. New connections are possible immediately. */
   reset(a: string, b: string): void {
     for (const end of [...this.#ends]) {
       const { from, to } = end.out;

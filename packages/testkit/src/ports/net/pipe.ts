@@ -8,10 +8,10 @@ interface Frame {
   readonly deliver: () => void;
 }
 
-/** The longest time in ms before TCP sends unacknowledged data again after a cut has ended. */
+/** The longest time before TCP retransmits unacknowledged data after a partition has healed. */
 const RETRANSMIT_MS = 300;
 
-/** One direction of a connection. Messages arrive complete and in order, and wait while the way is cut. */
+/** One direction of a connection. Messages arrive complete and in order, and wait during a partition. */
 export class Pipe {
   readonly from: string;
   readonly to: string;
@@ -68,13 +68,13 @@ export class Pipe {
     frame.deliver();
   }
 
-  /** Call when the way is open again. */
+  /** Call when the partition has healed. */
   retry(): void {
     if (this.#armed === undefined && this.#queue.length > 0)
       this.#arm(this.#network.nowMs + this.#network.random.unit() * RETRANSMIT_MS);
   }
 
-  /** Drops everything that is under way, because the receiver has died. */
+  /** Drops everything in flight, because the receiver has died. */
   clear(): void {
     this.#armed?.cancel();
     this.#armed = undefined;

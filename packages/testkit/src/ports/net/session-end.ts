@@ -3,11 +3,11 @@ import type { Owner, SimEvent } from "../owner.ts";
 import type { Medium } from "./medium.ts";
 import type { Pipe } from "./pipe.ts";
 
-/** As in the real transport: a peer that is silent for the sum of both times counts as gone. */
+/** As in the real transport, a peer that is silent for the sum of both times is considered dead. */
 const KEEPALIVE_INTERVAL_MS = 5000;
 const KEEPALIVE_TIMEOUT_MS = 5000;
 
-/** A call or stream on a connection. It is told when the connection breaks. */
+/** A call or stream that is notified when its connection breaks. */
 export interface Carried {
   broken(error: RingtideError): void;
 }
@@ -93,7 +93,7 @@ export class SessionEnd {
     this.owner.after(this.#network.latencyMs(this.out.to, this.out.from), "reset", () => this.#over(reason));
   }
 
-  /** Call when the process of this side has died. `tellsPeer`: its system tells the other side. */
+  /** Call when the process of this side has died. With `tellsPeer`, its kernel closes the connection. */
   die(tellsPeer: boolean): void {
     if (tellsPeer) this.send(0, "fin", (there) => there.#over("the peer closed the connection"));
     this.peer?.out.clear();

@@ -66,7 +66,7 @@ export class SimConnection implements Connection {
   }
 
   /**
-   * Calls one of the waiter's functions, at once if there is a connection. Returns a function that removes the waiter.
+   * Calls one of the waiter's functions, immediately if already connected. Returns a function that removes the waiter.
    */
   #whenOpen(waiter: Waiter): () => void {
     if (this.#session !== undefined) {
@@ -219,7 +219,7 @@ export class SimConnection implements Connection {
   }
 }
 
-/** `localhost` and `127.0.0.1` mean the machine that asks. */
+/** Resolves `localhost` and `127.0.0.1` to the calling machine. */
 export function resolveHost(name: string, self: string): string {
   return name === "localhost" || name === "127.0.0.1" ? self : name;
 }

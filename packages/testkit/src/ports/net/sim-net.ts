@@ -20,7 +20,7 @@ export type EndOfProcess = "reset" | "silent";
 /** Addresses that stand for all interfaces of the machine. */
 const ANY_INTERFACE = new Set(["0.0.0.0", "::"]);
 
-/** The Net port of one process. */
+/** Implements `Net` for one process on the simulated network. */
 export class SimNet implements Net {
   readonly #network: Network;
   readonly #owner: Owner;

@@ -3,7 +3,7 @@ import { crossing } from "./crossing.ts";
 import type { Medium } from "./medium.ts";
 import type { Carried, SessionEnd } from "./session-end.ts";
 
-/** Bytes that may be on the way to a handler that does not read them. */
+/** Bytes that may be in flight to a handler that does not read them. */
 const WINDOW_BYTES = 1024 * 1024;
 /** As in the real transport: above this size `write` returns false, and `drained` waits until half of it is sent. */
 const HIGH_WATER_BYTES = 1024 * 1024;
@@ -133,7 +133,7 @@ export class StreamEnd implements ServedStream, Carried {
   /** Takes a message or end from the other side. Runs in the process of this side. */
   receive(incoming: Incoming): void {
     if (incoming.kind === "end" && incoming.error !== undefined && this.#role === "handler") {
-      // A handler learns at once that its caller has given up, even with unread messages.
+      // A handler learns immediately that its caller has given up, even with unread messages.
       this.broken(incoming.error);
     } else if (!this.#isEnded) {
       // The whole answer has arrived: the fate of the connection no longer matters.
@@ -209,7 +209,7 @@ export class StreamEnd implements ServedStream, Carried {
 
   onMessage(handler: (message: Uint8Array) => void): void {
     this.#onMessage = handler;
-    // Messages arrive from the main loop, never within the call that sets the handler.
+    // Messages arrive from the event loop, never within the call that sets the handler.
     if (this.#incoming.length > 0) queueMicrotask(() => this.#take());
   }
 
