@@ -1,7 +1,7 @@
-/** The levels of the design: a package imports only packages of a lower level, through their public entry. */
+/** A package imports only packages of a lower level, through their public entry points. */
 const LEVELS = require("./scripts/package-levels.json");
 
-/** In large packages, a folder imports only folders of lower levels. Rooms joined by "|" still import each other. */
+/** In large packages, a folder imports only folders of lower levels. Folders joined by "|" may import each other. */
 const ROOMS = require("./scripts/room-levels.json");
 
 const roomRules = Object.entries(ROOMS).flatMap(([name, levels]) =>
@@ -19,9 +19,9 @@ const roomRules = Object.entries(ROOMS).flatMap(([name, levels]) =>
   ),
 );
 
-/** Packages that meet the machine: all others go through the ports. The test kit runs programs and is never part of one. */
+/** Code that may import `node:` modules. All other code uses the environment interfaces, so that it can be simulated. */
 const ADAPTERS =
-  "^packages/((common/src/node|backup|iotdb-files|object-store|parquet|rpc|server|cli|nodetool|testkit)/|iotdb/src/door\\.ts$)";
+  "^packages/((common/src/node|backup|iotdb-files|object-store|parquet|rpc|server|program|bulk|shell|cli|nodetool|testkit)/|iotdb/src/door\\.ts$)";
 
 const levelRules = LEVELS.flatMap((packages, level) =>
   packages.map((name) => {
@@ -42,7 +42,7 @@ module.exports = {
     ...roomRules,
     {
       name: "public-entry-only",
-      comment: "other packages are entered through their exports, never by a relative path into their source",
+      comment: "other packages are imported through their exports, never by a relative path into their source",
       severity: "error",
       from: { path: "^packages/([^/]+)/" },
       to: {
@@ -50,13 +50,14 @@ module.exports = {
         pathNot: [
           "^packages/$1/",
           "^packages/[^/]+/src/(node/|conformance/|testing/|internal/)?(index|main)[.]ts$",
+          "^packages/bulk/src/(csv|load|restore)/index[.]ts$",
           "^packages/testkit/src/sql-model/",
         ],
       },
     },
     {
       name: "machine-only-in-adapters",
-      comment: "node: modules are met only by the ports' adapters and the programs",
+      comment: "only adapters and programs import node: modules",
       severity: "error",
       from: { path: "^packages/[^/]+/src/", pathNot: ADAPTERS },
       to: { dependencyTypes: ["core"] },
