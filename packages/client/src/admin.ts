@@ -13,7 +13,7 @@ import {
 import { netOf } from "./client-net.ts";
 import type { ConnectOptions } from "./connect.ts";
 
-/** One replica of a group. The numbers are missing while its node does not answer. */
+/** The status of one replica. The optional fields are absent while its node does not respond. */
 export interface ReplicaReport {
   readonly node: number;
   readonly alive: boolean;
@@ -25,15 +25,15 @@ export interface ReplicaReport {
   readonly lastIndex?: number;
   readonly durableIndex?: number;
   readonly checkpointIndex?: number;
-  /** True when the replica has caught up since its start and answers reads. */
+  /** True once the replica has caught up after its start and serves reads. */
   readonly serves?: boolean;
   readonly stopped?: string;
-  /** Size of its data files. Fields from here on are missing when a node is older than 0.2. */
+  /** Total size of the replica's data files. Nodes older than 0.2 omit this field and those below. */
   readonly fileBytes?: number;
   readonly firstIndex?: number;
-  /** How often another node began to lead, since the replica's node started. */
+  /** Number of leader changes since the replica's node started. */
   readonly leaderChanges?: number;
-  /** Data files that are damaged and not repaired yet. */
+  /** Number of damaged data files that are not repaired yet. */
   readonly damagedFiles?: number;
 }
 
@@ -44,36 +44,36 @@ export interface NodeReport {
   readonly dataPort: number;
   readonly clientPort: number;
   readonly alive: boolean;
-  /** Null when unknown, or when the node is older than 0.2. Missing when the answering node is older than 0.2. */
+  /** Null if unknown, or if the node is older than 0.2. Absent if the responding node is older than 0.2. */
   readonly version?: string | null;
   readonly longestTurnMs: number | null;
   readonly oldestPendingSyncMs: number | null;
-  /** 0: there is room. 1: inserts are refused. 2: all writes are refused. */
+  /** 0: enough disk space. 1: inserts are rejected. 2: all writes are rejected. */
   readonly diskLevel: number | null;
-  /** Free space of the fullest file system that holds data or the log. */
+  /** Free space on the fullest file system that holds data or the log. */
   readonly diskFreeBytes: number | null;
-  /** The node is being removed. Fields from here on are missing when a node is older than 0.2. */
+  /** The node is being removed. Nodes older than 0.2 omit this field and those below. */
   readonly isLeaving?: boolean;
-  /** The node was added, and gets its first replicas. */
+  /** The node was added and is receiving its first replicas. */
   readonly isJoining?: boolean;
-  /** The node was drained: it takes no leaderships. */
+  /** The node was drained, so it does not become a leader. */
   readonly drains?: boolean;
-  /** Where the node stands. */
+  /** The node's configured location, such as a rack or zone. */
   readonly location?: string;
-  /** Data groups of which it has a replica, and those that it leads. */
+  /** Number of data groups that have a replica on the node. `leads` counts those that it leads. */
   readonly replicas?: number;
   readonly leads?: number;
-  /** Size of its data files, and of its log. */
+  /** Total size of the node's data files. `logBytes` is the size of its Raft log. */
   readonly fileBytes?: number;
   readonly logBytes?: number;
 }
 
-/** The whole cluster as one node sees it. That node asks each other node, for at most a second. */
+/** The status of the cluster as seen by one node, which waits at most 1 s for each other node. */
 export interface StatusReport {
   readonly cluster: { readonly uuid: string; readonly name: string; readonly replicas: number };
   readonly answeredBy: number;
   readonly sessions: number;
-  /** What the operator should know. Missing when the answering node is older. */
+  /** Warnings for the operator. Older nodes omit this field. */
   readonly warnings?: readonly string[];
   readonly nodes: readonly NodeReport[];
   readonly groups: readonly {
@@ -101,29 +101,26 @@ export interface RingReport {
 }
 
 const TIMEOUT_MS = 5000;
-/** An order may have to wait for an election. */
+/** An operator command may have to wait for an election. */
 const ORDER_TIMEOUT_MS = 30_000;
-/** Replicas may have files to merge before they can be compared. */
+/** Replicas may have to finish compactions before they can be compared. */
 const COMPARE_TIMEOUT_MS = 150_000;
 const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 
-/** How to ask a node. Without a user, the caller is nobody: that is enough while the cluster has no passwords. */
+/** Connection options for administrative calls. `user` is needed only if the cluster has passwords. */
 export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password">;
 
-/** Asks a node on its client port for the status of the cluster. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
+/** Fetches the cluster status from a node's client port. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
 export function fetchStatus(address: Address, options?: AskOptions | Net): Promise<StatusReport> {
   return ask<StatusReport>(address, "NodeStatus", encodeMessage(NodeStatusRequest, {}), options);
 }
 
-/** Asks a node on its client port for the partition table. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
+/** Fetches the partition table from a node's client port. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
 export function fetchRing(address: Address, options?: AskOptions | Net): Promise<RingReport> {
   return ask<RingReport>(address, "Ring", encodeMessage(RingRequest, {}), options);
 }
 
-/**
- * Gives the cluster an order of its operator, or asks a question, through the node at that address. Fails with what the
- * cluster refuses it for.
- */
+/** Runs an operator command through the node at `address`. Fails with the cluster's error if it is rejected. */
 export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T> {
   const request = jsonRequest(command);
   const isLong = command.do === "verify" && command.isAdvanced === true;
@@ -137,7 +134,7 @@ async function ask<T>(
   options: AskOptions | Net = {},
   timeoutMs = TIMEOUT_MS,
 ): Promise<T> {
-  // The first release took a Net in this place.
+  // Release 0.1.0 took a Net instead of options, and callers may still pass one.
   const { user, password, ...network }: AskOptions = "connect" in options ? { net: options } : options;
   const used = netOf(network, systemClock);
   const connection = used.connect(address, {

@@ -2,16 +2,16 @@ import { type Clock, type Net, nullLogger } from "@ringtide/common";
 import { type ClientTls, createNet } from "@ringtide/rpc";
 import { noMetrics } from "./no-metrics.ts";
 
-/** Encryption of the connections to the nodes. */
+/** TLS settings for the connections to the nodes. */
 export type TlsOptions = ClientTls;
 
 export interface NetworkOptions {
   readonly net?: Net | undefined;
-  /** Encrypts the connections, and verifies the nodes. `true`: with the authorities that the system trusts. */
+  /** Encrypts connections and verifies the nodes' certificates. `true` uses the system's certificate authorities. */
   readonly tls?: TlsOptions | boolean | undefined;
 }
 
-/** The network that a caller has given, or a new one. */
+/** Returns the caller's `Net`, or creates one. */
 export function netOf({ net, tls = false }: NetworkOptions, clock: Clock): Net {
   if (net !== undefined) return net;
   const options = tls === true ? {} : tls;

@@ -4,28 +4,28 @@ import { type NetworkOptions, netOf } from "./client-net.ts";
 import { Session } from "./session.ts";
 
 export interface ConnectOptions extends NetworkOptions {
-  /** Nodes to ask first, as `host:port`. The session learns the other nodes from them. */
+  /** Nodes to contact first, as `host:port`. The session discovers the other nodes from them. */
   readonly addresses: readonly (string | Address)[];
   readonly clock?: Clock;
   readonly random?: Random;
   readonly user?: string;
   readonly password?: string;
-  /** Time zone for timestamps in SQL that name none. Default: the node's zone. */
+  /** Time zone for SQL timestamps without an offset. Default: the node's zone. */
   readonly zone?: string;
   /** Name of this client in the node's lists and logs. */
   readonly clientName?: string;
-  /** How long `connect` asks again while some node neither accepts nor refuses the connection. Default: 5 s. */
+  /** How long `connect` retries while a node neither accepts nor refuses the connection. Default: 5 s. */
   readonly openTimeoutMs?: number;
   /**
-   * Longest wait for a node that does not respond, before the request goes to another one. A statement may take longer while
-   * its node answers pings. Default: 10 s.
+   * How long to wait for an unresponsive node before trying another. A statement may take longer while its node answers
+   * pings. Default: 10 s.
    */
   readonly requestTimeoutMs?: number;
-  /** How long a request is repeated before it fails. Default: 30 s. */
+  /** How long a request is retried before it fails. Default: 30 s. */
   readonly retryTimeoutMs?: number;
 }
 
-/** Opens a session with the cluster of these nodes. Fails with NET_UNREACHABLE when none of them answers. */
+/** Opens a session with the cluster. Fails with NET_UNREACHABLE if none of the given nodes responds. */
 export async function connect(options: ConnectOptions): Promise<Session> {
   const clock = options.clock ?? holdingClock;
   const random = options.random ?? systemRandom;

@@ -1,6 +1,6 @@
 import { type ErrorCode as Code, ERRORS, isErrorCode, type RingtideError } from "@ringtide/common";
 
-/** The code of an error. `docs/errors.md` explains each. */
+/** An error code. `docs/errors.md` explains each one. */
 export type ErrorCode = Code;
 
 /** The codes as values, for completion in an editor: `ErrorCode.OUTCOME_UNKNOWN` is `"OUTCOME_UNKNOWN"`. */
@@ -9,8 +9,8 @@ export const ErrorCode = Object.fromEntries(Object.keys(ERRORS).map((code) => [c
 };
 
 /**
- * Tells whether `error` comes from this library or from a node, and has one of `codes` if any are given. Unlike
- * `instanceof`, it also works when a program has loaded the library twice.
+ * Tests whether `error` comes from this library or a node and, if `codes` are given, has one of them. Unlike
+ * `instanceof`, this also works if the application has loaded the library twice.
  *
  * ```ts
  * try {

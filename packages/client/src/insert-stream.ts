@@ -12,7 +12,7 @@ import {
 interface InsertStreamOptions {
   readonly address: string;
   readonly clock: Clock;
-  /** The longest wait for an answer. */
+  /** How long an insert waits for its response. */
   readonly requestTimeoutMs: number;
 }
 
@@ -22,39 +22,39 @@ interface Waiting {
   reject(reason: unknown): void;
 }
 
-/** Requests of this size together are sent at once: a larger message would gain nothing. */
+/** Queued requests are sent immediately once they reach this size, because a larger message would gain nothing. */
 const ENOUGH_BYTES = 64 * 1024;
 
 /**
- * The inserts on one stream that wait for answers. Inserts made in the same turn of the main loop share a message. When
- * the stream breaks, all of them fail with the stream's error.
+ * Sends inserts over one stream and matches the responses to them. Inserts made in the same event loop iteration share
+ * a message. If the stream breaks, all pending inserts fail with its error.
  */
 export class InsertStream {
   readonly #stream: MessageStream;
   readonly #options: InsertStreamOptions;
-  /** By sequence, the oldest first. */
+  /** Pending inserts by sequence number, oldest first. */
   readonly #waiting = new Map<number, Waiting>();
-  /** Runs while inserts wait. It is not due later than the oldest of them. */
+  /** Runs while inserts are pending, and fires no later than the deadline of the oldest one. */
   #timer: Timer | undefined;
   #requests: Init<InsertRequest>[] = [];
   #requestBytes = 0;
   #isScheduled = false;
   #ended: RingtideError | undefined;
 
-  /** `onEnd` is called once, when this stream takes no more inserts. */
+  /** `onEnd` is called once, when the stream stops accepting inserts. */
   constructor(stream: MessageStream, options: InsertStreamOptions, onEnd: () => void) {
     this.#stream = stream;
     this.#options = options;
     stream.onMessage((message) => this.#answer(message));
     stream.onClose((error) => {
-      this.#fail(asRingtideError(error ?? new RingtideError("NET_CLOSED", "the node ended the insert stream")));
+      this.#fail(asRingtideError(error ?? new RingtideError("NET_CLOSED", "the node closed the insert stream")));
       onEnd();
     });
   }
 
   /**
-   * Has no limit of its own: the session's window bounds what is on the way. Rejects with NET_TIMEOUT when no answer comes,
-   * and with the reason of the signal when that aborts.
+   * Sends an insert. Rejects with NET_TIMEOUT if no response arrives, or with the signal's reason if that is aborted.
+   * No limit is needed here, because the session's window bounds the inserts in flight.
    */
   send(
     sequence: number,
@@ -111,33 +111,33 @@ export class InsertStream {
         this.#timer = clock.setTimer(Math.ceil(leftMs), () => this.#failLate());
         return;
       }
-      const message = `${address} did not answer an insert in ${msText(requestTimeoutMs)}`;
+      const message = `${address} did not respond to an insert within ${msText(requestTimeoutMs)}`;
       this.#take(sequence)?.reject(new RingtideError("NET_TIMEOUT", message));
     }
   }
 
-  /** Ends the wait of an insert. Undefined when it has ended before. */
+  /** Removes and returns a pending insert, or returns undefined if it is no longer pending. */
   #take(sequence: number): Waiting | undefined {
     const waiting = this.#waiting.get(sequence);
     this.#waiting.delete(sequence);
     if (this.#waiting.size === 0) {
-      // A timer would keep the program running.
+      // An active timer would keep the process alive.
       this.#timer?.cancel();
       this.#timer = undefined;
     }
     return waiting;
   }
 
-  /** Inserts that still wait for answers fail with NET_CLOSED. */
+  /** Closes the stream. Pending inserts fail with NET_CLOSED. */
   close(): void {
     if (this.#waiting.size === 0) this.#stream.close();
-    else this.#stream.close(new RingtideError("NET_CLOSED", "the insert stream was closed on this side"));
+    else this.#stream.close(new RingtideError("NET_CLOSED", "the client closed the insert stream"));
   }
 
   #answer(message: Uint8Array): void {
     let responses: readonly InsertResponse[];
     try {
-      ({ responses } = decodeMessage(InsertResponses, message, "answers to inserts"));
+      ({ responses } = decodeMessage(InsertResponses, message, "insert responses"));
     } catch (error) {
       this.#stream.close(asRingtideError(error));
       return;

@@ -24,11 +24,11 @@ import { Window } from "./window.ts";
 /** Rows of one device: a tablet, or the input of `tabletFromArrays`. */
 export type Insertable = Tablet | RawTablet | TabletInput;
 
-/** The answer to an insert. */
+/** The result of an insert. */
 export interface Inserted {
-  /** Rows written. */
+  /** Number of rows written. */
   readonly affected: number;
-  /** How many of them were already older than their TTL, so that queries do not return them. Absent when none was. */
+  /** Number of written rows that were already older than their TTL, so queries do not return them. Absent if 0. */
   readonly expired?: number;
 }
 
@@ -42,7 +42,7 @@ interface Content {
 /** The part of an insert that all its attempts share. */
 interface Insertion {
   readonly tablets: readonly (Tablet | RawTablet)[];
-  /** The same rows, for nodes that take plain rows. Undefined: they need blocks. */
+  /** The same rows unencoded, for nodes that accept that form. Undefined if the rows must be sent as blocks. */
   readonly plainRows: Uint8Array | undefined;
   readonly sequence: number;
   readonly sizeBytes: number;
@@ -52,7 +52,7 @@ interface Insertion {
   readonly aligned: boolean;
 }
 
-/** The inserts of a session; see `Session.insert`. */
+/** Sends the inserts of a session. See `Session.insert`. */
 export class Inserts {
   readonly #session: number;
   readonly #sequences: Sequences;
@@ -106,7 +106,7 @@ export class Inserts {
   }
 }
 
-/** Undefined unless each tablet is a single row that needs no block. */
+/** Serializes the tablets as unencoded single rows. Returns undefined if any of them needs a block. */
 function plainRowsOf(tablets: readonly (Tablet | RawTablet)[], maxWriteBytes: number): Uint8Array | undefined {
   const rows: PlainRow[] = [];
   for (const tablet of tablets) {
@@ -116,13 +116,13 @@ function plainRowsOf(tablets: readonly (Tablet | RawTablet)[], maxWriteBytes: nu
   return fitsPlain(rows, maxWriteBytes) ? encodePlainRows(rows) : undefined;
 }
 
-/** Programs without types may pass anything. What holds no rows must fail, not count as an empty insert. */
+/** JavaScript callers may pass anything. Input without rows must fail, not count as an empty insert. */
 function encoded(rows: Insertable, precision: Precision): Tablet | RawTablet {
   if (!(rows instanceof Tablet || rows instanceof RawTablet)) return tabletFor(rows, precision);
   if (rows.precision === undefined || rows.precision === precision) return rows;
   throw new RingtideError(
     "TIME_OUT_OF_RANGE",
-    `tablet of ${rows.device}: its times were converted to ${rows.precision}, the cluster keeps ${precision}: make it with precision: session.cluster.precision`,
+    `tablet of ${rows.device}: its times were converted to ${rows.precision}, but the cluster uses ${precision}; create it with precision: session.cluster.precision`,
   );
 }
 
@@ -138,7 +138,7 @@ function contentOf(tablets: readonly (Tablet | RawTablet)[]): Content {
   return { blocks, raw };
 }
 
-/** The longest text of an insert. It is the likely reason when the insert is too large. */
+/** Finds the longest string of an insert, which is the likely cause if the insert is too large. */
 function longestTextOf({ blocks, raw }: Content): LargeText | undefined {
   let longest = longestText(blocks);
   for (const { device, columns = [] } of raw)

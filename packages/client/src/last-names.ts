@@ -13,30 +13,30 @@ import {
 } from "@ringtide/tsfile";
 
 const MAX_BYTES = 8 << 20;
-/** Memory of kept names besides their rows. */
+/** Memory overhead of a cache entry. */
 const NAMES_BYTES = 1024;
 const LAST = /^\s*select\s+last\s/i;
 const WHERE = /\swhere\s/i;
 
-/** What a statement says of last points in its request, and the names for its answer. */
+/** The SELECT LAST fields of a request, and the lookup of the series names for its response. */
 export interface LastAsked {
   readonly request: { readonly takesLastPoints?: boolean; readonly lastNamesDigest?: string };
-  /** Undefined: the answer has rows. */
+  /** Returns undefined if the response has ordinary rows. */
   namesOf(header: ExecuteHeader): LastNames | undefined;
 }
 
 const NOT_LAST: LastAsked = { request: {}, namesOf: () => undefined };
 
 /**
- * The paths and types of a session's results of SELECT LAST. The node finds the rows anew each time, and leaves out the
- * names only if they have the digest that the request has named. So what is kept here can be outdated, but not wrong.
+ * Caches the paths and types of a session's SELECT LAST results. The node evaluates every query in full, and omits the
+ * names only if their digest equals the one in the request. So a stale entry never causes a wrong result.
  */
 export class KeptLastNames {
   readonly #cache = new ByteCache<LastNames>(MAX_BYTES);
 
   ask(sql: string): LastAsked {
     if (!LAST.test(sql)) return NOT_LAST;
-    // Conditions often differ from one time to the next, and leave the same series.
+    // The WHERE clause often changes between calls while the series stay the same.
     const [key = sql] = sql.split(WHERE, 1);
     const kept = this.#cache.get(key);
     const lastNamesDigest = kept === undefined ? "" : String(kept.digest);
@@ -44,9 +44,9 @@ export class KeptLastNames {
       if (sent === null) return undefined;
       if (kept !== undefined && sent.digest === lastNamesDigest) return kept;
       if (!/^-?\d+$/.test(sent.digest) || sent.block.length === 0)
-        throw new RingtideError("FRAME_MALFORMED", "a result has last points without their names");
+        throw new RingtideError("FRAME_MALFORMED", "a SELECT LAST result is missing its series names");
       const names = lastNamesOf(BigInt(sent.digest), withOwnMemory(openBlock(sent.block).batch()));
-      // The key may be a part of the statement's text, and then holds all of it.
+      // The key may be a slice of the statement, which keeps the whole string in memory.
       this.#cache.put(key, names, NAMES_BYTES + 2 * sql.length + decodedBytesOf(names.batch) + names.types.length);
       return names;
     };
@@ -54,7 +54,7 @@ export class KeptLastNames {
   }
 }
 
-/** The rows of SELECT LAST. Programs may change what they get, so that is not what is kept. */
+/** Builds the rows of SELECT LAST. Cached columns are copied, because the application may modify them. */
 export function lastBatches(names: LastNames, points: ColumnBatch): ColumnBatch[] {
   const [paths, values, types, times] = lastRowsOf(names, points).columns as [Column, Column, Column, Column];
   return withTimesOf(times.values as BigInt64Array, [copyOf(paths), values, copyOf(types)]);

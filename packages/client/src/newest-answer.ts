@@ -4,18 +4,18 @@ import type { NodeLink, NodePool } from "./nodes.ts";
 import type { Result } from "./result.ts";
 
 /*
- * A node that is cut off from the others falls back to its own replicas, while the client may still reach nodes that have a
- * leader, or at least the session's writes. So the client takes a fallback only after it has asked other nodes.
+ * A partitioned node falls back to its own replicas, while the client may still reach nodes that have a leader, or at
+ * least the session's writes. So the client accepts a fallback result only after it has queried other nodes.
  */
 
-/** What one node has answered to a statement. */
+/** One node's response to a statement. */
 export interface Answer {
   readonly link: NodeLink;
-  /** An error says that something does not exist, which a newer replica may know better. */
+  /** An error here reports that something does not exist, but a newer replica may have it. */
   readonly outcome: Result | RingtideError;
-  /** Null: the node does not tell. */
+  /** Null if the node does not report fallbacks. */
   readonly fallback: Fallback | null;
-  /** Ends an answer that nobody will read. */
+  /** Closes a result that will not be read. */
   readonly discard: () => Promise<void>;
 }
 
@@ -23,16 +23,16 @@ interface Search {
   readonly pool: NodePool;
   /** Runs the statement at that node. */
   readonly ask: (link: NodeLink) => Promise<Answer>;
-  /** Undefined: the statement has no time limit of its own. */
+  /** Undefined if the statement has no timeout of its own. */
   readonly deadline: Deadline | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
-/** While a group has lost its majority all nodes fall back, and a large cluster must not run each query on all of them. */
+/** While a group has no majority, all nodes fall back. A large cluster must not run each query on all of them. */
 const MAX_OTHER_NODES = 4;
 const PING_MS = 1000;
 
-/** Turns an error after a fallback into an answer, and throws every other one. */
+/** Wraps an error that followed a fallback as an `Answer`, and rethrows any other error. */
 export function answerOfError(link: NodeLink, error: unknown): Answer {
   if (!(error instanceof RingtideError)) throw error;
   const { fallbackGroups: groups, fallbackApplied: applied } = error.details;
@@ -44,7 +44,7 @@ export function hasFallenBack({ fallback }: Answer): boolean {
   return fallback !== null && fallback.groups > 0;
 }
 
-/** The first answer of another node that did not fall back, or else the newest one. Its node gets the next statements. */
+/** Returns the first response that did not fall back, or else the newest. Later statements go to its node. */
 export async function newestAnswer(first: Answer, { pool, ask, deadline, signal }: Search): Promise<Answer> {
   const pingMs = Math.ceil(Math.min(PING_MS, (deadline?.leftMs ?? Number.POSITIVE_INFINITY) / 4));
   const others = pool.after(first.link).map((link) => ({ link, ping: link.ping(Math.max(1, pingMs)) }));
@@ -60,7 +60,7 @@ export async function newestAnswer(first: Answer, { pool, ask, deadline, signal 
       newest = kept;
       await dropped.discard();
     } catch (error) {
-      // Otherwise the answer at hand stands, and says that it may be behind.
+      // Unless the caller aborted, keep the current response, which is marked as possibly stale.
       if (signal?.aborted === true) throw error;
     }
   }
@@ -68,7 +68,7 @@ export async function newestAnswer(first: Answer, { pool, ask, deadline, signal 
   return newest;
 }
 
-/** A node that was restarted has forgotten the session. */
+/** Runs the statement at a node, and reopens the session if the node lost it in a restart. */
 async function askAt(link: NodeLink, ask: Search["ask"]): Promise<Answer> {
   try {
     await link.open();

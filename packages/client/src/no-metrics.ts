@@ -2,7 +2,7 @@ import type { Metrics } from "@ringtide/common";
 
 const ignore = (): void => undefined;
 
-/** A client keeps no statistics of its connections. */
+/** The client collects no metrics for its connections. */
 export const noMetrics: Metrics = {
   counter: () => ({ add: ignore }),
   gauge: () => ({ set: ignore, clear: ignore }),

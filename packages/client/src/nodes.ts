@@ -29,12 +29,12 @@ import {
 import { InsertStream } from "./insert-stream.ts";
 
 /*
- * How a session reaches the nodes of the cluster, from the top down:
- * - `openFirst` finds the node at which the session begins.
- * - `withRetries` repeats a request until it is answered, on other nodes if need be.
- * - `NodePool` chooses the node for each attempt. `LeaderHints` remembers which node leads a device's group.
+ * Connects a session to the nodes of the cluster. From the top down:
+ * - `openFirst` opens the session at the first node that responds.
+ * - `withRetries` retries a request until it gets a response, on other nodes if necessary.
+ * - `NodePool` chooses the node for each attempt. `LeaderHints` caches which node leads a device's group.
  * - `NodeLink` holds the connections to one node, and opens the session there.
- * - `InsertStream` (`insert-stream.ts`) sends inserts over one of them, and matches the answers.
+ * - `InsertStream` (`insert-stream.ts`) sends inserts over one of these connections.
  */
 
 export interface RetryPolicy {
@@ -44,17 +44,17 @@ export interface RetryPolicy {
   readonly retryTimeoutMs: number;
   /** Aborted when the caller stops waiting. */
   readonly signal: AbortSignal | undefined;
-  /** True once the session is closed: there are no further attempts. */
+  /** True once the session is closed, which stops further attempts. */
   readonly closed: () => boolean;
 }
 
 export interface Attempts<T> {
-  /** The address to ask first. Called again before each attempt. */
+  /** Returns the address to try first. Called before each attempt. */
   readonly preferred: () => string | undefined;
-  /** Makes one attempt. `retry`: the request may have been sent before. `isOpen`: and it may have taken effect. */
+  /** Makes one attempt. `retry`: the request may have been sent before. `isOpen`: it may also have taken effect. */
   readonly attempt: (link: NodeLink, retry: boolean, isOpen: boolean) => Promise<T>;
   readonly failed?: (link: NodeLink) => void;
-  /** True when the request may change data, so that a lost answer leaves the outcome open. */
+  /** True if the request may change data, so that a lost response leaves the outcome unknown. */
   readonly hasEffect: boolean;
 }
 
@@ -62,8 +62,8 @@ const FIRST_DELAY_MS = 10;
 const MAX_DELAY_MS = 500;
 
 /**
- * Repeats a request until it succeeds or fails for good, on another node when one fails. Gives up after
- * `retryTimeoutMs`: with OUTCOME_UNKNOWN if an attempt may have taken effect, else with the last error.
+ * Retries a request, on other nodes too, until it succeeds or fails permanently. After `retryTimeoutMs` it fails with
+ * OUTCOME_UNKNOWN if an attempt may have taken effect, and otherwise with the last error.
  */
 export async function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Promise<T> {
   const { pool, clock } = policy;
@@ -81,10 +81,10 @@ export async function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Pr
       const error = asRingtideError(thrown);
       settle(pool, link, error);
       work.failed?.(link);
-      // A certificate does not get better by waiting, but other nodes have their own.
+      // Waiting does not fix a bad certificate, but another node's certificate may be valid.
       const mayMove = error.code === "TLS_FAILED" && tries < pool.links.length;
       if (!mayRetry(error) && !mayMove) {
-        // An error that judges the request itself holds for the earlier attempts too: none of them took effect.
+        // If the request itself is invalid, it was also invalid in earlier attempts, so none of them took effect.
         if (unknown !== undefined && error.spec.judges === undefined) throw outcomeUnknown(unknown, error);
         throw error;
       }
@@ -103,7 +103,7 @@ async function attemptOn<T>(link: NodeLink, work: Attempts<T>, sent: boolean, is
   try {
     await link.open();
   } catch (thrown) {
-    // Opening a session writes nothing. Whatever became of it, the request itself was not sent.
+    // Opening a session writes nothing, and the request itself was not sent, so the outcome is known.
     const error = asRingtideError(thrown);
     if (!hasCode(error, "NET_TIMEOUT", "NET_CLOSED")) throw error;
     throw new RingtideError("NET_UNREACHABLE", `${link.address}: ${error.message}`);
@@ -131,13 +131,13 @@ function mayRetry(error: RingtideError): boolean {
   return error.spec.retryable || error.code === "SESSION_UNKNOWN";
 }
 
-/** Doubles with each attempt. Half of the delay is random, so that clients do not all return at once. */
+/** Doubles with each attempt. Half of the delay is random, so that clients do not all retry at the same time. */
 function backOffMs(random: Random, tries: number): number {
   const delayMs = Math.min(FIRST_DELAY_MS * 2 ** Math.min(tries, 16), MAX_DELAY_MS);
   return delayMs / 2 + randomBelow(random, delayMs / 2 + 1);
 }
 
-/** The wait that a full node asks for. The caller ignores it once, because another node may have room. */
+/** The delay that an overloaded node requests. The first retry ignores it, because another node may have capacity. */
 function retryAfterMs({ details }: RingtideError): number {
   return typeof details["retryAfterMs"] === "number" ? details["retryAfterMs"] : 0;
 }
@@ -145,7 +145,7 @@ function retryAfterMs({ details }: RingtideError): number {
 function outcomeUnknown(first: RingtideError, last: RingtideError): RingtideError {
   return new RingtideError(
     "OUTCOME_UNKNOWN",
-    `it may or may not have taken effect: an answer was lost (${first.message}), and asking again failed (${last.message})`,
+    `the request may or may not have taken effect: a response was lost (${first.message}), and retrying failed (${last.message})`,
     { details: { lastCode: last.code } },
   );
 }
@@ -153,8 +153,8 @@ function outcomeUnknown(first: RingtideError, last: RingtideError): RingtideErro
 const SILENT_PAUSE_MS = 100;
 
 /**
- * Opens the session at the first node that answers. A silent node may only be busy: while there is one, all are asked
- * again, until `timeoutMs` have passed. Then fails with the last node's error.
+ * Opens the session at the first node that responds. A silent node may just be busy, so while there is one, all nodes
+ * are retried for up to `timeoutMs`. Fails with the last node's error.
  */
 export async function openFirst(pool: NodePool, clock: Clock, timeoutMs: number): Promise<OpenSessionResponse> {
   const deadline = new Deadline(clock, timeoutMs);
@@ -177,12 +177,10 @@ export async function openFirst(pool: NodePool, clock: Clock, timeoutMs: number)
 }
 
 const DOWN_MS = 1000;
-/** More than any cluster has nodes. Bounds what a faulty node can make the client remember. */
+/** Exceeds the size of any cluster. It bounds the addresses that a faulty node can make the client store. */
 const MAX_NODES = 1024;
 
-/**
- * The nodes that the session knows. The *home* node gets every request that prefers no other node, until home fails.
- */
+/** The nodes that the session knows. Requests without a preferred node go to the *home* node, until that fails. */
 export class NodePool {
   readonly #settings: LinkSettings;
   readonly #clock: Clock;
@@ -194,7 +192,7 @@ export class NodePool {
     this.#clock = clock;
   }
 
-  /** Adds the address if it is new, and returns its link. Undefined when there are too many nodes. */
+  /** Returns the link for an address, adding it if it is new. Returns undefined if the pool is full. */
   add(address: string): NodeLink | undefined {
     const known = this.#links.get(address);
     if (known !== undefined || this.#links.size >= MAX_NODES) return known;
@@ -208,8 +206,8 @@ export class NodePool {
   }
 
   /**
-   * Chooses the node at `preferred`, else home, or the node after `failedLast`: so the attempts of a request come to every
-   * node. Passes over nodes that are down. If no node is left, returns the one that may be tried again soonest.
+   * Chooses the node at `preferred`, else the home node, or the node after `failedLast`, so that retries reach every
+   * node. Skips nodes that are marked down. If all are, returns the one whose mark expires first.
    */
   pick(preferred?: string, failedLast?: NodeLink): NodeLink {
     const now = this.#clock.monotonicMs();
@@ -240,16 +238,16 @@ export class NodePool {
     this.#home = this.links.indexOf(link);
   }
 
-  /** Has `pick` pass over the node for a moment. */
+  /** Marks the node as down, so that `pick` skips it for `DOWN_MS`. */
   down(link: NodeLink): void {
     link.downUntilMs = this.#clock.monotonicMs() + DOWN_MS;
   }
 }
 
-/** The node that leads each device's group, as far as known. Keeps the `limit` devices that were used last. */
+/** Caches the leader of each device's group, for the `limit` most recently used devices. */
 export class LeaderHints {
   readonly #limit: number;
-  /** Each device has the size 1. */
+  /** Each entry has size 1, so the cache's size is a number of devices. */
   readonly #addressOf = new RecentlyUsed<string>();
 
   constructor(limit: number) {
@@ -270,9 +268,9 @@ export class LeaderHints {
   }
 }
 
-/** Short, so that a dead node is noticed before writers feel a pause. */
+/** Short, so that a dead node is detected before writes stall noticeably. */
 const CONNECT_TIMEOUT_MS = 1000;
-/** Larger than any node accepts: the node's own limit decides. */
+/** Larger than any node accepts, so that the node's own limit applies. */
 const MAX_MESSAGE_BYTES = 256 * 1024 * 1024;
 
 export interface LinkSettings {
@@ -290,9 +288,9 @@ export interface LinkSettings {
 export class NodeLink {
   readonly address: string;
   readonly calls: Connection;
-  /** Until this monotonic time the node is passed over, unless all nodes are down. */
+  /** Until this monotonic time the node is skipped, unless all nodes are down. */
   downUntilMs = 0;
-  /** What the node said when the session was last opened there. */
+  /** Whether the node accepts unencoded single rows, as it reported when the session was last opened there. */
   takesPlainRows = false;
   readonly #inserts: Connection;
   readonly #settings: LinkSettings;
@@ -312,7 +310,7 @@ export class NodeLink {
     this.#inserts = settings.net.connect(address, options);
   }
 
-  /** Opens the session at this node. Later calls return the same answer. */
+  /** Opens the session at this node. Later calls return the same response. */
   open(): Promise<OpenSessionResponse> {
     this.#opening ??= this.#open().catch((error: unknown) => {
       this.#opening = undefined;
@@ -333,16 +331,16 @@ export class NodeLink {
       protocolMax: CLIENT_PROTOCOL.max,
     });
     const answer = await this.calls.unary("OpenSession", request, { timeoutMs: requestTimeoutMs });
-    const opened = decodeMessage(OpenSessionResponse, answer, "answer to open session");
+    const opened = decodeMessage(OpenSessionResponse, answer, "response to OpenSession");
     if (opened.protocol < CLIENT_PROTOCOL.min || opened.protocol > CLIENT_PROTOCOL.max)
-      throw new RingtideError("UNSUPPORTED", `${this.address} speaks protocol ${opened.protocol}: update the client`);
+      throw new RingtideError("UNSUPPORTED", `${this.address} uses protocol ${opened.protocol}; update the client`);
     this.takesPlainRows = opened.takesPlainRows;
     return opened;
   }
 
   /**
-   * Finds out whether the node responds. It cancels statement 0, which does not exist: nodes of every release answer that
-   * at once, however many queries wait.
+   * Checks whether the node responds, by canceling the nonexistent statement 0. Nodes of every release respond to that
+   * immediately, however many queries are queued.
    */
   async ping(timeoutMs: number): Promise<"answers" | "silent" | "unreachable"> {
     const request = encodeMessage(CancelRequest, { session: this.#settings.session, statementId: 0 });
@@ -356,8 +354,8 @@ export class NodeLink {
   }
 
   /**
-   * Calls `onSilent` when the node has not responded for `requestTimeoutMs`. A statement may take far longer than that, so
-   * the node is pinged meanwhile. Returns the function that ends the watch.
+   * Calls `onSilent` when the node has not responded for `requestTimeoutMs`. A statement may take far longer than that,
+   * so the node is pinged in the meantime. Returns a function that stops watching.
    */
   watch(onSilent: (error: RingtideError) => void): () => void {
     const { clock, requestTimeoutMs } = this.#settings;
@@ -377,14 +375,14 @@ export class NodeLink {
     };
   }
 
-  /** Makes the next use open the session again. For a node that was restarted and no longer knows the session. */
+  /** Makes the next request reopen the session, which a node loses when it restarts. */
   forgetSession(): void {
     this.#opening = undefined;
     this.#stream?.close();
     this.#stream = undefined;
   }
 
-  /** The stream for inserts. A new one replaces a broken one. */
+  /** Returns the insert stream, and opens a new one if the previous one broke. */
   insertStream(): InsertStream {
     if (this.#stream === undefined) {
       const { clock, requestTimeoutMs } = this.#settings;
@@ -397,12 +395,12 @@ export class NodeLink {
     return this.#stream;
   }
 
-  /** Tells the node that the session ends, if the node can be reached, and closes the connections. */
+  /** Closes the session at the node, if it is reachable, and then the connections. */
   async close(): Promise<void> {
     this.#stream?.close();
     if (this.#opening !== undefined) {
       const request = encodeMessage(CloseSessionRequest, { session: this.#settings.session });
-      // A node that does not hear this drops the session by itself after a while.
+      // If the call is lost, the node drops the session after its idle timeout.
       await this.calls.unary("CloseSession", request, { timeoutMs: CONNECT_TIMEOUT_MS }).catch(() => undefined);
     }
     this.calls.close();

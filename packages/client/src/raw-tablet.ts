@@ -4,12 +4,12 @@ import { bytesOf, type Column, hasBytes, seriesTypeNamed, type Times, typedAs, t
 import { arraysOf, type TabletInput } from "./tablet.ts";
 import type { Precision } from "./time.ts";
 
-/** Rows of one device that the node will encode. Make it with `rawTabletFromArrays`. */
+/** Rows of one device that the node will encode. Create it with `rawTabletFromArrays`. */
 export class RawTablet {
   readonly device: string;
   readonly message: Init<RawMessage>;
   readonly sizeBytes: number;
-  /** As in `Tablet`. */
+  /** See `Tablet.precision`. */
   readonly precision: Precision | undefined;
 
   constructor(device: string, times: Uint8Array, columns: readonly Init<RawColumn>[], precision?: Precision) {
@@ -21,8 +21,8 @@ export class RawTablet {
 }
 
 /**
- * Like `tabletFromArrays`, with the same errors, but the node encodes the rows. For programs that have less processor
- * time to spare than the cluster. The rows take at least four times the bytes on the network.
+ * Like `tabletFromArrays`, with the same errors, but leaves the encoding to the node. Use it if the client is short of
+ * CPU. It sends at least 4x as many bytes.
  */
 export function rawTabletFromArrays(input: TabletInput): RawTablet {
   const { times, values, madeFor } = arraysOf(input, input?.precision);
@@ -51,7 +51,7 @@ function timeBytes(times: Times): Uint8Array {
   for (let i = 0; i < times.length; i++) {
     const time = times[i] as number;
     if (!Number.isSafeInteger(time))
-      throw new RingtideError("TIME_OUT_OF_RANGE", `row ${i}: time ${time} is no safe integer; give it as bigint`);
+      throw new RingtideError("TIME_OUT_OF_RANGE", `row ${i}: time ${time} is not a safe integer; pass a bigint`);
     const upper = Math.floor(time / 2 ** 32);
     words[2 * i] = time - upper * 2 ** 32;
     words[2 * i + 1] = upper;

@@ -4,30 +4,32 @@ import type { NamedNode, RemovalReport } from "@ringtide/proto";
 import { type AskOptions, fetchRing, operate } from "./admin.ts";
 
 const LOOK_MS = 500;
-/** The removal goes on without its caller. So the caller only gives up when no node has answered for this long. */
+/**
+ * The cluster continues a removal on its own, so the caller gives up only after no node has responded for this long.
+ */
 const SILENCE_MS = 60_000;
 
-/** A removal of a node that the cluster has accepted. */
+/** A node removal that the cluster has accepted. */
 export interface Removal {
   readonly report: RemovalReport;
-  /** Resolves when the node is no member any more. `onLook` is called every half second, with a node to ask. */
+  /** Resolves when the node has left the cluster. Calls `onLook` every 500 ms with the address of a live node. */
   readonly untilGone: (onLook: (at: Address) => Promise<void>) => Promise<void>;
 }
 
-/** How to ask the node at an address. */
+/** Returns the connection options for the node at an address. */
 export type Access = (at: Address) => AskOptions;
 
-/** Orders the removal of a node. Fails with what the cluster refuses it for: NODE_UNKNOWN or CLUSTER_TOO_SMALL. */
+/** Starts the removal of a node. Fails with NODE_UNKNOWN or CLUSTER_TOO_SMALL if the cluster rejects it. */
 export async function beginRemoval(ask: Address, named: NamedNode, access: Access = () => ({})): Promise<Removal> {
   const { nodes } = await fetchRing(ask, access(ask));
   const report = await order(ask, named, access);
   const others = nodes.filter(({ node }) => node !== report.node);
-  // The node that leaves may be the one that was asked, and may not hear that it is gone.
+  // `ask` comes last: it may be the node that is leaving, which may never learn that its removal is complete.
   const addresses = [...others.map(({ host, clientPort }): Address => ({ host, port: clientPort })), ask];
   return { report, untilGone: (onLook) => untilGone(addresses, report.node, access, onLook) };
 }
 
-/** Gives the order again when the meta group changes its leader meanwhile: repeating it does no harm. */
+/** Sends the remove command, and retries if the meta group's leader changes. The command is idempotent. */
 async function order(ask: Address, named: NamedNode, access: Access): Promise<RemovalReport> {
   const untilMs = holdingClock.monotonicMs() + SILENCE_MS;
   for (;;) {
@@ -55,13 +57,13 @@ async function untilGone(
     else if (holdingClock.monotonicMs() - heardMs > SILENCE_MS)
       throw new RingtideError(
         "NET_UNREACHABLE",
-        `no other node answers: the removal of node ${node} goes on when a majority of the cluster is up`,
+        `no other node responds; the removal of node ${node} resumes when a majority of the cluster is up`,
       );
     await sleep(holdingClock, LOOK_MS);
   }
 }
 
-/** Asks the nodes one after the other, until one answers. */
+/** Checks whether the node is still a member, at the first address that responds. */
 async function look(
   addresses: readonly Address[],
   node: number,

@@ -23,48 +23,46 @@ export interface ResultColumn {
   readonly type: string;
 }
 
-/**
- * INT64 and TIMESTAMP are bigints, a DATE is a text such as `2026-12-31`, a BLOB is a `Uint8Array`; null means no value.
- */
+/** INT64 and TIMESTAMP are bigints, DATE is a string such as `2026-12-31`, BLOB is a `Uint8Array`. Null: no value. */
 export type ResultValue = Value | Uint8Array | null;
 
 export interface Row {
-  /** A number where that is exact, else a bigint. Undefined for results without times. */
+  /** A number if that is exact, otherwise a bigint. Undefined if the result has no times. */
   readonly time: number | bigint | undefined;
-  /** In the order of the columns. */
+  /** The values, in the order of `Result.columns`. */
   readonly values: readonly ResultValue[];
 }
 
-/** A row as an object with the names of its columns. It has no `time` when the result has no times. */
+/** A row as an object with one property per column. `time` is absent if the result has no times. */
 export interface NamedRow<Time = number | bigint> {
   readonly time: Time;
   readonly [name: string]: ResultValue | Time;
 }
 
 export interface NamedRowOptions {
-  /** Gives times, and the values of a TIMESTAMP, as `Date`. A Date has milliseconds: finer digits are cut off. */
+  /** Returns times and TIMESTAMP values as `Date`s, truncated to milliseconds. */
   readonly dates?: boolean;
 }
 
-/** What a result has to know of its statement. */
+/** The statement that produced a result, and the cluster's time precision. */
 export interface Asked {
   readonly sql: string;
   readonly precision: Precision;
 }
 
-/** What a result has before its first rows are read. */
+/** The header and first block of a result. */
 interface Beginning {
   readonly header: ExecuteHeader;
   readonly first: Uint8Array | undefined;
-  /** The blocks have only the points of these names. */
+  /** For SELECT LAST: the paths and types of the series. The blocks then contain only their points. */
   readonly lastNames: LastNames | undefined;
 }
 
 /**
- * The answer to a statement.
+ * The result of a statement.
  *
- * Rows are fetched while they are read, and can be read once: iterate over the result for rows, or over `batches()` for
- * columns. Cancel a result that you do not read to its end.
+ * Rows are fetched on demand and can be read once: iterate over the result for rows, or over `batches()` for columns.
+ * Cancel a result that you do not read to its end.
  */
 export class Result implements AsyncIterable<Row> {
   readonly columns: readonly ResultColumn[];
@@ -103,19 +101,22 @@ export class Result implements AsyncIterable<Row> {
   }
 
   /**
-   * The number of written rows that were already older than their TTL, so that queries do not return them. For SELECT
-   * INTO it is known once the result was read to its end.
+   * The number of written rows that were already older than their TTL, so queries do not return them. For SELECT INTO,
+   * it is available after the result has been read to its end.
    */
   get expired(): number {
     return this.#reader.done?.expired ?? 0;
   }
 
-  /** Which replica answered a read ("leader", "local", ...). Empty until the result was read to its end, and if none was read. */
+  /**
+   * Which replica served the read: "leader", "local" or "replica". Empty until the result has been read to its end, and
+   * if no replica was read.
+   */
   get served(): string {
     return this.#reader.done?.served ?? "";
   }
 
-  /** The result as batches of columns, in the order of `columns`. They have the stored types: a DATE is an INT32. */
+  /** Yields the result in columnar batches, ordered like `columns`. Values have their stored type: DATE is INT32. */
   async *batches(): AsyncGenerator<ColumnBatch> {
     try {
       let block = this.#first ?? (await this.#reader.block());
@@ -135,7 +136,7 @@ export class Result implements AsyncIterable<Row> {
     }
   }
 
-  /** Joins the blocks of rows that have too many columns for one block. These blocks have the same times. */
+  /** Reassembles rows that have too many columns for one block. Their blocks all have the same times. */
   async #whole(first: ColumnBatch): Promise<ColumnBatch> {
     const { rows, times } = first;
     const count = this.columns.length + (this.hasTime && times === undefined ? 1 : 0);
@@ -155,16 +156,16 @@ export class Result implements AsyncIterable<Row> {
   }
 
   /**
-   * The rows as objects, with `time` and the values by column name. When FROM has a single path without wildcards,
-   * names are as in the SELECT, else they are full paths.
+   * Returns the rows as objects, with `time` and one property per column. If FROM has a single path without wildcards,
+   * the names are those in the select list. Otherwise they are full paths.
    *
    * ```ts
    * const result = await session.execute("SELECT temperature, door FROM root.home.kitchen");
    * for await (const { time, door } of result.objects({ dates: true })) console.log(time, door);
    * ```
    *
-   * `await result.objects().toArray()` reads all rows. You can give the type of a row: `result.objects<{ time: number;
-   * temperature: number }>()`.
+   * `await result.objects().toArray()` reads all rows. To type the rows, pass a type argument:
+   * `result.objects<{ time: number; temperature: number }>()`.
    */
   objects<T = NamedRow<Date>>(options: { readonly dates: true }): NamedRows<T>;
   objects<T = NamedRow>(options?: NamedRowOptions): NamedRows<T>;
@@ -186,12 +187,12 @@ export class Result implements AsyncIterable<Row> {
     return rows;
   }
 
-  /** Ends the statement at the node. A reader of the result gets QUERY_CANCELLED. */
+  /** Cancels the statement at the node. Reading the result then fails with QUERY_CANCELLED. */
   async cancel(): Promise<void> {
     try {
       await this.#cancel();
     } catch (error) {
-      // The statement has ended by itself in the meantime.
+      // STATEMENT_UNKNOWN means that the statement has already finished.
       if (!hasCode(error, "STATEMENT_UNKNOWN")) throw error;
     } finally {
       this.#reader.cancelled();
@@ -200,13 +201,13 @@ export class Result implements AsyncIterable<Row> {
 }
 
 /**
- * Moves the times out of the first column. Times of a block must ascend, so rows in another order (ORDER BY TIME DESC,
- * SELECT LAST) come with their times as a first column of INT64.
+ * Turns the first column into the batch's times. A block's times must ascend, so rows in another order (ORDER BY TIME
+ * DESC, SELECT LAST) arrive with their times in a leading INT64 column.
  */
 function timesFromFront(batch: ColumnBatch): ColumnBatch[] {
   const [front, ...columns] = batch.columns;
   if (front?.type !== DataType.INT64 || front.present !== undefined)
-    throw new RingtideError("FRAME_MALFORMED", "a block of a result with times has none");
+    throw new RingtideError("FRAME_MALFORMED", "a result block is missing its time column");
   return withTimesOf(front.values, columns);
 }
 
@@ -236,19 +237,19 @@ export class ResultReader {
   }
 
   async #next(): Promise<ExecuteResponse> {
-    // The call may have ended while its messages wait here. The signal then no longer reaches them through the call.
+    // The call may have ended with messages still buffered here, in which case it no longer observes the signal.
     this.#signal?.throwIfAborted();
     const next = await this.#messages.next();
-    if (next.done && this.#isCancelled) throw new RingtideError("QUERY_CANCELLED", "the result was cancelled");
+    if (next.done && this.#isCancelled) throw new RingtideError("QUERY_CANCELLED", "the result was canceled");
     if (next.done) throw new RingtideError("NET_CLOSED", "the result ended before it was complete");
-    return decodeMessage(ExecuteResponse, next.value, "part of a result");
+    return decodeMessage(ExecuteResponse, next.value, "result message");
   }
 
-  /** Reads the header and the first rows. Until they are here, the statement can go to another node. */
+  /** Reads the header and the first rows. Until they arrive, the statement can be retried on another node. */
   async begin(last: LastAsked): Promise<Beginning> {
     try {
       const { header } = await this.#next();
-      if (header === null) throw new RingtideError("FRAME_MALFORMED", "a result has to begin with its header");
+      if (header === null) throw new RingtideError("FRAME_MALFORMED", "a result does not begin with a header");
       return { header, lastNames: last.namesOf(header), first: await this.block() };
     } catch (error) {
       await this.close();
@@ -256,29 +257,29 @@ export class ResultReader {
     }
   }
 
-  /** The next block; undefined once the result is complete. */
+  /** Returns the next block, or undefined once the result is complete. */
   async block(): Promise<Uint8Array | undefined> {
     if (this.done !== undefined) return undefined;
     const message = await this.#next();
     if (message.batch !== null) return message.batch;
     if (message.done === null)
-      throw new RingtideError("FRAME_MALFORMED", "a part of a result is neither rows nor its end");
+      throw new RingtideError("FRAME_MALFORMED", "a result message contains neither rows nor the end marker");
     this.done = message.done;
-    // The node ends the call now, so read on to its end: breaking it off would cost both sides an error. Nobody waits
-    // for that end, and an error there does not matter.
+    // The node now ends the call. Read to that end, because aborting would create an error on both sides. Nothing waits
+    // for it, and a failure there does not matter.
     const ended = this.#messages.next().then(() => this.#messages.return?.());
     void ended.catch(() => undefined);
     return undefined;
   }
 
-  /** Breaks the call off unless its last message has arrived. */
+  /** Aborts the call unless its last message has arrived. */
   async close(): Promise<void> {
     if (this.done === undefined) await this.#messages.return?.();
   }
 
   /**
-   * Ends a call whose result nobody reads any more; it would stay open otherwise. A reader that is waiting for a
-   * message still learns how the call ended.
+   * Closes the call of a canceled result, which would otherwise stay open. A reader that is waiting for a message still
+   * learns how the call ended.
    */
   cancelled(): void {
     this.#isCancelled = true;
@@ -286,7 +287,7 @@ export class ResultReader {
   }
 }
 
-/** The rows of a result as objects. They are fetched while they are read, and can be read once. */
+/** The rows of a result as objects. They are fetched on demand and can be read once. */
 export class NamedRows<T> implements AsyncIterable<T> {
   readonly #batches: () => AsyncIterable<ColumnBatch>;
   readonly #names: readonly string[];
@@ -319,7 +320,7 @@ export class NamedRows<T> implements AsyncIterable<T> {
     return rows;
   }
 
-  /** Fills column by column: all rows get their names in the same order, which keeps objects small and fast. */
+  /** Fills column by column, so all rows get their properties in the same order, which keeps them small and fast. */
   #rowsOf({ rows: count, times, columns }: ColumnBatch): T[] {
     const rows: Record<string, unknown>[] = [];
     for (let i = 0; i < count; i++) rows.push(times === undefined ? {} : { time: this.#timeOf(timeAt(times, i)) });
@@ -352,8 +353,8 @@ const PATH = new RegExp(`root(?:"${QUOTED_CHAR}*"|(?!--|/\\*)[^\\s'"(),;=<>!])*`
 const FUNCTION_OF = /^(\w+\()(.*)$/s;
 
 /**
- * The device that a SELECT names its series below: the path in FROM, if FROM has a single path without wildcards. It is
- * read from the statement, not from the result's columns, so that names do not depend on the stored data.
+ * Returns the path in FROM, if there is exactly one and it has no wildcards. It is taken from the statement, not from
+ * the result's columns, so that property names do not depend on the stored data.
  */
 export function deviceOf(sql: string): string | undefined {
   for (let at = skipBlank(sql, 0); at < sql.length; at = skipBlank(sql, at)) {
@@ -364,7 +365,7 @@ export function deviceOf(sql: string): string | undefined {
     if (word.toLowerCase() !== "from") continue;
     const begin = skipBlank(sql, at);
     const path = matchAt(PATH, sql, begin);
-    // Without a path behind it, `from` is an alias.
+    // If no path follows, `from` is an alias.
     if (path === "") continue;
     const isOne = sql.charAt(skipBlank(sql, begin + path.length)) !== "," && !path.includes("*");
     return isOne ? `root${path.slice(4)}` : undefined;
@@ -378,9 +379,9 @@ function matchAt(pattern: RegExp, text: string, at: number): string {
 }
 
 /**
- * The names of the columns in rows by name. A series below `device` is named as in the SELECT (`temperature`,
- * `avg(temperature)`), any other as in the result. `time` is the time of the row: a series of that name keeps its full
- * path.
+ * Returns the property names for `objects()`. A series below `device` is named as in the select list (`temperature`,
+ * `avg(temperature)`), and any other as in the result. A series named `time` keeps its full path, because that property
+ * holds the row's time.
  */
 export function namesOf(columns: readonly { readonly name: string }[], hasTime: boolean, device: string | undefined) {
   const taken = new Set(hasTime ? ["time"] : []);

@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 
-/** Numbers a session's requests from 1 on, and knows the number up to which all are answered. */
+/** Numbers a session's requests, starting at 1, and tracks the number up to which all are complete. */
 export class Sequences {
   #last = 0;
   #floor = 0;
@@ -10,14 +10,14 @@ export class Sequences {
     return ++this.#last;
   }
 
-  /** All requests up to and including this number are answered. */
+  /** All requests up to and including this number are complete. */
   get acknowledged(): number {
     return this.#floor;
   }
 
-  /** Call when the caller has its answer or has given up: the request will not be sent again. */
+  /** Marks a request as complete: it has a response or was abandoned, and will not be sent again. */
   answered(sequence: number): void {
-    assert(sequence > this.#floor && sequence <= this.#last, "a sequence is answered once");
+    assert(sequence > this.#floor && sequence <= this.#last, "a sequence number is completed only once");
     this.#answeredAbove.add(sequence);
     while (this.#answeredAbove.delete(this.#floor + 1)) this.#floor++;
   }

@@ -12,19 +12,19 @@ import { type Precision, precisionOf } from "./time.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
 
 export interface ExecuteOptions {
-  /** One value for each `?` outside of strings and comments. A value is never read as SQL, whatever it contains. */
+  /** One value for each `?` outside strings and comments. Values are never interpreted as SQL. */
   readonly parameters?: readonly SqlParameter[];
-  /** Time limit for the statement. Default: `query_timeout_ms` of the node. */
+  /** Timeout of the statement. Default: the node's `query_timeout_ms`. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Default: the node's setting. */
+  /** Consistency level of a read. Default: the node's `consistency_level`. */
   readonly consistency?: "strong" | "mid" | "weak";
 }
 
 export interface InsertOptions {
-  /** Stops waiting. The insert may take effect nevertheless. */
+  /** Stops waiting when aborted. The insert may still take effect. */
   readonly signal?: AbortSignal;
-  /** Devices that the insert creates are aligned. */
+  /** Marks the devices that this insert creates as aligned. */
   readonly aligned?: boolean;
 }
 
@@ -40,24 +40,19 @@ export interface SessionSettings extends LinkSettings {
   readonly retryTimeoutMs: number;
 }
 
-/**
- * The longest that a call may last. The node enforces the query's time limit, and does not count the time in which it
- * waits for the reader of the result.
- */
+/** Upper bound for a call. The node enforces the query timeout itself, excluding the time it waits for the reader. */
 const LONGEST_CALL_MS = 24 * 60 * 60 * 1000;
-/** Added to the query's time limit, so that the node's own time-out comes first: its error says more. */
+/** Added to the query timeout, so that the node's more informative timeout error arrives first. */
 const TIMEOUT_MARGIN_MS = 1000;
 
-/**
- * Matches statements that only read. All others are sent with a sequence number, so that they take effect at most once.
- */
+/** Matches read-only statements. All others carry a sequence number, so that they take effect at most once. */
 const READS = /^[\s(]*(select|show|list|count|describe|explain)\b/i;
 
 function onlyReads(sql: string): boolean {
   return READS.test(sql) && !hasInto(sql);
 }
 
-/** A session with the cluster. Make it with `connect`. */
+/** A session with the cluster. Create it with `connect`. */
 export class Session {
   readonly #settings: SessionSettings;
   readonly #pool: NodePool;
@@ -74,7 +69,7 @@ export class Session {
     this.#pool = new NodePool(settings, settings.clock);
   }
 
-  /** Opens the session at the first node that answers. When none does, fails with the last node's error. */
+  /** Opens the session at the first node that responds. If none does, fails with the last node's error. */
   async open(addresses: readonly string[], timeoutMs = 0): Promise<void> {
     for (const address of addresses) this.#pool.add(address);
     this.#welcome(await openFirst(this.#pool, this.#settings.clock, timeoutMs));
@@ -100,9 +95,9 @@ export class Session {
   /**
    * Runs one statement.
    *
-   * A write is repeated until it is answered and takes effect at most once. It is complete when this resolves.
-   * OUTCOME_UNKNOWN means that nobody knows whether it took effect. A query is repeated, also on other nodes, until its
-   * first rows arrive. When its node falls back to replicas that may be behind, other nodes are asked for a newer answer.
+   * A write is retried until it gets a response, takes effect at most once, and is complete when the promise resolves.
+   * After OUTCOME_UNKNOWN, it may or may not have taken effect. A query is retried, on other nodes too, until its first
+   * rows arrive. If the node falls back to possibly stale replicas, other nodes are queried for a newer result.
    *
    * ```ts
    * await session.execute("SELECT * FROM root.home.kitchen WHERE door = ?", { parameters: ["open"] });
@@ -122,7 +117,7 @@ export class Session {
     try {
       const first = await withRetries(policy, {
         preferred: () => undefined,
-        // Nodes refuse some repeats of SELECT INTO. An attempt that was turned away does not count for that.
+        // Nodes reject some retries of SELECT INTO, so mark it as a retry only if it may have taken effect.
         attempt: (link, retry, isOpen) =>
           this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
@@ -174,7 +169,9 @@ export class Session {
     const reader = new ResultReader(link.calls.serverStream("Execute", request, call), options.signal);
     const beginMs = timeoutMs + TIMEOUT_MARGIN_MS;
     const giveUp = () =>
-      late.abort(new RingtideError("NET_TIMEOUT", `${link.address} did not begin to answer within ${msText(beginMs)}`));
+      late.abort(
+        new RingtideError("NET_TIMEOUT", `${link.address} did not start responding within ${msText(beginMs)}`),
+      );
     const timer = timeoutMs === 0 ? undefined : clock.setTimer(beginMs, giveUp);
     const endWatch = link.watch((error) => late.abort(error));
     try {
@@ -193,15 +190,13 @@ export class Session {
   }
 
   /**
-   * Writes rows, and resolves once they are on the disks of a quorum. One tablet or several can be given; several
-   * together cost less than one by one.
+   * Writes one or more tablets, and resolves once their rows are on disk on a majority of the replicas. Passing several
+   * tablets in one call is cheaper than inserting them separately.
    *
-   * Many inserts may be under way at once: each first waits for a place in the window. Inserts for one device that are
-   * sent one after the other keep their order while the leader stays. Inserts for one device that are under way at the
-   * same time have no defined order.
+   * Inserts may run concurrently, and wait while the limit on inserts in flight is reached. Sequential inserts for one
+   * device keep their order as long as the leader does not change. Concurrent inserts have no defined order.
    *
-   * Tablets of one data group take effect together or not at all. When some groups have written their tablets and
-   * others have not, the error is OUTCOME_UNKNOWN.
+   * Writes are atomic per data group. If only some groups wrote their tablets, the error is OUTCOME_UNKNOWN.
    */
   async insert(tablets: Insertable | readonly Insertable[], options: InsertOptions = {}): Promise<Inserted> {
     const policy = this.#policy(options.signal);
@@ -210,8 +205,8 @@ export class Session {
   }
 
   /**
-   * Makes a writer for programs that have one row at a time. The writer gathers rows, sends them together, and reports
-   * the rows that were not written.
+   * Creates a writer for applications that produce one row at a time. The writer buffers rows, sends them in batches,
+   * and reports the rows that were not written.
    *
    * ```ts
    * const writer = session.writer({ onFailure: ({ error, rows }) => console.error(rows.length, error.message) });
@@ -233,8 +228,7 @@ export class Session {
   }
 
   /**
-   * Closes the session's writers, which settles their rows, and then ends the session at all nodes. Other requests that
-   * are still under way fail.
+   * Closes the session's writers, waits for their rows, and ends the session on all nodes. Other pending requests fail.
    */
   async close(): Promise<void> {
     if (this.#closed) return;

@@ -3,20 +3,20 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, ticksOf } from "./time.ts";
 
 /**
- * A node of a path that needs no quotes in SQL. Outside of SQL, paths may also contain two dashes and blanks beyond
- * ASCII. In SQL both end the name.
+ * Matches a path node that needs no quotes in SQL. Outside SQL, a node may also contain `--` and non-ASCII whitespace,
+ * but in SQL both end the name.
  */
 const PLAIN_NODE = /^(?:(?!\s)[A-Za-z0-9_:@#$%+/\u0080-\uffff]|-(?!-)|&(?!&))+$/u;
-/** The beginning of a name that can stand alone. Other beginnings may be read as a number, a date or an operator. */
+/** Matches the start of a name that can appear alone. Other starts could parse as a number, date or operator. */
 const PLAIN_BEGIN = /^(?:[A-Za-z_@#$%:\u0080-\uffff]|\d\w*_)/u;
-/** Words with another meaning where a series may stand. */
+/** Keywords that have another meaning where a series name is allowed. */
 const WORDS = new Set(
   "select from where and or not in is as between like regexp into values null true false nan time timestamp root".split(
     " ",
   ),
 );
 
-/** One or more nodes of a path, as text for a statement. Make it with `sql.identifier` or `sql.path`. */
+/** One or more path nodes, as SQL text. Create it with `sql.identifier` or `sql.path`. */
 class SqlPath {
   readonly text: string;
   readonly #nodes: readonly string[];
@@ -39,7 +39,7 @@ class SqlPath {
     return new SqlPath(names.map(nodeOf));
   }
 
-  /** True when the text alone is read as a path, not as a keyword, a number or a date. */
+  /** True if the text alone parses as a path, not as a keyword, number or date. */
   get standsAlone(): boolean {
     const [first = ""] = this.#nodes;
     if (first.startsWith('"')) return true;
@@ -48,13 +48,13 @@ class SqlPath {
   }
 }
 
-/** The name as a node of a path, in quotes if it needs them. */
+/** Returns the name as a path node, quoted if necessary. */
 function nodeOf(name: string): string {
-  if (typeof name !== "string" || name === "") throw noPath(name, "expected a text");
+  if (typeof name !== "string" || name === "") throw noPath(name, "expected a non-empty string");
   if (PLAIN_NODE.test(name)) return name;
   if (isNode(name)) {
     if (name.startsWith('"')) return name;
-    throw noPath(name, "SQL cannot say this name, only tablets can");
+    throw noPath(name, "SQL cannot express it; use a tablet");
   }
   return quotedNode(name);
 }
@@ -62,11 +62,11 @@ function nodeOf(name: string): string {
 function noPath(given: unknown, why: string): RingtideError {
   return new RingtideError(
     "PATH_INVALID",
-    `${JSON.stringify(String(given).slice(0, 80))} is no name in a statement: ${why}`,
+    `${JSON.stringify(String(given).slice(0, 80))} is not a valid name in a statement: ${why}`,
   );
 }
 
-/** A time in a given unit. Make it with `sql.time`. */
+/** A time in a given unit. Create it with `sql.time`. */
 class SqlTime {
   readonly time: TimeInput;
   readonly unit: TimeUnit;
@@ -81,12 +81,12 @@ class SqlTime {
 type SqlPart = string | number | bigint | boolean | null | Date | Uint8Array | SqlTime | SqlPath;
 
 /**
- * A parameter of a statement: a value, a `Date`, the result of `sql.time`, `sql.identifier` or `sql.path`, or a list of
+ * A statement parameter: a value, a `Date`, the result of `sql.time`, `sql.identifier` or `sql.path`, or an array of
  * these for `IN (?)`.
  */
 export type SqlParameter = SqlPart | readonly SqlPart[];
 
-/** A statement with its parameters. Make it with the tag `sql`. */
+/** A statement with its parameters. Create it with the `sql` template tag. */
 export class SqlStatement {
   readonly texts: readonly string[];
   readonly parameters: readonly SqlParameter[];
@@ -98,18 +98,18 @@ export class SqlStatement {
 }
 
 function tag(texts: TemplateStringsArray, ...parameters: readonly SqlParameter[]): SqlStatement {
-  // JavaScript gives undefined for a text with an invalid escape, such as `\u` without digits. Without this check the
-  // statement would silently lose that text.
+  // A template part with an invalid escape, such as `\u` without digits, is undefined. Without this check, the
+  // statement would silently lose that part.
   if (texts.some((text: string | undefined) => text === undefined))
     throw new RingtideError(
       "SQL_SYNTAX",
-      "a template has an escape that JavaScript does not know: double its backslash",
+      "the sql template contains an invalid JavaScript escape sequence; double its backslash",
     );
   return new SqlStatement(texts, parameters);
 }
 
 /**
- * A statement in which everything between `${` and `}` is a value. It is never read as SQL, whatever it contains.
+ * Template tag for a statement with parameters. Whatever is between `${` and `}` is never interpreted as SQL.
  *
  * ```ts
  * const since = new Date("2026-01-01");
@@ -119,12 +119,9 @@ function tag(texts: TemplateStringsArray, ...parameters: readonly SqlParameter[]
  * ```
  */
 export const sql: typeof tag & {
-  /**
-   * One node of a path, from a name that the program does not control. The name gets double quotes where it needs them,
-   * and these then belong to the name.
-   */
+  /** One path node from an untrusted name. It is double-quoted if necessary, and the quotes become part of the name. */
   readonly identifier: (name: string) => SqlPath;
-  /** A path that the program does not control, such as `root.home.kitchen` or `kitchen.temperature`. No wildcards. */
+  /** An untrusted path without wildcards, such as `root.home.kitchen` or `kitchen.temperature`. */
   readonly path: (path: string) => SqlPath;
   /** A time in a given unit: `sql.time(1767254400, "s")`. */
   readonly time: (time: TimeInput, unit: TimeUnit) => SqlTime;
@@ -135,47 +132,42 @@ export const sql: typeof tag & {
 });
 
 /*
- * Parameters become text here and not at the node, so that nodes of every version understand them. Each parameter must
- * stand between blanks, commas, parentheses or comparisons. It is then a token of its own, and the parser reads back
- * the same value.
+ * The client converts parameters to SQL text itself, so that nodes of every release understand them. Each parameter
+ * must be delimited by spaces, commas, parentheses or comparison operators. It is then a separate token, and the parser
+ * reads back the same value.
  */
 
-/** The characters allowed before and after a value. "" is an end of the statement. */
+/** The characters allowed before and after a value. "" is the start or end of the statement. */
 const BEFORE_VALUE = /^[\s([,=<>]?$/;
 const AFTER_VALUE = /^[\s)\],;=<>!]?$/;
-/**
- * The characters allowed before and after a path. The statement may hold the rest of the path, so dots are allowed too.
- */
+/** The characters allowed before and after a path. They include dots, because it may be part of a longer path. */
 const BEFORE_PATH = /^[\s([,=<>.]?$/;
 const AFTER_PATH = /^[\s()\],;=<>!.]?$/;
 
-/**
- * Puts a parameter in place of each `?` outside of strings and comments. SQL_SEMANTIC when the numbers of `?` and of
- * parameters differ.
- */
+/** Replaces each `?` outside strings and comments with its parameter. Throws SQL_SEMANTIC if the counts differ. */
 export function bindText(text: string, parameters: readonly SqlParameter[], precision: Precision): string {
   const places = placesIn(text);
   if (places.length === parameters.length) return bind(text, places, parameters, precision);
   throw new RingtideError(
     "SQL_SEMANTIC",
-    `the statement has ${places.length} places for parameters (?), and ${parameters.length} were given`,
+    `the number of ? placeholders (${places.length}) differs from the number of parameters (${parameters.length})`,
   );
 }
 
-/** The text of a statement made with the tag `sql`. */
+/** Returns the text of a statement that was created with the `sql` tag. */
 export function bindStatement({ texts, parameters }: SqlStatement, precision: Precision): string {
   const text = texts.join("?");
   const places = placesIn(text);
   let place = -1;
   parameters.forEach((_, i) => {
     place += (texts[i]?.length ?? 0) + 1;
-    if (!places.includes(place)) throw refused(i, "it stands within quotes or a comment, which it does not need");
+    if (!places.includes(place)) throw refused(i, "it is inside quotes or a comment; parameters need no quotes");
   });
   if (places.length === parameters.length) return bind(text, places, parameters, precision);
-  throw new RingtideError("SQL_SYNTAX", "a template has its parameters in place: a ? stands for none");
+  throw new RingtideError("SQL_SYNTAX", "the sql template contains a ? placeholder; interpolate the value instead");
 }
 
-/** Places of each `?` outside of strings, quoted names and comments. SQL has no other use for `?` there. */
+/** Returns the offset of each `?` outside strings, quoted names and comments. SQL has no other use for `?` there. */
 function placesIn(text: string): number[] {
   const places: number[] = [];
   for (let at = 0; at < text.length; ) {
@@ -183,7 +175,7 @@ function placesIn(text: string): number[] {
     const char = text.charAt(begin);
     const isQuote = char === "'" || char === '"' || char === "`";
     const end = isQuote ? endOfQuoted(text, begin, char !== "`") : begin + 1;
-    // A string or comment that is not closed reaches to the end.
+    // An unterminated string or comment extends to the end of the statement.
     if (end < 0 || text.startsWith("/*", begin)) break;
     if (char === "?") places.push(begin);
     at = end;
@@ -205,7 +197,7 @@ function bind(
     if (parts.length === 0) throw refused(i, "it is an empty list");
     const [before, after] = [text.charAt(place - 1), text.charAt(place + 1)];
     for (const part of parts) checkPlace(part, i, before, after);
-    if (parts.length > 1 && (before === "." || after === ".")) throw refused(i, "a list cannot be a part of a path");
+    if (parts.length > 1 && (before === "." || after === ".")) throw refused(i, "a list cannot be part of a path");
     bound += text.slice(from, place) + parts.map((part) => textOf(part, i, precision)).join(", ");
     from = place + 1;
   });
@@ -216,13 +208,13 @@ function checkPlace(part: SqlPart, i: number, before: string, after: string): vo
   const isPath = part instanceof SqlPath;
   const fits = (isPath ? BEFORE_PATH : BEFORE_VALUE).test(before) && (isPath ? AFTER_PATH : AFTER_VALUE).test(after);
   if (!fits) {
-    const hint = isPath ? "" : "; for a part of a path there are sql.identifier and sql.path";
-    throw refused(i, `it touches ${before}?${after}: it needs a blank beside it${hint}`);
+    const hint = isPath ? "" : "; for part of a path, use sql.identifier or sql.path";
+    throw refused(i, `it must be separated by a space from the text around it (${before}?${after})${hint}`);
   }
   if (isPath && before !== "." && !part.standsAlone)
     throw refused(
       i,
-      `${part.text} alone would not be taken for a name: write its device before it, as in d1.${part.text}`,
+      `${part.text} alone would not be parsed as a name; prefix it with its device, as in d1.${part.text}`,
     );
 }
 
@@ -233,7 +225,8 @@ function textOf(part: SqlPart, i: number, precision: Precision): string {
     case "number":
       return numberText(part, i);
     case "bigint":
-      if (part < MIN_TIME || part > MAX_TIME) throw refused(i, `${part} does not fit INT64`, "VALUE_OUT_OF_RANGE");
+      if (part < MIN_TIME || part > MAX_TIME)
+        throw refused(i, `${part} is out of range for INT64`, "VALUE_OUT_OF_RANGE");
       return String(part);
     case "boolean":
       return String(part);
@@ -243,14 +236,14 @@ function textOf(part: SqlPart, i: number, precision: Precision): string {
       if (part instanceof Uint8Array) return `X'${hexText(part)}'`;
       if (part instanceof SqlTime) return String(ticksOf(part.time, part.unit, precision));
       if (isDate(part)) return String(ticksOf(part, undefined, precision));
-      throw refused(i, `a statement takes no ${part === undefined ? "undefined" : typeof part}`, "TYPE_MISMATCH");
+      throw refused(i, `unsupported type ${part === undefined ? "undefined" : typeof part}`, "TYPE_MISMATCH");
   }
 }
 
-/** A whole number beyond the safe integers is written with an exponent: as an integer it could change. */
+/** An integer beyond the safe range is written with an exponent, because an integer literal could change its value. */
 function numberText(value: number, i: number): string {
   if (Number.isNaN(value)) return "NaN";
-  if (!Number.isFinite(value)) throw refused(i, `SQL has no ${value}, only tablets do`, "VALUE_OUT_OF_RANGE");
+  if (!Number.isFinite(value)) throw refused(i, `SQL cannot express ${value}; use a tablet`, "VALUE_OUT_OF_RANGE");
   if (Object.is(value, -0)) return "-0.0";
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? value.toExponential() : String(value);
 }

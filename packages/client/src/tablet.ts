@@ -27,9 +27,9 @@ import { isDate, type Precision, type TimeInput, type TimeUnit, tabletTimes, tic
 export type { Times };
 
 /**
- * Values of one measurement, one for each row. A typed array must match the column's type; BOOLEAN takes bytes 0 and 1.
- * A DATE is `"2026-12-31"` or 20261231, a TIMESTAMP is a `Date` or ticks of the cluster's precision, a BLOB is a
- * `Uint8Array`.
+ * The values of one measurement, one per row. A typed array must match the column's type; BOOLEAN uses the bytes 0 and
+ * 1. A DATE is `"2026-12-31"` or 20261231, a TIMESTAMP is a `Date` or an integer in the cluster's precision, and a BLOB
+ * is a `Uint8Array`.
  */
 export type Values =
   | readonly (Value | Uint8Array | Date | null | undefined)[]
@@ -45,19 +45,19 @@ export interface TabletColumn {
   readonly values: Values;
 }
 
-/** Rows of one device, encoded as they are sent and stored. Make it with `tabletFromArrays`. */
+/** Rows of one device, encoded in the form that is sent and stored. Create it with `tabletFromArrays`. */
 export class Tablet {
   readonly device: string;
   readonly measurements: readonly string[];
-  /** By column: DATE, TIMESTAMP, STRING, or empty. No entries when all are empty. */
+  /** For each column, its logical type (DATE, TIMESTAMP or STRING) or "". Empty if no column has one. */
   readonly meanings: readonly string[];
-  /** Number of rows that will be written. Of rows with the same time, only one is counted. */
+  /** Number of rows that will be written. Rows with the same time count once. */
   readonly rows: number;
-  /** The only row, if it can be sent without a block. */
+  /** The tablet's only row, if it can be sent unencoded. */
   readonly plainRow: PlainRow | undefined;
-  /** The precision to which times were converted. Undefined when they were given in the cluster's precision. */
+  /** The precision that the times were converted to. Undefined if they were given in the cluster's precision. */
   readonly precision: Precision | undefined;
-  /** No `#` field: that could not be read through a Proxy, such as frameworks put around objects. */
+  /** Not a `#` field, which could not be read through the proxies that some frameworks wrap around objects. */
   private encoded: readonly Uint8Array[] | undefined;
 
   constructor(
@@ -75,7 +75,7 @@ export class Tablet {
     const [first, second] = batches;
     const isSingle = first !== undefined && second === undefined && types.length === measurements.length;
     this.plainRow = isSingle ? onlyRowOf({ device, measurements, types }, first) : undefined;
-    // The arrays belong to the caller, who may change them afterwards.
+    // Encode now, because the caller owns the arrays and may modify them later.
     if (this.plainRow === undefined) this.encoded = batches.map((batch) => encodeBlock(batch));
     this.rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
   }
@@ -85,7 +85,7 @@ export class Tablet {
     return this.encoded;
   }
 
-  /** Size of all blocks together. */
+  /** Total size of the encoded blocks. */
   get sizeBytes(): number {
     return this.blocks.reduce((sum, block) => sum + block.length, 0);
   }
@@ -94,28 +94,26 @@ export class Tablet {
 /** Rows of one device. */
 export interface TabletInput {
   readonly device: string;
-  /**
-   * One time for each row, in any order. Numbers and bigints are in `unit`, or without it in the cluster's precision.
-   */
+  /** One time per row, in any order. Numbers and bigints are in `unit`, or by default in the cluster's precision. */
   readonly times: Times | readonly TimeInput[];
   readonly columns: readonly TabletColumn[];
-  /** The unit of times that are no `Date`. */
+  /** The unit of numeric times. */
   readonly unit?: TimeUnit;
   /**
-   * The precision of the cluster, `session.cluster.precision`. Give it when there is a `Date` or a `unit`, and the
-   * cluster does not keep milliseconds. `session.insert` fills it in.
+   * The cluster's precision, `session.cluster.precision`. Required with a `Date` or a `unit`, unless the precision is
+   * milliseconds. If you pass this object to `session.insert`, it is filled in.
    */
   readonly precision?: Precision;
 }
 
 /**
- * Encodes rows of one device. Times need no order. Of rows with equal times the later one wins, column by column.
+ * Encodes rows of one device. Times may be in any order. For duplicate times, the later row wins, column by column.
  *
  * Errors:
- * - PATH_INVALID: the device is no path.
- * - TABLET_SHAPE: columns differ in length, a name is there twice, or there is no row.
- * - TYPE_MISMATCH, VALUE_OUT_OF_RANGE: a value does not fit its column.
- * - TIME_OUT_OF_RANGE: a time is not whole, is an unsafe integer given as a number, does not fit 64 bits, or is finer
+ * - PATH_INVALID: the device is not a valid path.
+ * - TABLET_SHAPE: the columns differ in length, a name occurs twice, or there are no rows.
+ * - TYPE_MISMATCH, VALUE_OUT_OF_RANGE: a value is not valid for its column's type.
+ * - TIME_OUT_OF_RANGE: a time is not an integer, is an unsafe integer given as a number, exceeds 64 bits, or is finer
  *   than the precision.
  *
  * ```ts
@@ -139,7 +137,7 @@ export function tabletFor(input: TabletInput, precision: Precision | undefined):
   return new Tablet(input.device, names, [...tabletBatches(times, values)], madeFor, types);
 }
 
-/** Checks an input and returns its times and columns. `madeFor`: the precision, if something was converted to it. */
+/** Validates the input and returns its times and columns. `madeFor` is the precision if any time was converted. */
 export function arraysOf(input: TabletInput, precision: Precision = "ms") {
   checkForm(input);
   const { device, times, columns } = input;
@@ -158,14 +156,14 @@ function hasDates({ type, values }: TabletColumn): boolean {
   return values.some((value) => typeof value === "object" && isDate(value));
 }
 
-/** For programs without a compiler that checks types. */
+/** Checks the input's structure, for callers that do not use TypeScript. */
 function checkForm(input: unknown): void {
   const { device, times, columns } = (input ?? {}) as Record<string, unknown>;
   const isForm = typeof device === "string" && isList(times) && Array.isArray(columns) && columns.every(isColumn);
   if (isForm) return;
   throw new RingtideError(
     "TABLET_SHAPE",
-    "rows have the form { device, times, columns: [{ name, type, values }] }: a text, and lists with an entry a row",
+    "rows must have the form { device, times, columns: [{ name, type, values }] }, with one time and value per row",
   );
 }
 
@@ -186,7 +184,7 @@ function checkColumns(device: string, rows: number, columns: readonly TabletColu
         "TABLET_SHAPE",
         `tablet of ${device}: column ${name} has ${values.length} values for ${rows} times`,
       );
-    if (names.has(name)) throw new RingtideError("TABLET_SHAPE", `tablet of ${device}: column ${name} is there twice`);
+    if (names.has(name)) throw new RingtideError("TABLET_SHAPE", `tablet of ${device}: column ${name} occurs twice`);
     names.add(name);
   }
 }
@@ -218,14 +216,15 @@ function datesFrom(values: Values): Column {
   throw new RingtideError("VALUE_OUT_OF_RANGE", `${other} is not ${DATES}`);
 }
 
-/** A typed array of the column's own type is used as it is: only the encoder copies its bytes. */
+/** A typed array of the column's type is used without copying. Only the encoder copies its bytes. */
 function columnFrom(type: DataType, values: Values): Column {
   if (type === DataType.DOUBLE && values instanceof Float64Array) return { type, values, present: undefined };
   if (type === DataType.FLOAT && values instanceof Float32Array) return { type, values, present: undefined };
   if (type === DataType.INT32 && values instanceof Int32Array) return { type, values, present: undefined };
   if (type === DataType.INT64 && values instanceof BigInt64Array) return { type, values, present: undefined };
   if (type === DataType.BOOLEAN && values instanceof Uint8Array) {
-    if (values.some((value) => value > 1)) throw new RingtideError("VALUE_OUT_OF_RANGE", "BOOLEAN bytes are 0 or 1");
+    if (values.some((value) => value > 1))
+      throw new RingtideError("VALUE_OUT_OF_RANGE", "BOOLEAN bytes must be 0 or 1");
     return { type, values, present: undefined };
   }
   if (Array.isArray(values)) {
@@ -235,12 +234,12 @@ function columnFrom(type: DataType, values: Values): Column {
   throw new RingtideError("TYPE_MISMATCH", `${typeName(type)} expected, got ${values.constructor.name}`);
 }
 
-/** A FLOAT may round fractions. A whole number must not change: it is refused instead. */
+/** Rejects integers that FLOAT cannot represent exactly. Fractions may be rounded. */
 function refuseChanged(values: readonly unknown[]): void {
   const row = values.findIndex((value) => Number.isSafeInteger(value) && Math.fround(value as number) !== value);
   if (row < 0) return;
   throw new RingtideError(
     "VALUE_OUT_OF_RANGE",
-    `row ${row}: FLOAT would make another number of ${values[row]}: use DOUBLE for such values`,
+    `row ${row}: FLOAT cannot represent ${values[row]} exactly; use DOUBLE for such values`,
   );
 }

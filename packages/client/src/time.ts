@@ -8,12 +8,12 @@ export type Precision = "ms" | "us" | "ns";
 export type TimeUnit = "s" | Precision;
 
 /**
- * A time: a `Date`, or a whole number. A number is in the `unit` that is given with it, else in the cluster's precision
+ * A `Date` or an integer. An integer is in the `unit` given with it, or by default in the cluster's precision
  * (`session.cluster.precision`, which is milliseconds unless configured otherwise).
  */
 export type TimeInput = Date | number | bigint;
 
-/** A time in the cluster's precision: a number where that is exact, else a bigint. */
+/** A time in the cluster's precision: a number if that is exact, otherwise a bigint. */
 type Ticks = number | bigint;
 
 const NANOS: Readonly<Record<TimeUnit, number>> = { s: 1e9, ms: 1e6, us: 1e3, ns: 1 };
@@ -21,14 +21,14 @@ const NANOS: Readonly<Record<TimeUnit, number>> = { s: 1e9, ms: 1e6, us: 1e3, ns
 /** Checks the precision that a node reports. */
 export function precisionOf(text: string): Precision {
   if (text === "ms" || text === "us" || text === "ns") return text;
-  throw new RingtideError("UNSUPPORTED", `the cluster keeps times in '${text}': update the client`);
+  throw new RingtideError("UNSUPPORTED", `the cluster uses the unknown time precision '${text}'; update the client`);
 }
 
-/** Converts a time to ticks of `precision`. TIME_OUT_OF_RANGE when it is no valid time or would lose digits. */
+/** Converts a time to ticks of `precision`. Throws TIME_OUT_OF_RANGE if it is invalid or would lose digits. */
 export function ticksOf(time: TimeInput, unit: TimeUnit | undefined, precision: Precision): Ticks {
   if (typeof time === "number" || typeof time === "bigint") return convert(time, unit ?? precision, precision);
   const epochMs = isDate(time) ? time.getTime() : Number.NaN;
-  if (Number.isNaN(epochMs)) throw noTime(`${shown(time)} is no valid time: a Date, number or bigint is`);
+  if (Number.isNaN(epochMs)) throw noTime(`${shown(time)} is not a valid time; pass a Date, number or bigint`);
   return convert(epochMs, "ms", precision);
 }
 
@@ -42,15 +42,12 @@ export function timeIn(ticks: Ticks, unit: TimeUnit | undefined, precision: Prec
   }
 }
 
-/**
- * Converts ticks to a Date, which has milliseconds: finer digits are cut off. TIME_OUT_OF_RANGE when a Date cannot hold
- * the time.
- */
+/** Converts ticks to a Date, truncated to milliseconds. Throws TIME_OUT_OF_RANGE if a Date cannot hold the time. */
 export function dateOf(ticks: Ticks, precision: Precision): Date {
   const ratio = NANOS.ms / NANOS[precision];
   const epochMs = typeof ticks === "number" ? floorOf(ticks, ratio) : Number(floorOfBig(ticks, BigInt(ratio)));
   const date = new Date(epochMs);
-  if (Number.isNaN(date.getTime())) throw noTime(`${ticks} ${precision} lies beyond the times that a Date has`);
+  if (Number.isNaN(date.getTime())) throw noTime(`${ticks} ${precision} is outside the range of a Date`);
   return date;
 }
 
@@ -66,8 +63,8 @@ function floorOfBig(ticks: bigint, divisor: bigint): bigint {
 }
 
 /**
- * Converts times to the form that a tablet takes. Numbers and bigints without a unit are ticks already and stay as they
- * are. All others are converted to `precision`, and `madeFor` names it.
+ * Converts times for a tablet. Numbers and bigints without a unit are already ticks and stay unchanged. All others are
+ * converted to `precision`, which is then returned as `madeFor`.
  */
 export function tabletTimes(
   times: Times | readonly TimeInput[],
@@ -82,12 +79,12 @@ export function tabletTimes(
   return { times: isExact ? ticks : BigInt64Array.from(ticks, BigInt), madeFor: precision };
 }
 
-/** Also true for a Date of another realm: test runners create such dates. */
+/** Also true for a Date from another realm, such as test runners create. */
 export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";
 }
 
-/** A number where that is exact, else a bigint. */
+/** Returns a number if that is exact, otherwise the bigint. */
 export function jsTime(time: bigint): Ticks {
   const number = Number(time);
   return Number.isSafeInteger(number) ? number : time;
@@ -95,25 +92,26 @@ export function jsTime(time: bigint): Ticks {
 
 function convert(time: Ticks, from: TimeUnit, to: TimeUnit): Ticks {
   if (typeof time === "number" && !Number.isSafeInteger(time)) {
-    const why = Number.isInteger(time) ? "is beyond what a number holds exactly: give it as bigint" : "is not whole";
+    const why = Number.isInteger(time) ? "is not a safe integer; pass a bigint" : "is not an integer";
     throw noTime(`time ${time} ${from} ${why}`);
   }
   if (from === to) return typeof time === "bigint" ? inRange(time, `${time}`) : time;
   const ratio = NANOS[from] / NANOS[to];
-  if (Number.isNaN(ratio)) throw noTime(`no unit of time '${from}': expected one of ${Object.keys(NANOS).join(", ")}`);
+  if (Number.isNaN(ratio))
+    throw noTime(`unknown time unit '${from}': expected one of ${Object.keys(NANOS).join(", ")}`);
   if (ratio > 1) {
     const product = typeof time === "number" ? time * ratio : Number.NaN;
     return Number.isSafeInteger(product) ? product : inRange(BigInt(time) * BigInt(ratio), `${time} ${from}`);
   }
   const divisor = BigInt(NANOS[to] / NANOS[from]);
   if (BigInt(time) % divisor !== 0n)
-    throw noTime(`time ${time} ${from} is finer than ${to}, the precision here: round it first`);
+    throw noTime(`time ${time} ${from} is finer than the precision ${to}; round it first`);
   return jsTime(inRange(BigInt(time) / divisor, `${time} ${from}`));
 }
 
 function inRange(ticks: bigint, given: string): bigint {
   if (ticks >= MIN_TIME && ticks <= MAX_TIME) return ticks;
-  throw noTime(`time ${given} does not fit signed 64 bits`);
+  throw noTime(`time ${given} is outside the signed 64-bit range`);
 }
 
 function shown(value: unknown): string {

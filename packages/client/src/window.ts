@@ -1,7 +1,4 @@
-/**
- * Bounds the inserts on the way, by their number and their bytes. Waiting inserts enter in the order in which they
- * asked.
- */
+/** Limits the inserts in flight, by count and by bytes. Waiting inserts are admitted in order of arrival. */
 export class Window {
   readonly #maxRequests: number;
   readonly #maxBytes: number;
@@ -14,7 +11,7 @@ export class Window {
     this.#maxBytes = maxBytes;
   }
 
-  /** Waits for a place and takes it. A request larger than the whole window is sent alone. */
+  /** Waits until the request is admitted. A request larger than the whole window is sent alone. */
   async enter(sizeBytes: number): Promise<void> {
     if (this.#waiting.length > 0 || !this.#hasRoom(sizeBytes))
       await new Promise<void>((enter) => this.#waiting.push({ sizeBytes, enter }));

@@ -5,7 +5,7 @@ import { createNet } from "@ringtide/rpc";
 import { expect, it, onTestFinished } from "vitest";
 import { fetchRing, fetchStatus, operate } from "../src/index.ts";
 
-it("says who asks, in any script, and nothing without a user", async () => {
+it("sends credentials in any alphabet, and none without a user", async () => {
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
   const callers: Caller["metadata"][] = [];
   const answer = (_: Uint8Array, { metadata }: Caller) => {

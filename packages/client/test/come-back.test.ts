@@ -17,10 +17,7 @@ afterEach(async () => {
   await Promise.all(nodes.splice(0).map((node) => node.stop()));
 });
 
-/**
- * A node that refuses the first `refusals` queries and asks clients to return after `retryAfterMs`. `atMs`: when they
- * came.
- */
+/** A node that rejects the first `refusals` queries with `retryAfterMs`. `atMs` records when each query arrived. */
 async function fullNode(refusals: number, retryAfterMs: number) {
   const node = await new FakeNode(ports.net).start();
   nodes.push(node);
@@ -34,14 +31,14 @@ async function fullNode(refusals: number, retryAfterMs: number) {
   return { address: node.address, atMs };
 }
 
-it("a query goes to another node first when a node is full", async () => {
+it("a query tries another node first when a node is overloaded", async () => {
   const [full, other] = [await fullNode(9, 40_000), await fullNode(0, 0)];
   session = await connect({ ...ports, addresses: [full.address, other.address] });
   await session.execute("SELECT s FROM root.sg.d1");
   expect([full.atMs.length, other.atMs.length]).toEqual([1, 1]);
 });
 
-it("a query returns to a full node after the time that the node names", async () => {
+it("a query retries an overloaded node after the delay that the node requests", async () => {
   const full = await fullNode(2, 300);
   session = await connect({ ...ports, addresses: [full.address] });
   await session.execute("SELECT s FROM root.sg.d1");
@@ -49,7 +46,7 @@ it("a query returns to a full node after the time that the node names", async ()
   expect(third - second).toBeGreaterThanOrEqual(299);
 });
 
-it("a query fails at once when all nodes are full for longer than its retry timeout", async () => {
+it("a query fails immediately when all nodes are overloaded for longer than its retry timeout", async () => {
   const full = await fullNode(9, 40_000);
   session = await connect({ ...ports, addresses: [full.address] });
   await expect(session.execute("SELECT s FROM root.sg.d1")).rejects.toMatchObject({

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { ErrorCode, isRingtideError, RingtideError } from "../src/index.ts";
 
-it("isRingtideError recognises errors, their codes, and errors of a second copy of the library", () => {
+it("isRingtideError recognizes errors, their codes, and errors of a second copy of the library", () => {
   const error: unknown = new RingtideError("NO_LEADER", "none");
   expect(isRingtideError(error)).toBe(true);
   expect(isRingtideError(error, "NO_LEADER", "OUTCOME_UNKNOWN")).toBe(true);

@@ -18,11 +18,11 @@ import {
 import { createNet } from "@ringtide/rpc";
 import { freePort } from "@ringtide/testkit/testing";
 
-/** How a test answers an insert. Undefined: it gives no answer. */
+/** Returns the response to an insert, or undefined to send none. */
 export type OnInsert = (request: InsertRequest, stream: MessageStream) => Init<InsertResponse> | undefined;
 export type OnExecute = (request: ExecuteRequest, signal: AbortSignal) => AsyncIterable<Init<ExecuteResponse>>;
 
-/** A node that speaks the client protocol and answers as the test says. By default it uses real sockets. */
+/** A node that speaks the client protocol and responds as the test specifies. By default it uses real sockets. */
 export class FakeNode {
   readonly net: Net;
   readonly inserts: InsertRequest[] = [];
@@ -45,7 +45,7 @@ export class FakeNode {
     return `127.0.0.1:${this.#listener?.address.port}`;
   }
 
-  /** An answer as bytes of the protocol, for a test that sends it later. */
+  /** Encodes a response, for a test that sends it later. */
   answer(response: Init<InsertResponse>): Uint8Array {
     return encodeMessage(InsertResponses, { responses: [response] });
   }
@@ -107,7 +107,7 @@ export async function deadAddress(): Promise<string> {
   return `127.0.0.1:${await freePort()}`;
 }
 
-/** An answer with an error. */
+/** An error response. */
 export function refusal(sequence: number, code: string): Init<InsertResponse> {
   return { sequence, error: { code, message: `refused: ${code}` } };
 }

@@ -23,7 +23,7 @@ const rows = (value: unknown, type: "DOUBLE" | "TEXT" = "DOUBLE") => ({
 });
 
 describe("insert", () => {
-  it("takes plain rows, tablets, and lists of both", async () => {
+  it("accepts plain objects, tablets, and lists of both", async () => {
     const all = [rows(1), tabletFromArrays(rows(2)), rawTabletFromArrays(rows(3))];
     for (const one of all) await session.insert(one);
     await session.insert(all);
@@ -48,7 +48,7 @@ describe("insert", () => {
     { device: "root.sg.d1", times: [1], columns: [{ name: "s", type: "DOUBLE", values: 1 }] },
     [[]],
     new Map(),
-  ])("refuses what it does not understand: %j", async (given) => {
+  ])("rejects malformed input: %j", async (given) => {
     const sent = node.inserts.length;
     await expect(session.insert(given as never)).rejects.toMatchObject({
       code: "TABLET_SHAPE",

@@ -116,7 +116,7 @@ describe("insert", () => {
     await Promise.all(all);
   });
 
-  it("sends a single row as plain values, and as a block to a node that does not know those", async () => {
+  it("sends a single row unencoded, and as a block to a node that does not support that", async () => {
     const [newer, older] = [await node(), await node()];
     newer.welcome = { takesPlainRows: true };
     newer.onInsert = ({ sequence }) => ({ sequence, affected: 1, redirect: { nodeId: 2, address: older.address } });
@@ -127,7 +127,7 @@ describe("insert", () => {
       times: [1],
       columns: [{ name: "s", type: "DOUBLE", values }],
     });
-    values[0] = 2; // the tablet has what was there when it was made
+    values[0] = 2; // the tablet keeps the values that it was created with
     await opened.insert(row);
     await opened.insert(row);
     const [plain, blocks] = [newer.inserts[0], older.inserts[0]];
@@ -136,7 +136,7 @@ describe("insert", () => {
     expect(blocks?.blocks.map((one) => openBlock(one.block).first(0))).toEqual([1.5]);
   });
 
-  it("gives each insert its own time to be answered", async () => {
+  it("gives each insert its own timeout", async () => {
     const ports = virtualPorts();
     const home = await node(ports.net);
     home.onInsert = () => undefined;
@@ -178,7 +178,7 @@ describe("insert", () => {
     expect(second.inserts).toHaveLength(2);
   });
 
-  it("repeats an insert with the same sequence on another node when one dies", async () => {
+  it("retries an insert with the same sequence on another node when one dies", async () => {
     const [first, second] = [await node(), await node()];
     first.onInsert = () => {
       void first.stop();
@@ -208,7 +208,7 @@ describe("insert", () => {
     expect(await codeOf(opened.insert(tablet()))).toBe("NO_LEADER");
   });
 
-  it("asks another node when a live node sees no leader", async () => {
+  it("tries another node when a live node sees no leader", async () => {
     const [first, second] = [await node(), await node()];
     first.onInsert = (request) => refusal(request.sequence, "NO_LEADER");
     const opened = await session([first.address, second.address]);
@@ -216,7 +216,7 @@ describe("insert", () => {
     expect(second.inserts).toMatchObject([{ sequence: 1, retry: true }]);
   });
 
-  it("fails at once when the session is closed", async () => {
+  it("fails immediately when the session is closed", async () => {
     const ports = virtualPorts();
     const home = await node(ports.net);
     home.onInsert = () => undefined;
@@ -230,7 +230,7 @@ describe("insert", () => {
     expect(await codeOf(opened.insert(tablet()))).toBe("SESSION_UNKNOWN");
   });
 
-  it("fails with OUTCOME_UNKNOWN when an answer was lost and the outcome cannot be known", async () => {
+  it("fails with OUTCOME_UNKNOWN when a response was lost and the outcome cannot be known", async () => {
     const ports = virtualPorts();
     const home = await node(ports.net);
     home.onInsert = () => undefined;
@@ -243,7 +243,7 @@ describe("insert", () => {
     expect(home.inserts.at(-1)).toMatchObject({ sequence: 2, acknowledged: 1, retry: false });
   });
 
-  it("fails at once with errors that a repeat cannot cure", async () => {
+  it("fails immediately with errors that a retry cannot fix", async () => {
     const home = await node();
     home.onInsert = (request) => refusal(request.sequence, "TYPE_MISMATCH");
     const opened = await session([home.address]);
@@ -316,7 +316,7 @@ describe("execute", () => {
     expect(await codeOf((await opened.execute("select s from root.sg.d1")).toArray())).toBe("FRAME_MALFORMED");
   });
 
-  it("repeats a write with the same sequence, and a query until its first rows arrive", async () => {
+  it("retries a write with the same sequence, and a query until its first rows arrive", async () => {
     const [first, second] = [await node(), await node()];
     first.onExecute = async function* () {
       yield { header };
@@ -342,7 +342,7 @@ describe("execute", () => {
     expect(second.statements.at(-1)?.sequence).toBe(1);
   });
 
-  it("calls SELECT INTO a repeat only after an attempt that may have written", async () => {
+  it("marks SELECT INTO as a retry only after an attempt that may have written", async () => {
     const home = await node();
     const failures = ["OVERLOADED", "NET_CLOSED"] as const;
     home.onExecute = async function* () {

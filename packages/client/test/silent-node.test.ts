@@ -8,9 +8,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { connect, parseAddress } from "../src/index.ts";
 import { deadAddress, FakeNode } from "./fake-node.ts";
 
-/** Each silent connection costs this long. The client's own value is 1 s. */
+/** How long each unanswered connection attempt takes. The client's own value is 1 s. */
 const CONNECT_TIMEOUT_MS = amount(200, 1000);
-/** Ends during the second attempt. */
+/** A timeout that expires during the second attempt. */
 const OPEN_TIMEOUT_MS = 1.5 * CONNECT_TIMEOUT_MS;
 
 const real = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
@@ -19,7 +19,7 @@ const net: Net = {
   connect: (address, options) => real.connect(address, { ...options, connectTimeoutMs: CONNECT_TIMEOUT_MS }),
 };
 
-/** A node that stands still during its first `silences` connections. The system accepts them all the same. */
+/** A node that is unresponsive for its first `silences` connections, which the operating system still accepts. */
 async function silentNode(silences: number) {
   const node = await new FakeNode().start();
   const sockets: Socket[] = [];
@@ -38,14 +38,14 @@ async function silentNode(silences: number) {
   return { address: `127.0.0.1:${(front.address() as AddressInfo).port}`, node, connections: () => sockets.length };
 }
 
-it("a session opens at a node that stood still for some seconds", async () => {
+it("a session opens at a node that was unresponsive for some seconds", async () => {
   const { address, node } = await silentNode(2);
   const session = await connect({ net, addresses: [address], openTimeoutMs: HANG_LIMIT_MS });
   await session.close();
   expect(node.opened).toHaveLength(1);
 });
 
-it("the other nodes are asked before a silent one is asked again", async () => {
+it("the other nodes are tried before a silent one is retried", async () => {
   const [silent, other] = [await silentNode(Number.POSITIVE_INFINITY), await silentNode(0)];
   const session = await connect({ net, addresses: [silent.address, other.address], openTimeoutMs: HANG_LIMIT_MS });
   await session.close();
@@ -53,7 +53,7 @@ it("the other nodes are asked before a silent one is asked again", async () => {
   expect(other.node.opened).toHaveLength(1);
 });
 
-it("a node that stays silent is given up after the time for opening", async () => {
+it("a node that stays silent is abandoned after openTimeoutMs", async () => {
   const { address, connections } = await silentNode(Number.POSITIVE_INFINITY);
   const sinceMs = performance.now();
   await expect(connect({ net, addresses: [address], openTimeoutMs: OPEN_TIMEOUT_MS })).rejects.toMatchObject({
@@ -73,7 +73,7 @@ it("a silent node does not hide the error of the last one", async () => {
   });
 });
 
-it("a node that refuses the connection is given up at once", async () => {
+it("a node that refuses the connection is abandoned immediately", async () => {
   const dead = await deadAddress();
   // Longer than a test may take.
   const opening = connect({ addresses: [dead], openTimeoutMs: 3_600_000 });

@@ -8,7 +8,7 @@ import { bindStatement, bindText } from "../src/sql.ts";
 const MS: ParseOptions = { precision: "ms", zone: "Z" };
 const RUNS = { numRuns: 500 };
 
-/** Pieces of text that could end a value or begin something else if they were not escaped. */
+/** Strings that could end a value or start another token if they were not escaped. */
 const NASTY = fc.oneof(
   fc.constantFrom(
     "'",
@@ -55,7 +55,7 @@ const TEXT = fc.array(NASTY, { maxLength: 8 }).map((pieces) => pieces.join(""));
 
 type Bound = Extract<Statement, { kind: "select" }>;
 
-/** What the parser reads, without the positions in the text and the ticks of texts that are dates. */
+/** The syntax tree, without source positions and without the ticks of strings that are dates. */
 function read(text: string): Bound {
   const statement = parse(text, MS);
   expect(statement.kind).toBe("select");
@@ -82,7 +82,7 @@ const valueIn = (literal: unknown) => ({
 });
 
 describe("a value as parameter", () => {
-  it("is read back unchanged, whatever text it is", () => {
+  it("is read back unchanged, for any string", () => {
     fc.assert(
       fc.property(TEXT, (value) => {
         expect(inWhere(value)).toEqual(valueIn({ kind: "text", value }));
@@ -91,7 +91,7 @@ describe("a value as parameter", () => {
     );
   });
 
-  it("is read back unchanged, whatever number it is", () => {
+  it("is read back unchanged, for any number", () => {
     fc.assert(
       fc.property(fc.double({ noDefaultInfinity: true }), (value) => {
         const { where } = parse(bindText("SELECT s FROM root.a WHERE s = ?", [value], "ms"), MS) as Bound;
@@ -113,7 +113,7 @@ describe("a value as parameter", () => {
     expect(bindText("time >= ? AND time < ?", [date, sql.time(1767254401, "s")], "us")).toBe(
       "time >= 1767254400000000 AND time < 1767254401000000",
     );
-    expect(() => bindText("time = ?", [sql.time(1, "us")], "ms")).toThrow("time 1 us is finer than ms");
+    expect(() => bindText("time = ?", [sql.time(1, "us")], "ms")).toThrow("time 1 us is finer than the precision ms");
   });
 
   it("becomes several values when it is a list", () => {
@@ -124,7 +124,7 @@ describe("a value as parameter", () => {
   it("is refused where it touches other text, or has no form in SQL", () => {
     for (const text of ["s = -?", "s = 'a'?", "s = ?'a'", "s = x?", "s = ??", "root.a.?"])
       expect(() => bindText(text, Array(text.split("?").length - 1).fill(-5), "ms"), text).toThrow(
-        "needs a blank beside it",
+        "must be separated by a space",
       );
     const bad = [
       undefined,
@@ -144,12 +144,12 @@ describe("a template", () => {
   });
 });
 
-describe("a place for a parameter", () => {
+describe("a placeholder", () => {
   it("is not a question mark in a string, a quoted name or a comment", () => {
     const text = `SELECT "a?" FROM root."b?".c -- why?\n WHERE s = 'it''s? \\'?' /* ? */ AND t = ?`;
     expect(bindText(text, [1], "ms")).toBe(text.replace(/\?$/, "1"));
     expect(() => bindText(text, [1, 2], "ms")).toThrow(
-      "the statement has 1 places for parameters (?), and 2 were given",
+      "the number of ? placeholders (1) differs from the number of parameters (2)",
     );
   });
 
@@ -180,8 +180,8 @@ describe("a place for a parameter", () => {
       sql`s = "${"x"}`,
       sql`SELECT \`a ${"x"} \``,
     ])
-      expect(() => bindStatement(statement, "ms")).toThrow("it stands within quotes or a comment");
-    expect(() => bindStatement(sql`s = ? AND t = ${1}`, "ms")).toThrow("a ? stands for none");
+      expect(() => bindStatement(statement, "ms")).toThrow("it is inside quotes or a comment");
+    expect(() => bindStatement(sql`s = ? AND t = ${1}`, "ms")).toThrow("contains a ? placeholder");
   });
 });
 
@@ -221,7 +221,7 @@ describe("a name as parameter", () => {
     );
   });
 
-  it("is read back as a series, or is refused, when no path stands before it", () => {
+  it("is read back as a series, or is refused, when no path precedes it", () => {
     fc.assert(
       fc.property(NAMES, (name) => {
         const bound = (node: ReturnType<typeof sql.identifier>) =>
@@ -241,10 +241,11 @@ describe("a name as parameter", () => {
       ["kitchen", "2m_temperature", "Küche", "a b", "a.b", "*", '"a.b"'].map((name) => sql.identifier(name).text),
     ).toEqual(["kitchen", "2m_temperature", "Küche", '"a b"', '"a.b"', '"*"', '"a.b"']);
     expect(sql.identifier('{"path": "C:\\"}\n').text).toBe(String.raw`"{""path"": ""C:\\""}\n"`);
-    for (const name of ["", "a--b", "a\u00a0b"]) expect(() => sql.identifier(name)).toThrow("no name in a statement");
+    for (const name of ["", "a--b", "a\u00a0b"])
+      expect(() => sql.identifier(name)).toThrow("not a valid name in a statement");
   });
 
-  it("can be a whole path, without wildcards", () => {
+  it("can be a full path, without wildcards", () => {
     const bound = bindText(
       "SELECT ? FROM ? WHERE s = 1",
       [[sql.identifier("a"), sql.path("b.c")], sql.path('root.x."y.z"')],
@@ -252,6 +253,6 @@ describe("a name as parameter", () => {
     );
     expect(bound).toBe('SELECT a, b.c FROM root.x."y.z" WHERE s = 1');
     for (const path of ["root.*", "root..a", "root.a,root.b", "root.a b", ".a", "a.", ""])
-      expect(() => sql.path(path)).toThrow("is no name in a statement");
+      expect(() => sql.path(path)).toThrow("is not a valid name in a statement");
   });
 });

@@ -3,7 +3,7 @@ import { openBlock, timeAt, typeName, type Value, valueAt } from "@ringtide/tsfi
 import { FakeNode, type OnInsert } from "./fake-node.ts";
 
 /**
- * A fake node that stores points and checks their types as a cluster does. It takes a request completely or not at all.
+ * A fake node that stores points and checks their types as a cluster does. It applies each request atomically.
  */
 export class StoringNode extends FakeNode {
   /** The type of each series that exists. */
@@ -16,7 +16,7 @@ export class StoringNode extends FakeNode {
 
   readonly #answers = new Map<string, Init<InsertResponse>>();
 
-  /** A repeated request gets the same answer again. */
+  /** A retried request gets the same response. */
   take(request: InsertRequest): Init<InsertResponse> {
     const key = `${request.session} ${request.sequence}`;
     const answer = this.#answers.get(key) ?? this.#apply(request);

@@ -58,7 +58,7 @@ describe("a tablet", () => {
     ]);
   });
 
-  it("sorts rows; of rows with equal times the later one wins", () => {
+  it("sorts rows; for equal times the later one wins", () => {
     const tablet = make([3, 1, 3, 2], { name: "s", type: "INT32", values: [30, 10, 31, 20] });
     expect(rowsOf(tablet)).toEqual([
       [1n, 10],
@@ -68,7 +68,7 @@ describe("a tablet", () => {
     expect(tablet.rows).toBe(3);
   });
 
-  it("takes times as numbers, bigints and typed arrays, on both sides of the border between two eras", () => {
+  it("takes times as numbers, bigints and typed arrays, on both sides of the boundary between two eras", () => {
     const border = 2n ** 52n;
     expect(rowsOf(make(BigInt64Array.of(border, border - 1n, -5n), { ...one, values: [3, 2, 1] }))).toEqual([
       [-5n, 1],

@@ -19,7 +19,7 @@ describe("a time", () => {
         const number = Number(time);
         for (const given of Number.isSafeInteger(number) ? [time, number] : [time]) {
           if (exact) expect(BigInt(ticksOf(given, from, to))).toBe(nanos / NANOS[to]);
-          else expect(() => ticksOf(given, from, to)).toThrow(/is finer than|does not fit signed 64 bits/);
+          else expect(() => ticksOf(given, from, to)).toThrow(/is finer than|is outside the signed 64-bit range/);
         }
         if (exact) expect(BigInt(ticksOf(timeIn(ticksOf(time, from, to), from, to), from, to))).toBe(nanos / NANOS[to]);
       }),
@@ -32,15 +32,15 @@ describe("a time", () => {
     expect(ticksOf(date, "s", "us")).toBe(-1000);
     expect(dateOf(-1, "us")).toEqual(date);
     expect(dateOf(-1_000_000n, "ns")).toEqual(date);
-    expect(() => dateOf(2n ** 62n, "ms")).toThrow("lies beyond the times that a Date has");
+    expect(() => dateOf(2n ** 62n, "ms")).toThrow("is outside the range of a Date");
   });
 
   it.each([
-    [1.5, "time 1.5 ms is not whole"],
-    [2 ** 53, "time 9007199254740992 ms is beyond what a number holds exactly: give it as bigint"],
-    [new Date("x"), "an invalid Date is no valid time: a Date, number or bigint is"],
-    ["2026-01-01", "'2026-01-01' is no valid time: a Date, number or bigint is"],
-    [undefined, "undefined is no valid time: a Date, number or bigint is"],
+    [1.5, "time 1.5 ms is not an integer"],
+    [2 ** 53, "time 9007199254740992 ms is not a safe integer; pass a bigint"],
+    [new Date("x"), "an invalid Date is not a valid time; pass a Date, number or bigint"],
+    ["2026-01-01", "'2026-01-01' is not a valid time; pass a Date, number or bigint"],
+    [undefined, "undefined is not a valid time; pass a Date, number or bigint"],
   ])("is not %s", (time, message) => {
     expect(() => ticksOf(time as number, undefined, "ms")).toThrow(message);
   });
@@ -68,18 +68,18 @@ describe("the times of a tablet", () => {
     return times === undefined ? [] : [timeAt(times, 0), timeAt(times, 1)];
   }
 
-  it("are converted to the cluster's precision when plain rows are inserted", async () => {
+  it("are converted to the cluster's precision when a plain object is inserted", async () => {
     expect(await inserted("ns", rows({ times: dates }))).toEqual([1_000_000n, 2_000_000n]);
     expect(await inserted("us", rows({ times: [3n, new Date(5)], unit: "s" }))).toEqual([5000n, 3_000_000n]);
     expect(await inserted("us", rows({ times: [3, 4] }))).toEqual([3n, 4n]);
   });
 
-  it("name the precision of a finished tablet, and a cluster with another precision refuses it", async () => {
+  it("record their precision, so a cluster with another precision rejects the tablet", async () => {
     expect(await inserted("ms", tabletFromArrays(rows({ times: dates })))).toEqual([1n, 2n]);
     expect(await inserted("us", tabletFromArrays(rows({ times: dates, precision: "us" })))).toEqual([1000n, 2000n]);
     for (const make of [tabletFromArrays, rawTabletFromArrays])
       await expect(inserted("us", make(rows({ times: dates })))).rejects.toThrow(
-        "converted to ms, the cluster keeps us",
+        "converted to ms, but the cluster uses us",
       );
   });
 });

@@ -23,7 +23,7 @@ const node = new FakeNode();
 beforeAll(() => node.start());
 afterAll(() => node.stop());
 
-/** A result of this many blocks. It ends with QUERY_CANCELLED when it is cancelled. */
+/** A result of this many blocks. It ends with QUERY_CANCELLED when it is canceled. */
 function answer(blocks: number): void {
   node.cancelled.length = 0;
   node.onExecute = async function* ({ statementId }, signal) {
@@ -54,7 +54,7 @@ describe.each([1, 1000])("a program that leaves a result of %i blocks unread", (
   });
 });
 
-it("cancelling a result ends its call, although nobody reads the rest", async () => {
+it("canceling a result ends its call, although nobody reads the rest", async () => {
   let isGone = false;
   node.onExecute = async function* (_, signal) {
     signal.addEventListener("abort", () => {
@@ -69,7 +69,7 @@ it("cancelling a result ends its call, although nobody reads the rest", async ()
   await session.close();
 });
 
-it("a reader of a cancelled result gets QUERY_CANCELLED, even when the whole result had arrived", async () => {
+it("a reader of a canceled result gets QUERY_CANCELLED, even when the whole result had arrived", async () => {
   let isSent = false;
   node.onExecute = async function* () {
     yield* [{ header }, { batch }, { batch }, { batch }, { done: { rows: 3 * ROWS } }];

@@ -7,7 +7,7 @@ import { FakeNode } from "./fake-node.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
-/** A program that nothing but the client keeps running. */
+/** A program that only the client keeps alive. */
 const PROGRAM = `
 import { connect } from "@ringtide/client";
 const session = await connect({ addresses: [process.argv[1]] });

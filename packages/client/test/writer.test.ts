@@ -61,7 +61,7 @@ it("sends rows of many devices together, and infers the type of each value", asy
   expect(failures).toEqual([]);
 });
 
-it("sends by itself after a time, a number of rows, or a number of bytes", async () => {
+it("sends automatically after a time, a number of rows, or a number of bytes", async () => {
   const { node, writer } = await start({ flushRows: 5, flushIntervalMs: 30, flushBytes: 50_000 });
   const arrived = (count: number) =>
     runUntil(ports.clock, `request ${count} arrives`, () => node.inserts.length >= count);
@@ -75,7 +75,7 @@ it("sends by itself after a time, a number of rows, or a number of bytes", async
   expect(writer.counts.acknowledged).toBe(7);
 });
 
-it("takes rows in any order and with different columns; of equal times the later value wins", async () => {
+it("takes rows in any order and with different columns; for equal times the later value wins", async () => {
   const { node, writer } = await start();
   for (const [time, values] of [
     [5, { a: 1 }],
@@ -111,17 +111,21 @@ it("has one request at a time with rows of a device, so the later value wins acr
   expect(node.inserts.length).toBeGreaterThan(1);
 });
 
-it("fails a row whose value does not fit, names the series, and writes the other rows", async () => {
+it("fails a row with an invalid value, names the series, and writes the other rows", async () => {
   const types = { i: "INT32", f: "FLOAT", "root.a.d.l": "INT64" } as const;
   const { node, writer, failures } = await start({ types });
   const bad: [string, Record<string, unknown>, string][] = [
-    ["root.a.d", { ok: 1, i: 1.5 }, "root.a.d.i is INT32: 1.5 does not fit"],
+    ["root.a.d", { ok: 1, i: 1.5 }, "root.a.d.i is INT32: 1.5 is out of range"],
     ["root.a.d", { i: "7" }, 'root.a.d.i is INT32: "7" is a string'],
-    ["root.a.d", { f: 16777217 }, "root.a.d.f is FLOAT: 16777217 does not fit"],
-    ["root.a.d", { l: 2n ** 63n }, "root.a.d.l is INT64: 9223372036854775808 does not fit"],
-    ["root.a.d", { ok: {} }, "root.a.d.ok: a value is a number, bigint, boolean, string or Uint8Array, not object"],
-    ["root.a.d", { "a b": 1 }, 'root.a.d.a b: "a b" is no name of a series'],
-    ["root.a.d", "ok" as unknown as Record<string, unknown>, "a row of root.a.d has the form { name: value, … }"],
+    ["root.a.d", { f: 16777217 }, "root.a.d.f is FLOAT: 16777217 is out of range"],
+    ["root.a.d", { l: 2n ** 63n }, "root.a.d.l is INT64: 9223372036854775808 is out of range"],
+    [
+      "root.a.d",
+      { ok: {} },
+      "root.a.d.ok: a value must be a number, bigint, boolean, string or Uint8Array, not object",
+    ],
+    ["root.a.d", { "a b": 1 }, 'root.a.d.a b: "a b" is not a valid series name'],
+    ["root.a.d", "ok" as unknown as Record<string, unknown>, "a row of root.a.d must have the form { name: value, … }"],
     [
       "root..d",
       { ok: 1 },
@@ -135,7 +139,7 @@ it("fails a row whose value does not fit, names the series, and writes the other
   await writer.flush();
   expect(shown(failures)).toEqual([
     ...bad.map(([, , message]) => ["failed", message, [1]]),
-    ["failed", "a row of root.a.d: time 1.5 ms is not whole", [1.5]],
+    ["failed", "a row of root.a.d: time 1.5 ms is not an integer", [1.5]],
   ]);
   expect(failures[0]?.rows).toEqual([{ device: "root.a.d", time: 1, values: { ok: 1, i: 1.5 } }]);
   expect([...node.points.keys()].sort()).toEqual(
@@ -177,7 +181,7 @@ it("frees the memory of rows that fail", async () => {
   expect(writer.counts).toMatchObject({ acknowledged: 100, failed: 100 });
 });
 
-it("uses the type of an existing series when the values fit it", async () => {
+it("uses the type of an existing series when it can hold the values", async () => {
   const { node, writer, failures } = await start();
   node.types.set("root.a.d1.f", "FLOAT").set("root.a.d1.i", "INT32").set("root.a.d2.t", "TEXT");
   for (let time = 0; time < 3; time++) {
@@ -187,7 +191,7 @@ it("uses the type of an existing series when the values fit it", async () => {
   }
   await writer.flush();
   expect(shown(failures).sort()).toEqual([
-    ["failed", "root.a.d1.i is INT32: 0.5 does not fit", [1]],
+    ["failed", "root.a.d1.i is INT32: 0.5 is out of range", [1]],
     ["failed", "root.a.d2.t is TEXT: 0 is a number", [0]],
     ["failed", "root.a.d2.t is TEXT: 2 is a number", [2]],
   ]);
@@ -207,7 +211,7 @@ it("uses the type of an existing series when the values fit it", async () => {
   expect(node.inserts).toHaveLength(before + 1);
 });
 
-it("writes nothing to a series whose type differs from the one that the caller gave", async () => {
+it("writes nothing to a series whose type differs from the one that the caller declared", async () => {
   const { node, writer, failures } = await start({ types: { s: "DOUBLE" } });
   node.types.set("root.a.d.s", "FLOAT");
   void writer.write("root.a.d", 1, { s: 0.1, other: 1 });
@@ -217,7 +221,7 @@ it("writes nothing to a series whose type differs from the one that the caller g
   expect([...node.points]).toEqual([["root.a.d.other 2", 2]]);
 });
 
-it("reports rows as unknown when their answer was lost, and others as failed", async () => {
+it("reports rows as unknown when their response was lost, and others as failed", async () => {
   const node = new StoringNode(ports.net);
   const { writer, failures } = await start({ unit: "s" }, { node, retryTimeoutMs: 300 });
   node.onInsert = () => undefined;
@@ -299,7 +303,7 @@ it("does not make a caller wait for rows that are not due yet", async () => {
   expect(writer.counts.acknowledged).toBe(20);
 });
 
-it("settles its rows when it or its session is closed, and then takes no more", async () => {
+it("settles its rows when it or its session is closed, and then accepts no more", async () => {
   const node = await new StoringNode(ports.net).start();
   onTestFinished(() => node.stop());
   const session = await connect({ ...ports, addresses: [node.address] });
@@ -318,9 +322,9 @@ it("settles its rows when it or its session is closed, and then takes no more", 
 it("needs a callback for failures", async () => {
   const { node } = await start();
   const session = await connect({ ...ports, addresses: [node.address] });
-  expect(() => session.writer({} as WriterOptions)).toThrow("a writer needs onFailure");
+  expect(() => session.writer({} as WriterOptions)).toThrow("a writer needs an onFailure function");
   expect(() => session.writer({ onFailure: () => undefined, flushRows: 0 })).toThrow(
-    "flushRows of a writer is a number above 0",
+    "writer option flushRows must be a number greater than 0",
   );
   await session.close();
 });

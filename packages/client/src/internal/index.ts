@@ -1,3 +1,3 @@
-// The entry for Ringtide's own programs. The published client library (../index.ts) must not import it.
+// The entry point for Ringtide's own programs. The published client library (../index.ts) must not import it.
 export { OwnNode, type OwnNodePorts } from "./own-node.ts";
 export { askForSums } from "./sums.ts";

@@ -28,7 +28,7 @@ import {
 import { askForSums } from "./sums.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
-/** A range begins with the close of a memtable, and links wait for merges. */
+/** Starting a change range flushes a memtable, and creating its hard links waits for compactions. */
 const ANSWER_TIMEOUT_MS = 120_000;
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
@@ -45,11 +45,14 @@ type LinkRequest = Omit<Extract<CopyCommand, { readonly do: "link" }>, "do">;
 export interface OwnNodePorts {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** To the node beside the sender. With TLS, `authorities` is the file of those to trust. */
+  /** Creates the network for reaching the local node. With TLS, `authorities` is the file of trusted CAs. */
   readonly netToNode: (authorities: string | undefined) => Net;
 }
 
-/** The node beside a sender or a collector. Who may read its data directory owns it, so no password is needed. */
+/**
+ * A connection from a sync client or collector to its local node. It needs no password, because it authenticates with
+ * the owner key from the node's data directory.
+ */
 export class OwnNode {
   readonly #directory: string;
   readonly #ports: OwnNodePorts;
@@ -64,14 +67,11 @@ export class OwnNode {
     return this.#ask({ do: "greet" });
   }
 
-  /** Rejects while the node may not know the latest feeds. */
+  /** Like `greet`, but rejects while the node's list of change feeds may be stale. */
   async greetSurely(): Promise<CopySource> {
     const source = await this.greet();
     if (source.isCurrent) return source;
-    throw new RingtideError(
-      "NO_LEADER",
-      "the node cannot find out which feeds there are: the meta group has no leader",
-    );
+    throw new RingtideError("NO_LEADER", "the node cannot list the change feeds: the meta group has no leader");
   }
 
   begin(name: string, settings: CopySettings): Promise<CopyFeed> {
@@ -91,7 +91,7 @@ export class OwnNode {
     return this.#ask({ do: "link", ...request });
   }
 
-  /** Tells the operators what keeps this program from sending. Undefined: nothing. */
+  /** Reports the error that keeps this program from sending, so that operators see it. Undefined clears it. */
   async tell(centre: string, trouble: { readonly code: string; readonly text: string } | undefined): Promise<void> {
     await this.#ask({ do: "tell", centre, ...trouble });
   }
@@ -108,7 +108,7 @@ export class OwnNode {
     return this.#ask({ do: "ticket", token, task });
   }
 
-  /** Sums of what is at and below a path. */
+  /** Streams the checksums of all series at and below `path`. */
   async *sums(path: string, signal: AbortSignal): AsyncGenerator<SyncSums> {
     this.#connection ??= await this.#connect();
     yield* askForSums(this.#connection, { path, targetPath: "root" }, signal);
@@ -119,9 +119,9 @@ export class OwnNode {
     this.#connection ??= await this.#connect();
     const call = { timeoutMs: ANSWER_TIMEOUT_MS };
     try {
-      return await callJson<T>(this.#connection, "Copy", jsonRequest(command), call, `answer to ${command.do}`);
+      return await callJson<T>(this.#connection, "Copy", jsonRequest(command), call, `response to ${command.do}`);
     } catch (error) {
-      // Each start of the node has another key, and perhaps another address.
+      // The node gets a new key at each start, and possibly a new address.
       this.close();
       if (isKept && hasCode(error, "UNAUTHENTICATED")) return this.#ask(command);
       throw hasCode(error, "NET_UNREACHABLE") ? this.#isDown(error) : error;
@@ -129,7 +129,7 @@ export class OwnNode {
   }
 
   #isDown(cause: RingtideError): RingtideError {
-    const message = `the node of ${this.#directory} does not run: ${cause.message}`;
+    const message = `the node of ${this.#directory} is not running: ${cause.message}`;
     return new RingtideError("NET_UNREACHABLE", message, { cause });
   }
 
@@ -150,7 +150,7 @@ export class OwnNode {
     if (text !== undefined) return text;
     throw new RingtideError(
       "NET_UNREACHABLE",
-      `no node has served from ${this.#directory} yet: ${path} is missing. Does data_dirs name its data directory?`,
+      `no node has run in ${this.#directory} yet: ${path} is missing; check that data_dirs names the node's data directory`,
     );
   }
 

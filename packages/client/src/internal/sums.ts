@@ -1,7 +1,7 @@
 import type { Connection } from "@ringtide/common";
 import { decodeMessage, encodeMessage, type Init, SyncSums, SyncSumsRequest } from "@ringtide/proto";
 
-/** It takes as long as there are rows to read. A node that has vanished is noticed all the same. */
+/** The duration depends on the number of rows. The connection still detects a node that has disappeared. */
 const NO_TIME_LIMIT_MS = 2 ** 31 - 1;
 
 export async function* askForSums(
@@ -11,5 +11,5 @@ export async function* askForSums(
 ): AsyncGenerator<SyncSums> {
   const options = { timeoutMs: NO_TIME_LIMIT_MS, signal };
   for await (const message of connection.serverStream("Sums", encodeMessage(SyncSumsRequest, request), options))
-    yield decodeMessage(SyncSums, message, "sums of a day");
+    yield decodeMessage(SyncSums, message, "daily checksums");
 }

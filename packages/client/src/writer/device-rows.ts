@@ -6,49 +6,48 @@ import { fitValue, fixedBytes, GatheredColumn, inferredType, mismatchError } fro
 
 const LEAST_CAPACITY = 4;
 const TIME_BYTES = 8;
-/** Approximate memory of a text besides its characters. */
+/** Approximate memory overhead of a string. */
 const TEXT_BYTES = 16;
-/** Approximate memory of the objects around the arrays, as measured: for a device, and for each of its columns. */
+/** Measured memory overhead of the objects around the arrays, per device and per column. */
 const DEVICE_BYTES = 1000;
 const COLUMN_BYTES = 400;
 
-/** What is known of a device before its rows are added. */
+/** What `DeviceRows` needs to know about its device. */
 export interface DeviceFacts {
   readonly device: string;
-  /** The type of a series if the caller or the cluster has named it. Otherwise the first value decides. */
+  /** Returns the series type declared by the caller or reported by the cluster. Without one, it is inferred. */
   typeOf(name: string): SeriesType | undefined;
-  /** Longest text that the cluster accepts, in bytes of UTF-8. */
+  /** The longest string that the cluster accepts, in UTF-8 bytes. */
   readonly maxTextBytes: number;
   readonly precision: Precision;
-  /** Estimate of how many rows will come. */
+  /** Estimated number of rows, used as the initial capacity. */
   readonly expectedRows: number;
 }
 
 /**
- * The outcome of adding a row.
- * - "added": the row is in.
+ * The outcome of adding a row:
+ * - "added": the row was added.
  * - "empty": the row has no values.
- * - "apart": the row does not fit these rows, but fits new ones. Its values have other types, or there are too many
- *   columns.
+ * - "apart": the row needs a new batch, because its values have other types or there would be too many columns.
  * - an error: the row can never be written.
  */
 type Added = "added" | "empty" | "apart" | RingtideError;
 
-/** Values of a row by the names of their series. */
+/** The values of a row, by measurement name. */
 export type Values = Readonly<Record<string, unknown>>;
 
-/** Rows of one device that are sent together. Every column has a value in at least one row. */
+/** A batch of rows of one device that are sent together. Every column has a value in at least one row. */
 export class DeviceRows {
   readonly #facts: DeviceFacts;
   #columns: GatheredColumn[] = [];
   readonly #byName = new Map<string, GatheredColumn>();
   #times: BigInt64Array;
-  /** The memory of `#times` as 32-bit halves, low half first: a number is stored without making a bigint. */
+  /** A view of `#times` as 32-bit halves, low half first, to store a number without allocating a bigint. */
   #halves: Int32Array;
   rows = 0;
   /** Approximate memory that these rows hold, unused capacity included. */
   bytes: number;
-  /** Bytes of a row besides its texts. */
+  /** Bytes per row, excluding strings. */
   #rowBytes = TIME_BYTES;
   #textBytes = 0;
   /** The parts of `bytes` and `usedBytes` that the outbox has already counted. */
@@ -79,7 +78,7 @@ export class DeviceRows {
     return usedBytes > limitBytes || (this.rows === this.#times.length && usedBytes * 2 > limitBytes);
   }
 
-  /** Adds a row, either completely or not at all. */
+  /** Adds a row atomically. */
   add(time: number | bigint, values: Values): Added {
     if (this.rows === this.#times.length) this.#grow();
     const row = this.rows;
@@ -87,7 +86,7 @@ export class DeviceRows {
     let next = 0;
     let isEmpty = true;
     for (const name in values) {
-      // Rows of a device mostly have the same names in the same order: try the next column first.
+      // Rows of a device usually have the same names in the same order, so try the next column first.
       const guess = this.#columns[next++];
       const value = values[name];
       if (value === null || value === undefined) continue;
@@ -108,7 +107,7 @@ export class DeviceRows {
   #begin(name: string, row: number, value: unknown): "apart" | RingtideError | undefined {
     const path = `${this.device}.${name}`;
     if (!isNode(name) || path.length > MAX_PATH_LENGTH)
-      return new RingtideError("PATH_INVALID", `${path}: ${JSON.stringify(name)} is no name of a series`);
+      return new RingtideError("PATH_INVALID", `${path}: ${JSON.stringify(name)} is not a valid series name`);
     const type = this.#facts.typeOf(name) ?? inferredType(value);
     if (type === undefined) return mismatchError(path, type, value);
     if (this.#columns.length === MAX_BLOCK_COLUMNS) {
@@ -149,17 +148,17 @@ export class DeviceRows {
     const { maxTextBytes } = this.#facts;
     this.bytes += TEXT_BYTES + text.length;
     this.#textBytes += TEXT_BYTES + text.length;
-    // A character takes at most three bytes: most texts need no exact count.
+    // A UTF-16 code unit takes at most 3 bytes in UTF-8, so most strings need no exact count.
     if (text.length * 3 <= maxTextBytes) return undefined;
     if ((typeof text === "string" ? utf8Bytes(text) : text).length <= maxTextBytes) return undefined;
-    const what = typeof text === "string" ? `a text of ${text.length} characters` : `a BLOB of ${text.length} bytes`;
+    const what = typeof text === "string" ? `a string of ${text.length} characters` : `a BLOB of ${text.length} bytes`;
     return new RingtideError(
       "TABLET_TOO_LARGE",
-      `${this.device}.${name}: ${what} is too long, one may have ${maxTextBytes} bytes`,
+      `${this.device}.${name}: ${what} is too long; the limit is ${maxTextBytes} bytes`,
     );
   }
 
-  /** Removes what a refused row has left behind: new columns, and texts. */
+  /** Removes the values and new columns that a rejected row left behind. */
   #undo(row: number, textBytes: number): void {
     this.bytes -= this.#textBytes - textBytes;
     this.#textBytes = textBytes;
@@ -223,8 +222,8 @@ export class DeviceRows {
 }
 
 /**
- * Adds a row to the last entry of `list`. Starts a new entry when the last one is full or has values of other types.
- * Returns the entry, or the error if the row can never be written, or undefined if the row has no values.
+ * Adds a row to the last batch in `list`, or to a new one if that is full or has other types. Returns the batch, an
+ * error if the row can never be written, or undefined if it has no values.
  */
 export function addRow(
   list: DeviceRows[],
@@ -240,7 +239,7 @@ export function addRow(
     rows = new DeviceRows(facts);
     added = rows.add(time, values);
   }
-  assert(added !== "apart", "a row fits with itself");
+  assert(added !== "apart", "an empty batch accepts any valid row");
   if (added === "empty") return undefined;
   if (added !== "added") return added;
   if (rows !== last) list.push(rows);

@@ -25,7 +25,7 @@ import {
 const MIN_INT32 = -0x80000000;
 const MAX_INT32 = 0x7fffffff;
 
-/** The type of a series that gets this as its first value. Undefined when it is no value. */
+/** Returns the type of a new series whose first value is `value`, or undefined if no type can hold it. */
 export function inferredType(value: unknown): DataType | undefined {
   switch (typeof value) {
     case "number":
@@ -41,9 +41,7 @@ export function inferredType(value: unknown): DataType | undefined {
   }
 }
 
-/**
- * The value as a column of this type stores it, or undefined when the value would change. A FLOAT may round fractions.
- */
+/** Converts a value to its stored form. Returns undefined if that would change it, though FLOAT may round fractions. */
 export function fitValue(seriesType: SeriesType, value: unknown): Value | undefined {
   if (seriesType === SeriesType.DATE) return dateIn(value);
   switch (storedType(seriesType)) {
@@ -81,24 +79,24 @@ function dateIn(value: unknown): number | undefined {
   return isDate(numberOf(value)) ? numberOf(value) : undefined;
 }
 
-/** The error for a value that does not fit the series at `path`. Without a type, the value fits no series at all. */
+/** Builds the error for a value that the series at `path` cannot hold. `type` is undefined if no series could. */
 export function mismatchError(path: string, type: SeriesType | undefined, value: unknown): RingtideError {
   if (value instanceof Date)
     return new RingtideError(
       "TYPE_MISMATCH",
-      `${path}: a Date is for a series that the writer's types name as TIMESTAMP`,
+      `${path}: to write a Date, declare the series as TIMESTAMP in the writer's types`,
     );
   if (type === undefined || inferredType(value) === undefined)
     return new RingtideError(
       "TYPE_MISMATCH",
-      `${path}: a value is a number, bigint, boolean, string or Uint8Array, not ${typeof value}`,
+      `${path}: a value must be a number, bigint, boolean, string or Uint8Array, not ${typeof value}`,
     );
   const shown = shorten(typeof value === "string" ? JSON.stringify(value) : String(value));
   const isNumber = typeof value === "number" || typeof value === "bigint";
   const isNumeric =
     (isNumber && NUMERIC.has(storedType(type))) || (typeof value === "string" && type === SeriesType.DATE);
   const [code, why] = isNumeric
-    ? (["VALUE_OUT_OF_RANGE", `${shown} does not fit`] as const)
+    ? (["VALUE_OUT_OF_RANGE", `${shown} is out of range`] as const)
     : (["TYPE_MISMATCH", `${shown} is a ${typeof value}`] as const);
   return new RingtideError(code, `${path} is ${typeName(type)}: ${why}`, { details: { path, want: typeName(type) } });
 }
@@ -109,7 +107,7 @@ function shorten(text: string): string {
   return text.length > 40 ? `${text.slice(0, 37)}...` : text;
 }
 
-/** NaN when the value is no number, or is a bigint that no number equals. */
+/** Returns NaN unless the value is a number, or a bigint that a number represents exactly. */
 function numberOf(value: unknown): number {
   if (typeof value === "number") return value;
   if (typeof value !== "bigint") return Number.NaN;
@@ -119,7 +117,7 @@ function numberOf(value: unknown): number {
 
 type Fixed = Exclude<ColumnValues, { type: BytesType }>;
 
-/** Values of one series, added row by row. The bitmap of present values exists only once a row has no value. */
+/** Buffers the values of one series, row by row. The presence bitmap is allocated at the first missing value. */
 export class GatheredColumn {
   readonly name: string;
   readonly type: SeriesType;
@@ -127,7 +125,7 @@ export class GatheredColumn {
   count = 0;
   #fixed: Fixed | undefined;
   readonly #texts: (string | undefined)[] = [];
-  /** One bit for each row. Undefined while the first `count` rows are exactly those with a value. */
+  /** One bit per row. Undefined while exactly the first `count` rows have a value. */
   #present: Uint8Array | undefined;
 
   constructor(name: string, type: SeriesType, capacity: number) {
@@ -146,7 +144,7 @@ export class GatheredColumn {
     if (this.#present !== undefined) this.#present = enlarged(this.#present, capacity);
   }
 
-  /** Sets the value of the newest row. Returns false, and changes nothing, when the value does not fit. */
+  /** Sets the value of the newest row. Returns false and changes nothing if the column's type cannot hold it. */
   set(row: number, value: unknown, capacity: number): boolean {
     const fixed = this.#fixed;
     if (fixed?.type === DataType.DOUBLE && typeof value === "number") fixed.values[row] = value;
@@ -205,7 +203,7 @@ export class GatheredColumn {
   }
 }
 
-/** Bytes for `capacity` values. Texts are counted as they come. */
+/** Returns the bytes needed for `capacity` values. Strings are counted separately, as they are added. */
 export function fixedBytes(seriesType: SeriesType, capacity: number): number {
   const type = storedType(seriesType);
   return isBytesType(type) ? 0 : capacity * widthOf(type);

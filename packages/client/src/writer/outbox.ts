@@ -5,15 +5,16 @@ import { dateOf, type Precision } from "../time.ts";
 import { addRow, type DeviceFacts, type DeviceRows, type Values } from "./device-rows.ts";
 
 /*
- * The way of a writer's rows to the cluster, from the top down:
- * - `Outbox` keeps the rows of all devices, and decides when they are sent.
+ * Sends a writer's rows to the cluster. From the top down:
+ * - `Outbox` buffers the rows of all devices, and decides when to send them.
  * - `DeviceQueue` keeps the rows of one device in order.
- * - `deliver` sends rows, and finds out which of them to blame for a refusal.
+ * - `deliver` sends rows and, if a request is rejected, finds the rows that caused it.
+ * A row is *settled* once it is acknowledged or reported to `onFailure`.
  */
 
 /**
- * Limits for requests under way and for devices in a request. They let other rows gather meanwhile, and keep encoding
- * from holding up the program.
+ * Limits on requests in flight and on devices per request. They let further rows accumulate into larger batches, and
+ * keep encoding from blocking the application.
  */
 const MAX_DELIVERIES = 8;
 const MAX_DEVICES_TOGETHER = 1000;
@@ -22,7 +23,7 @@ const MAX_IDLE_DEVICES = 100_000;
 
 export interface OutboxOptions extends QueueSettings {
   readonly delivery: DeliveryPorts;
-  /** Called when some rows are settled and their memory is free. */
+  /** Called after rows have settled and their memory is released. */
   readonly onSettled: () => void;
 }
 
@@ -30,16 +31,16 @@ export interface OutboxOptions extends QueueSettings {
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #queues = new Map<string, DeviceQueue>();
-  /** Queues whose rows are still gathering. */
+  /** Queues that are still accumulating rows. */
   readonly #gathering = new Set<DeviceQueue>();
   /** Queues whose rows are sent as soon as possible. */
   readonly #due = new Set<DeviceQueue>();
   readonly #unsettled = new Map<DeviceRows, Deferred<void>>();
   #deliveries = 0;
-  /** Number and memory of the rows that are not settled. */
+  /** Count and memory of the unsettled rows. */
   rows = 0;
   bytes = 0;
-  /** The part of these that came since the last send. */
+  /** Count and memory of the rows added since the last `send`. */
   gatheredRows = 0;
   gatheredBytes = 0;
 
@@ -72,7 +73,7 @@ export class Outbox {
 
   #open(device: string): DeviceQueue | RingtideError {
     try {
-      if (splitPath(device).length < 2) return new RingtideError("PATH_INVALID", "'root' alone is no device");
+      if (splitPath(device).length < 2) return new RingtideError("PATH_INVALID", "'root' alone is not a device");
     } catch (error) {
       return asRingtideError(error);
     }
@@ -81,7 +82,7 @@ export class Outbox {
     return queue;
   }
 
-  /** Sends all gathered rows as soon as possible. */
+  /** Sends all buffered rows as soon as possible. */
   send(): void {
     for (const queue of this.#gathering) this.#due.add(queue);
     this.#gathering.clear();
@@ -90,7 +91,7 @@ export class Outbox {
     this.#ship();
   }
 
-  /** Resolves when all rows that are here now are settled. */
+  /** Resolves when all rows added so far are settled. */
   async settled(): Promise<void> {
     await Promise.all(Array.from(this.#unsettled.values(), ({ promise }) => promise));
   }
@@ -102,7 +103,7 @@ export class Outbox {
       if (this.#deliveries === MAX_DELIVERIES) return;
       if (queue.isBusy) continue;
       const rows = queue.take();
-      // Moves to the end, so that every device gets its turn.
+      // Move the queue to the end, so that devices are served round-robin.
       this.#due.delete(queue);
       if (rows === undefined) continue;
       if (!queue.isEmpty) this.#due.add(queue);
@@ -139,22 +140,22 @@ export class Outbox {
 
 /** Settings that all devices of a writer share. */
 interface QueueSettings {
-  /** Types given by the caller, by the name of a series or by its full path. */
+  /** Types declared by the caller, by measurement name or full path. */
   readonly types: ReadonlyMap<string, SeriesType>;
   readonly maxTextBytes: number;
   readonly precision: Precision;
-  /** Memory of rows that are sent together. */
+  /** Memory limit for the rows of one request. */
   readonly maxBytes: number;
 }
 
 /**
- * Unsent rows of one device. Only one request at a time has rows of the device. So rows arrive in the order in which
- * they were written, and the later of two rows with the same time wins.
+ * The unsent rows of one device. At most one request with rows of the device is in flight, so rows arrive in the order
+ * in which they were written, and the later of two rows with the same time wins.
  */
 class DeviceQueue implements DeviceFacts {
   readonly device: string;
   readonly #settings: QueueSettings;
-  /** Types learnt from the cluster. */
+  /** Types learned from the cluster. */
   readonly #known = new Map<string, SeriesType>();
   readonly #waiting: DeviceRows[] = [];
   /** True while some of its rows are being sent. */
@@ -178,7 +179,7 @@ class DeviceQueue implements DeviceFacts {
     return this.#waiting.length === 0;
   }
 
-  /** The type that the caller has given. A series of another type refuses the values. */
+  /** Returns the type that the caller declared. If the existing series has another type, its values are rejected. */
   declaredType(name: string): SeriesType | undefined {
     const { types } = this.#settings;
     return types.size === 0 ? undefined : (types.get(`${this.device}.${name}`) ?? types.get(name));
@@ -192,15 +193,12 @@ class DeviceQueue implements DeviceFacts {
     this.#known.set(name, type);
   }
 
-  /**
-   * Adds a row. Returns the rows that it is sent with, or the error if it can never be written, or undefined if it has
-   * no values.
-   */
+  /** Adds a row. Returns its batch, an error if the row can never be written, or undefined if it has no values. */
   add(time: number | bigint, values: Values): DeviceRows | RingtideError | undefined {
     return addRow(this.#waiting, this, this.#settings.maxBytes, time, values);
   }
 
-  /** Takes out the rows to send next, if there are any. */
+  /** Removes and returns the next batch to send, if any. */
   take(): DeviceRows | undefined {
     const rows = this.#waiting.shift();
     this.isBusy = rows !== undefined;
@@ -222,14 +220,14 @@ interface DeliveryPorts {
   readonly failed: (rows: DeviceRows, numbers: readonly number[], error: RingtideError) => void;
 }
 
-/** Each round may learn the type of one value. A row has fewer values than this. */
+/** Each round can learn the type of one series, and a row has fewer values than this. */
 const MAX_ROUNDS = 5000;
 
 /**
  * Sends rows until each is acknowledged or has failed. Never rejects.
  *
- * Refused rows do not keep back others: the rows of other devices, and the innocent rows of the same device, are sent
- * again without them. `mayBeThere` says that an earlier request may have written the rows.
+ * Rejected rows do not block others: the rows of other devices and the valid rows of the same device are resent without
+ * them. `mayBeThere` means that an earlier request may have written the rows.
  */
 async function deliver(
   shipments: readonly Shipment[],
@@ -256,14 +254,14 @@ async function deliver(
 }
 
 /**
- * True when some groups wrote their rows and others could not, perhaps only for a moment. A device lies in one group,
- * so sending each device alone gives a clear answer.
+ * True if some groups wrote their rows and others failed, perhaps temporarily. A device belongs to one group, so
+ * sending each device separately gives a definite outcome.
  */
 function isInPart({ code, details }: RingtideError): boolean {
   return code === "OUTCOME_UNKNOWN" && (details["lastCode"] ?? code) === code;
 }
 
-/** The last request wrote nothing, but an earlier one may have written the rows. */
+/** Reports OUTCOME_UNKNOWN: the last request wrote nothing, but an earlier one may have written the rows. */
 function withOpenOutcome(error: RingtideError): RingtideError {
   if (!error.spec.outcomeKnown) return error;
   const message = `an earlier request may have written the rows, and sending them again failed: ${error.message}`;
@@ -275,8 +273,8 @@ function allOf({ rows }: DeviceRows): number[] {
 }
 
 /**
- * Sends the rows of one device again after a refusal, without those to blame. The device lies in one group, so none of
- * its rows was written. The parts are sent one after the other, in their old order.
+ * Resends the rows of one device after a rejection, without the offending ones. The device belongs to one group, so
+ * none of its rows was written. The parts are sent one at a time, in their original order.
  */
 async function deliverRest({ queue, rows }: Shipment, error: RingtideError, ports: DeliveryPorts, round: number) {
   const isTooLarge = error.code === "TABLET_TOO_LARGE" && rows.rows > 1;
@@ -284,7 +282,7 @@ async function deliverRest({ queue, rows }: Shipment, error: RingtideError, port
   const refused = isTooLarge || hasLearnt ? [] : refusedRows(queue, rows, error);
   if (refused.length > 0) ports.failed(rows, refused, error);
   const isRefused = new Set(refused);
-  // Split by rows, not by bytes: a single row that is too large then ends up alone.
+  // Split by row count, not by bytes, so that a single oversized row ends up alone.
   const half = isTooLarge ? rows.rows / 2 : rows.rows;
   const [rest, secondHalf]: [DeviceRows[], DeviceRows[]] = [[], []];
   for (let i = 0; i < rows.rows; i++) {
@@ -296,7 +294,7 @@ async function deliverRest({ queue, rows }: Shipment, error: RingtideError, port
   for (const part of [...rest, ...secondHalf]) await deliver([{ queue, rows: part }], ports, round);
 }
 
-/** Remembers the type that the cluster names for a series, unless the caller has given a type. */
+/** Records the series type that the cluster's error reports, unless the caller declared one. */
 function learn(queue: DeviceQueue, rows: DeviceRows, { code, details }: RingtideError): boolean {
   const column = rows.columns.find(({ name }) => details["path"] === `${queue.device}.${name}`);
   const want = String(details["meaning"] ?? details["want"]);
@@ -308,8 +306,8 @@ function learn(queue: DeviceQueue, rows: DeviceRows, { code, details }: Ringtide
 }
 
 /**
- * The rows to blame: those with a value for the series that the error names, or with a time that the cluster refuses.
- * If there are none, all rows.
+ * Returns the offending rows: those with a value for the series that the error names, or with a time that the cluster
+ * rejects. If no row matches, returns all.
  */
 function refusedRows(queue: DeviceQueue, rows: DeviceRows, { code, details }: RingtideError): number[] {
   const column = rows.columns.find(({ name }) => details["path"] === `${queue.device}.${name}`);
@@ -321,7 +319,7 @@ function refusedRows(queue: DeviceQueue, rows: DeviceRows, { code, details }: Ri
   return refused.length > 0 ? refused : all;
 }
 
-/** True for times beyond the year 9999. Nodes refuse them by default. */
+/** True for times after the year 9999, which nodes reject by default. */
 function isLate(time: number | bigint, precision: Precision): boolean {
   try {
     return time > 0 && dateOf(time, precision).getUTCFullYear() > 9999;

@@ -14,10 +14,10 @@ import { type Precision, type TimeInput, type TimeUnit, ticksOf, timeIn } from "
 import type { DeviceRows, Values } from "./device-rows.ts";
 import { Outbox } from "./outbox.ts";
 
-/** A value of a row. `null` and `undefined` mean "no value". A `Date` is for a series that `types` names as TIMESTAMP. */
+/** A value in a row. `null` and `undefined` mean "no value". A `Date` requires TIMESTAMP in the `types` option. */
 export type RowValue = number | bigint | boolean | string | Uint8Array | Date | null | undefined;
 
-/** A row, as `write` takes it. */
+/** A row, with the arguments of `write`. */
 export interface WrittenRow {
   readonly device: string;
   readonly time: TimeInput;
@@ -27,46 +27,44 @@ export interface WrittenRow {
 /** Rows that were not written, or may not have been written. */
 export interface WriteFailure {
   readonly error: RingtideError;
-  /** `failed`: not written. `unknown`: an answer was lost, so they may be written. Writing them again is harmless. */
+  /** `failed`: not written. `unknown`: a response was lost, so the rows may be written. Rewriting them is safe. */
   readonly outcome: "failed" | "unknown";
   readonly rows: readonly WrittenRow[];
 }
 
 export interface WriterOptions {
-  /** Called with every row that was not acknowledged, and with the reason. Exceptions from it are not caught. */
+  /** Called with the rows that were not acknowledged, and the reason. Exceptions that it throws are not caught. */
   readonly onFailure: (failure: WriteFailure) => void;
   /**
-   * Types of series, by name or full path: `{ temperature: "FLOAT", "root.home.cellar.count": "INT32" }`. Without an
-   * entry, an existing series keeps its type. A new one gets DOUBLE for numbers, INT64 for bigints, BOOLEAN for
+   * Series types, by name or full path: `{ temperature: "FLOAT", "root.home.cellar.count": "INT32" }`. Without an
+   * entry, an existing series keeps its type, and a new one gets DOUBLE for numbers, INT64 for bigints, BOOLEAN for
    * booleans, TEXT for strings and BLOB for a `Uint8Array`.
    */
   readonly types?: { readonly [name: string]: SeriesTypeName };
-  /** Unit of times that are no `Date`. Default: the cluster's precision. */
+  /** The unit of numeric times. Default: the cluster's precision. */
   readonly unit?: TimeUnit;
-  /** Rows are sent when this many have gathered. Default: 10,000. */
+  /** Sends a batch when this many rows are buffered. Default: 10,000. */
   readonly flushRows?: number;
-  /** Rows are sent when they take this much memory. Default: 1 MiB. */
+  /** Sends a batch when the buffered rows use this much memory. Default: 1 MiB. */
   readonly flushBytes?: number;
-  /** Rows are sent after this time at the latest. Default: 100 ms. */
+  /** Sends a batch after at most this long. Default: 100 ms. */
   readonly flushIntervalMs?: number;
-  /**
-   * Memory for rows that are not acknowledged yet. Beyond it, `write` returns a promise to wait for. Default: 64 MiB.
-   */
+  /** Memory for unacknowledged rows. Above it, `write` returns a promise to await. Default: 64 MiB. */
   readonly maxBufferBytes?: number;
 }
 
-/** How many rows were acknowledged, have failed, or are still pending. */
+/** A writer's row counts, by outcome. */
 export interface WriterCounts {
   readonly acknowledged: number;
   readonly failed: number;
   readonly unknown: number;
   /** Neither acknowledged nor reported yet. */
   readonly pending: number;
-  /** Acknowledged rows that were already older than their TTL, so that queries do not return them. Absent when none was. */
+  /** Acknowledged rows that were already older than their TTL, so queries do not return them. Absent if 0. */
   readonly expired?: number;
 }
 
-/** What a writer uses of its session. */
+/** What a writer needs from its session. */
 export interface WriterPorts {
   readonly insert: (tablets: readonly Tablet[]) => Promise<Inserted>;
   readonly clock: Clock;
@@ -84,9 +82,9 @@ interface Settings extends Required<Omit<WriterOptions, "unit">> {
 const MEBIBYTE = 1024 * 1024;
 
 /**
- * Takes single rows and sends them together. Make it with `session.writer`.
+ * Buffers single rows and sends them in batches. Create it with `session.writer`.
  *
- * Each row is acknowledged or reported to `onFailure`. Rows of one device arrive in the order in which they were
+ * Each row is either acknowledged or reported to `onFailure`. Rows of one device arrive in the order in which they were
  * written.
  */
 export class RowWriter {
@@ -106,7 +104,7 @@ export class RowWriter {
     this.#ports = ports;
     this.#outbox = new Outbox({
       types: new Map(Object.entries(types).map(([name, type]) => [name, seriesTypeNamed(type)])),
-      // A block may hold a text up to three times, and a request holds more than one block.
+      // A block may hold a string up to three times (twice in its statistics), and a request holds several blocks.
       maxTextBytes: Math.floor(ports.maxWriteBytes / 3),
       maxBytes: Math.min(flushBytes, ports.maxWriteBytes / 4),
       precision: ports.precision,
@@ -125,16 +123,16 @@ export class RowWriter {
   }
 
   /**
-   * Adds a row, which is sent soon.
+   * Buffers a row for sending.
    *
-   * Returns undefined while there is room, else a promise to wait for. So `await` each call, or test what it returns.
-   * Without waiting, rows are still taken up to twice `maxBufferBytes`, and then fail with OVERLOADED.
+   * Returns a promise if the caller should wait, and undefined otherwise, so `await` each call or test its result. If
+   * you never wait, rows beyond twice `maxBufferBytes` fail with OVERLOADED.
    *
    * ```ts
    * await writer.write("root.home.kitchen", new Date(), { temperature: 21.5, door: "open" });
    * ```
    *
-   * A value that does not fit its series fails its row, and no other row. A row without values writes nothing.
+   * An invalid value fails only its own row. A row without values writes nothing.
    */
   write<R extends { readonly [N in keyof R]: RowValue }>(
     device: string,
@@ -149,7 +147,7 @@ export class RowWriter {
     const isFull = outbox.bytes > maxBufferBytes;
     if (isFull || outbox.gatheredRows >= flushRows || outbox.gatheredBytes >= flushBytes) {
       this.#send();
-      // The sockets need a turn of the main loop too, however busy the caller is.
+      // Yield to the event loop, so that a busy caller cannot starve the sockets.
       return isFull ? this.#whenRoom() : yieldTurn(this.#ports.clock);
     }
     if (this.#timer === undefined && outbox.gatheredRows > 0)
@@ -160,11 +158,11 @@ export class RowWriter {
   #add(device: string, time: TimeInput, values: object): RingtideError | undefined {
     const { unit, maxBufferBytes } = this.#options;
     if (typeof values !== "object" || values === null)
-      return new RingtideError("TABLET_SHAPE", `a row of ${device} has the form { name: value, … }`);
+      return new RingtideError("TABLET_SHAPE", `a row of ${device} must have the form { name: value, … }`);
     if (this.#outbox.bytes > 2 * maxBufferBytes)
       return new RingtideError(
         "OVERLOADED",
-        `rows of ${this.#outbox.bytes} bytes wait for the cluster: await what write() returns`,
+        `${this.#outbox.bytes} bytes of rows are waiting for the cluster; await the promise that write() returns`,
       );
     try {
       const isTicks = unit === undefined && Number.isSafeInteger(time);
@@ -201,25 +199,25 @@ export class RowWriter {
     });
   }
 
-  /** The callback runs in a microtask of its own: it may throw, and it may write rows. */
+  /** Calls `onFailure` in a separate microtask, because the callback may throw or write more rows. */
   #fail(rows: readonly WrittenRow[], error: RingtideError): void {
     const outcome = error.spec.outcomeKnown ? "failed" : "unknown";
     this.#counts[outcome] += rows.length;
     queueMicrotask(() => this.#options.onFailure({ error, outcome, rows }));
   }
 
-  /** What has become of the rows so far. */
+  /** The outcomes of the rows so far. */
   get counts(): WriterCounts {
     return { ...this.#counts, pending: this.#outbox.rows, ...(this.#expired > 0 && { expired: this.#expired }) };
   }
 
-  /** Sends what has gathered. Resolves when every row written before is acknowledged or reported. */
+  /** Sends the buffered rows. Resolves when every earlier row is acknowledged or reported to `onFailure`. */
   async flush(): Promise<void> {
     this.#send();
     await this.#outbox.settled();
   }
 
-  /** Like `flush`, and takes no more rows afterwards. */
+  /** Like `flush`, but also stops accepting rows. */
   close(): Promise<void> {
     this.#closing ??= this.flush().then(() => this.#ports.closed(this));
     return this.#closing;
@@ -232,9 +230,10 @@ function settingsOf(options: WriterOptions): Settings {
   if (typeof onFailure !== "function")
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      "a writer needs onFailure, a function: who else would hear of rows that were not written?",
+      "a writer needs an onFailure function, which receives the rows that were not written",
     );
   for (const [name, value] of Object.entries({ flushRows, flushBytes, flushIntervalMs, maxBufferBytes }))
-    if (!(value > 0)) throw new RingtideError("CONFIG_INVALID_VALUE", `${name} of a writer is a number above 0`);
+    if (!(value > 0))
+      throw new RingtideError("CONFIG_INVALID_VALUE", `writer option ${name} must be a number greater than 0`);
   return { onFailure, unit, types, flushRows, flushBytes, flushIntervalMs, maxBufferBytes };
 }
