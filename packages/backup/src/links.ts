@@ -146,10 +146,10 @@ export class Links {
       this.#options.say(`${groupName(group)} is taken again: ${error.code}: ${error.message}`);
   }
 
-  /** The next bytes of a linked file. Rejects with `Fallen` when the group has to be taken again. */
+  /** The next bytes of a linked file. Rejects with `LinksReleased` when the group has to be taken again. */
   async read(taken: Taken, name: string, offset: number): Promise<Uint8Array> {
     const { nodes, run, signal } = this.#options;
-    if (!this.isTaken(taken)) throw new Fallen();
+    if (!this.isTaken(taken)) throw new LinksReleased();
     try {
       return await nodes.read(taken.node, { run, group: taken.group, name, offset });
     } catch (error) {
@@ -168,12 +168,12 @@ export class Links {
       .catch((error: unknown) => say(`node ${node} was not told of it: ${asRingtideError(error).message}`));
   }
 
-  #giveUp(taken: Taken, error: RingtideError): Fallen {
+  #giveUp(taken: Taken, error: RingtideError): LinksReleased {
     if (this.isTaken(taken)) {
       this.#taken.delete(taken.group);
       this.#trouble(taken.group, this.#failed(taken.group, taken.node, error));
     }
-    return new Fallen();
+    return new LinksReleased();
   }
 
   #keepLater(): Timer {
@@ -194,4 +194,4 @@ export class Links {
 }
 
 /** The links of a group are of no use any more. `Links` knows why. */
-export class Fallen extends Error {}
+export class LinksReleased extends Error {}

@@ -2,7 +2,7 @@ import { ByteRate, type Clock, hasCode, inLanes } from "@ringtide/common";
 import { BACKUP_READ_BYTES, type NamedFile } from "@ringtide/proto";
 import { createDigest } from "@ringtide/tsfile";
 import { FILES_AT_ONCE } from "./lanes.ts";
-import { Fallen, type Links, type Taken } from "./links.ts";
+import { type Links, LinksReleased, type Taken } from "./links.ts";
 import { bytesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
 import type { Uploads } from "./uploads.ts";
@@ -74,7 +74,7 @@ export class Sending {
     } catch (error) {
       if (hasCode(error, "DISK_CORRUPT") && error.details["file"] === file.name)
         await this.#links.distrust(taken, file.name);
-      else if (!(error instanceof Fallen)) throw error;
+      else if (!(error instanceof LinksReleased)) throw error;
     }
   }
 
