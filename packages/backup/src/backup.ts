@@ -11,42 +11,42 @@ import { Sending, type SendingOptions } from "./sending.ts";
 import { Uploads } from "./uploads.ts";
 
 export interface BackupOptions extends RepositoryOptions, NodesOptions, SendingOptions {
-  /** The free space of a store that is a folder. */
+  /** Returns the free disk space, if the store is a directory. */
   readonly freeBytes?: (() => Promise<number>) | undefined;
 }
 
 export interface BackupResult {
   readonly backup: Backup;
-  /** What this run has brought to the store: whole files, and the bytes of all objects. */
+  /** What this run uploaded: the number of complete files, and the total size of all objects. */
   readonly sent: { readonly files: number; readonly storedBytes: number };
 }
 
 const PAUSE_MS = 1000;
-/** A cluster in which links fall again and again, while new files go to the store each time. */
+/** Ends a run whose hard links keep being released, although each round uploads new files. */
 const MAX_ROUNDS = 1000;
 
 /**
- * Makes a backup of a running cluster. It has all that was acknowledged before the call. BACKUP_INCOMPLETE names the groups
- * that could not be taken; what was sent stays for the next run.
+ * Backs up a running cluster, including everything acknowledged before the call. Rejects with BACKUP_INCOMPLETE if some
+ * groups could not be captured; the next run reuses the uploaded files.
  */
 export async function makeBackup(options: BackupOptions): Promise<BackupResult> {
   const nodes = new Nodes(options);
   const links = new Links({ ...options, nodes, run: randomId(options.random) });
   try {
-    // A wrong address is said at once.
+    // An unreachable address is probably wrong, so report it immediately.
     const mayPass = (error: RingtideError) => isPassing(error) && !hasCode(error, "NET_UNREACHABLE");
     const plan = await withRetries(options, mayPass, () => nodes.plan());
     const repository = await Repository.openOrBegin(options);
     if (options.key === undefined)
       options.say(
-        "the backup is not encrypted: whoever can read it has all rows, and the hashes of all passwords. See --key-file",
+        "the backup is not encrypted: anyone who can read it gets all rows and password hashes. Use --key-file to encrypt it",
       );
     const result = await new Run(options, repository, nodes, links).run(plan);
     const { beganMs } = result.backup;
     await withRetries(options, isPassing, () =>
       nodes.any({ do: "note", beganMs, sizeBytes: sizeOf(result.backup) }),
     ).catch((error: unknown) =>
-      options.say(`the cluster was not told of the backup: ${asRingtideError(error).message}`),
+      options.say(`could not record the backup in the cluster: ${asRingtideError(error).message}`),
     );
     return result;
   } finally {
@@ -61,7 +61,7 @@ class Run {
   readonly #nodes: Nodes;
   readonly #links: Links;
   readonly #sending: Sending;
-  /** Since when nothing has gone to the store, and how many rounds have failed since. */
+  /** The time of the last progress, the files uploaded by then, and the rounds that have failed since. */
   #stillSince: { readonly atMs: number; readonly files: number; rounds: number };
 
   constructor(options: BackupOptions, repository: Repository, nodes: Nodes, links: Links) {
@@ -80,7 +80,7 @@ class Run {
     let uploads = await Uploads.list(this.#repository, history);
     let last = first;
     for (let round = 0; round < MAX_ROUNDS; round++) {
-      // After the links: it has to know all storage groups and all drops that the groups know.
+      // Read the meta state after linking, so that it has every storage group and drop that the data groups have.
       if (await this.#links.take(round === 0 ? first : await this.#plan())) last = await this.#plan();
       if (round === 0) await this.#requireRoom(uploads);
       await this.#sending.send(uploads);
@@ -99,7 +99,7 @@ class Run {
         this.#warnOfDrops(first, last);
         return { backup: { ...manifest, number: ended }, sent: this.#sending.sent };
       }
-      this.#options.say("a tidying has come in between: what it has removed is sent again");
+      this.#options.say("the location was pruned during the backup; uploading any removed files again");
       uploads = await Uploads.list(this.#repository, ended);
     }
     throw this.#incomplete();
@@ -108,14 +108,17 @@ class Run {
   #warnOfDrops(first: BackupPlan, last: BackupPlan): void {
     const left = new Set(metaOf(last).storageGroups);
     for (const path of metaOf(first).storageGroups)
-      if (!left.has(path)) this.#options.say(`${path} was deleted while the backup ran, and is not in it`);
+      if (!left.has(path)) this.#options.say(`${path} was deleted during the backup and is not included`);
   }
 
   #plan(): Promise<BackupPlan> {
     return withRetries(this.#options, isPassing, () => this.#nodes.plan());
   }
 
-  /** A tidying could not tell the backups of two clusters apart. One that was restored from the other goes on with them. */
+  /**
+   * Rejects a location that holds another cluster's backups, because pruning could not tell them apart. A restored
+   * cluster may continue the backups of its original.
+   */
   async #requireSameRows({ backups }: History, { cluster }: BackupPlan): Promise<void> {
     for (const number of backups.toReversed()) {
       const last = await this.#repository.backup(number).catch((error: unknown) => {
@@ -127,7 +130,7 @@ class Run {
       if (last.cluster.firstUuid === cluster.firstUuid) return;
       const { name, uuid } = last.cluster;
       throw refused(
-        `${this.#repository.store.url} has the backups of another cluster, ${name} (${uuid}): take another place`,
+        `${this.#repository.store.url} holds backups of another cluster, ${name} (${uuid}): use a different location`,
       );
     }
   }
@@ -152,23 +155,26 @@ class Run {
     const troubles = Array.from(this.#links.troubles, ([group, { message }]) => `${groupName(group)}: ${message}`);
     return new RingtideError(
       "BACKUP_INCOMPLETE",
-      `there is no new backup. ${troubles.join(". ")}. 'nodetool doctor' says more. What was sent is kept for the next run`,
+      `no backup was created. ${troubles.join(". ")}. Run 'nodetool doctor' for details. The next run reuses the uploaded files`,
     );
   }
 
-  /** Returns the number of the backup. When a tidying has come since the files were listed, returns what is known of it. */
+  /**
+   * Writes the manifest and returns its number. If a prune ran since the objects were listed, returns the new history
+   * instead.
+   */
   async #commit(manifest: Manifest, plan: BackupPlan): Promise<number | History> {
     const repository = this.#repository;
-    // Nothing is written that could not be read.
+    // Never write a manifest that a reader would reject.
     checkStep({ format: FORMAT, ...manifest });
     for (;;) {
       const history = await repository.history();
       if (history.tidying.number !== manifest.tidying) return history;
-      // Two clusters may have begun at the same time.
+      // Two clusters may have started using an empty location concurrently.
       await this.#requireSameRows(history, plan);
       const number = history.newest + 1;
       if (!(await repository.addStep(number, manifest))) continue;
-      // While this program slept, others may have taken the number, and freed it again.
+      // While this process was suspended, another may have used the number and a prune may have freed it again.
       const after = await repository.history();
       return after.backups.includes(number) ? number : after;
     }

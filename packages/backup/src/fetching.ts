@@ -11,18 +11,18 @@ export interface FetchingOptions {
   readonly repository: Repository;
   readonly backup: Backup;
   readonly disk: Disk;
-  /** Goes on without what is damaged. */
+  /** Skip damaged files instead of failing. */
   readonly acceptsLoss: boolean;
   readonly progress?: Progress | undefined;
 }
 
-/** Brings the files of a backup to a disk. */
+/** Downloads the files of a backup to a disk. */
 export class Fetching {
   readonly #options: FetchingOptions;
   readonly #uploads: Uploads;
   readonly #examination: Examination;
   #doneBytes = 0;
-  /** What is to come in all. */
+  /** The expected total, for progress reports. */
   totalBytes = 0;
 
   private constructor(options: FetchingOptions, uploads: Uploads, examination: Examination) {
@@ -32,8 +32,8 @@ export class Fetching {
   }
 
   /**
-   * BACKUP_DAMAGED when a file is not there, unless that is accepted. Then all of the backup is read first: whoever restores
-   * a part of it has to know of the same losses as all others.
+   * Rejects with BACKUP_DAMAGED if a file is missing. With `acceptsLoss`, reads the entire backup first instead,
+   * because every node that restores a part of it must find the same losses.
    */
   static async open(options: FetchingOptions): Promise<Fetching> {
     const { repository, backup, acceptsLoss, progress } = options;
@@ -42,7 +42,7 @@ export class Fetching {
     await examination.examine(backup);
     const fetching = new Fetching(options, uploads, examination);
     await fetching.#requireNoFaults(acceptsLoss ? examination.faultsOf(backup) : []);
-    for (const text of examination.faultsOf(backup)) repository.options.say(`left out: ${text}`);
+    for (const text of examination.faultsOf(backup)) repository.options.say(`skipped: ${text}`);
     return fetching;
   }
 
@@ -51,12 +51,12 @@ export class Fetching {
     const faults = this.#examination.faultsOf(backup);
     if (faults.length === 0) return;
     if (!(await repository.history()).backups.includes(backup.number))
-      throw refused(`a tidying has removed backup ${backup.number} meanwhile: take another one`);
+      throw refused(`backup ${backup.number} was pruned while it was being read: choose another backup`);
     if (faults.length === accepted.length) return;
     for (const text of faults) repository.options.say(text);
     throw new RingtideError(
       "BACKUP_DAMAGED",
-      `backup ${backup.number} lacks what is named above. Take another one with --backup, or all the rest with --accept-loss`,
+      `backup ${backup.number} has missing or corrupted files, listed above. Choose another backup with --backup, or restore the intact files with --accept-loss`,
     );
   }
 
@@ -64,12 +64,12 @@ export class Fetching {
     return this.#examination.isDamaged(file);
   }
 
-  /** Without its state, no row of a group can be read. */
+  /** Whether the group's state file is intact. Without it, none of the group's rows can be read. */
   hasState({ stateParts }: BackedUpGroup): boolean {
     return !stateParts.some((part) => this.isLost(part));
   }
 
-  /** Fetches those files into the directory that are not there yet. Each is named by `identityOf`, and is durable. */
+  /** Durably downloads the files that the directory does not have yet, and names each by `identityOf`. */
   async fetch(files: readonly NamedFile[], directory: string): Promise<void> {
     const { disk, backup } = this.#options;
     const accepted = this.#examination.faultsOf(backup);
@@ -81,13 +81,13 @@ export class Fetching {
     await this.#requireNoFaults(accepted);
   }
 
-  /** Writes the state file of a group. */
+  /** Downloads a group's state file. */
   async fetchState({ stateParts }: BackedUpGroup, path: string): Promise<void> {
     const accepted = this.#examination.faultsOf(this.#options.backup);
     if (!(await this.#write(path, stateParts))) await this.#requireNoFaults(accepted);
   }
 
-  /** Writes files one after the other into one. False when one of them is damaged. */
+  /** Concatenates `files` into one file. Returns false if one of them is damaged. */
   async #write(path: string, files: readonly NamedFile[]): Promise<boolean> {
     const { disk, progress } = this.#options;
     await disk.unlink(path);
@@ -112,7 +112,7 @@ export class Fetching {
   }
 }
 
-/** The files that `fetch` has not brought to the directory yet, each once. */
+/** Returns the files that `fetch` has not yet downloaded to the directory, without duplicates. */
 export async function missingIn(
   disk: Disk,
   directory: string,
@@ -123,7 +123,7 @@ export async function missingIn(
   return Array.from(once.values()).filter((file) => !there.has(identityOf(file)));
 }
 
-/** The free space where a directory is, or would be made. */
+/** Returns the free disk space at a directory, which need not exist yet. */
 export async function freeBytesAt(disk: Disk, directory: string): Promise<number> {
   let path = directory;
   while ((await disk.stat(path)) === undefined && path.length > 1) path = path.slice(0, path.lastIndexOf("/")) || "/";

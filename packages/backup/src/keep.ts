@@ -10,7 +10,7 @@ export interface Dated extends Begun {
   readonly cluster: { readonly uuid: string };
 }
 
-/** The period of each unit that a backup is in, in UTC. Without a unit each backup has its own. */
+/** Maps a backup to its period in UTC, for each unit. Without a unit, each backup is its own period. */
 const PERIODS = {
   "": ({ number }) => number,
   h: ({ beganMs }) => Math.floor(beganMs / HOUR_MS),
@@ -20,25 +20,25 @@ const PERIODS = {
   y: ({ beganMs }) => new Date(beganMs).getUTCFullYear(),
 } satisfies Record<string, (backup: Dated) => number>;
 
-/** How many periods of each unit keep a backup. */
+/** A retention policy: the number of periods of each unit that keep a backup. */
 export type Keep = readonly { readonly count: number; readonly unit: keyof typeof PERIODS }[];
 
-/** Reads a text such as `144,7d,4w,12m`. */
+/** Parses a policy such as `144,7d,4w,12m`. */
 export function parseKeep(text: string): Keep {
   return text.split(",").map((rule) => {
     const [, count, unit = ""] = /^([1-9]\d{0,5})([hdwmy]?)$/.exec(rule.trim()) ?? [];
     if (count !== undefined) return { count: Number(count), unit: unit as keyof typeof PERIODS };
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `--keep: '${rule}' is no number of backups, or of hours, days, weeks, months or years, as in 144,7d,4w,12m`,
+      `--keep: '${rule}' is not a number of backups, hours, days, weeks, months or years. Example: 144,7d,4w,12m`,
     );
   });
 }
 
 /**
- * The numbers of the backups that stay: the last one of each of the last periods that have one. Periods without a backup do not
- * count, and no clock is asked. So neither a long pause nor one wrong date makes all others go. In a period with backups of
- * a cluster and of one that was restored from it, each keeps one.
+ * Returns the numbers of the backups to keep: the last backup of each of the most recent periods. Empty periods do not
+ * count and the current time is not used, so neither a long pause nor one wrong date expires the other backups. If a
+ * period has backups of a cluster and of its restored copy, each cluster keeps one.
  */
 export function backupsToKeep(backups: readonly Dated[], keep: Keep): readonly number[] {
   const newestFirst = backups.toSorted(latestFirst);

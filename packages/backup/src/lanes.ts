@@ -1,2 +1,2 @@
-/** So many files are on their way at a time. Each holds a piece in memory, plain and sealed. */
+/** The number of concurrent file transfers. Each holds one piece in memory, both plain and sealed. */
 export const FILES_AT_ONCE = 4;

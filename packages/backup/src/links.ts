@@ -21,10 +21,10 @@ import {
 import type { BackedUpGroup } from "./manifest.ts";
 import type { Nodes } from "./nodes.ts";
 
-/** A group whose files a node has linked. */
+/** A captured group: one node holds hard links to its files. */
 export interface Taken extends Omit<BackedUpGroup, "stateParts"> {
   readonly node: NodeId;
-  /** Empty until the state file was read. */
+  /** Empty until the state file has been read. */
   stateParts: readonly NamedFile[];
 }
 
@@ -36,23 +36,23 @@ interface LinksOptions {
   readonly signal: AbortSignal;
 }
 
-/** Inserts wait when all groups close a file at once. So groups take turns, but a slow one holds the next up only so long. */
+/** Inserts stall if all groups flush together, so each group waits for the previous one, but at most this long. */
 const TURN_MS = 500;
 const GROUPS_AT_ONCE = 32;
 const KEEP_EVERY_MS = BACKUP_LINKS_MS / 4;
 
 /**
- * The links that a backup has at the nodes. Slots decide what is complete: a group that was taken stands for its slots, also
- * when it splits later. If its links fall, the groups are taken that have these slots by then.
+ * Manages the hard links that a backup holds on the nodes. Completeness is defined by slots: a captured group covers
+ * its slots even if it splits later. If its links are released, the groups that then own those slots are captured.
  */
 export class Links {
-  /** Why each group that is not taken could not be, at its last attempt. */
+  /** The latest error of each group that is not captured. */
   readonly troubles = new Map<GroupNumber, RingtideError>();
   readonly #options: LinksOptions;
   readonly #taken = new Map<GroupNumber, Taken>();
-  /** A group closes a file once, however often it is asked for links. By group and epoch. */
+  /** The flush of each group and epoch. A group flushes only once, however often linking is retried. */
   readonly #closed = new Map<string, { readonly index: number; readonly takenMs: number }>();
-  /** How often each node was asked for links, and how often each replica has failed. */
+  /** The number of link requests per node, and of failures per replica. */
   readonly #asked = new Map<NodeId, number>();
   readonly #failures = new Map<string, number>();
   #timer: Timer;
@@ -70,7 +70,7 @@ export class Links {
     return this.#taken.get(taken.group) === taken;
   }
 
-  /** Takes the groups of the plan whose slots are missing, as far as that goes now. Returns whether there is a new one. */
+  /** Tries to capture the groups whose slots are not covered yet. Returns true if it captured any. */
   async take(plan: BackupPlan): Promise<boolean> {
     const { taken } = this;
     const isMissing = ({ slots }: PlannedGroup) => !taken.some((one) => ownsSlot(one.slots, slots[0]?.[0] ?? 0));
@@ -121,7 +121,7 @@ export class Links {
     throw new RingtideError(failures[0]?.code ?? "NO_LEADER", failures.map(({ message }) => message).join("; "));
   }
 
-  /** Rather not the leader, which has more to do. The groups are spread over the nodes. */
+  /** Orders the replicas to try. Prefers followers, which are less busy, and spreads the groups over the nodes. */
   #bestFirst({ group, members, leader }: PlannedGroup, { nodes }: BackupPlan): readonly NodeId[] {
     const isDown = (id: NodeId) => Number(!nodes.some(({ node, isUp }) => node === id && isUp));
     const failures = (node: NodeId) => this.#failures.get(`${group}/${node}`) ?? 0;
@@ -142,11 +142,10 @@ export class Links {
 
   #trouble(group: GroupNumber, error: RingtideError, before?: RingtideError): void {
     this.troubles.set(group, error);
-    if (error.code !== before?.code)
-      this.#options.say(`${groupName(group)} is taken again: ${error.code}: ${error.message}`);
+    if (error.code !== before?.code) this.#options.say(`retrying ${groupName(group)}: ${error.code}: ${error.message}`);
   }
 
-  /** The next bytes of a linked file. Rejects with `LinksReleased` when the group has to be taken again. */
+  /** Reads the next bytes of a linked file. Rejects with `LinksReleased` if the group must be recaptured. */
   async read(taken: Taken, name: string, offset: number): Promise<Uint8Array> {
     const { nodes, run, signal } = this.#options;
     if (!this.isTaken(taken)) throw new LinksReleased();
@@ -158,14 +157,16 @@ export class Links {
     }
   }
 
-  /** A file was not what the node had said of it. The node is told, and repairs it. */
+  /** Abandons a group whose file does not match its digest, and notifies the node so that it repairs the file. */
   async distrust(taken: Taken, name: string): Promise<void> {
     const { nodes, run, say } = this.#options;
     const { node, group } = taken;
     this.#giveUp(taken, new RingtideError("DISK_CORRUPT", `${name} is damaged`));
     await nodes
       .at(node, { do: "distrust", run, group, name })
-      .catch((error: unknown) => say(`node ${node} was not told of it: ${asRingtideError(error).message}`));
+      .catch((error: unknown) =>
+        say(`could not report the damaged file to node ${node}: ${asRingtideError(error).message}`),
+      );
   }
 
   #giveUp(taken: Taken, error: RingtideError): LinksReleased {
@@ -180,12 +181,12 @@ export class Links {
     const { nodes, run, clock } = this.#options;
     return clock.setTimer(KEEP_EVERY_MS, () => {
       this.#timer = this.#keepLater();
-      // Links that fall for want of this are noticed at the next read.
+      // If this renewal fails and the links expire, the next read detects it.
       void Promise.allSettled(this.#asked.keys().map(async (node) => nodes.at(node, { do: "keep", run })));
     });
   }
 
-  /** Gives all links back. A node that does not hear it drops them a minute later. */
+  /** Releases all hard links. A node that misses the request releases them a minute later. */
   async close(): Promise<void> {
     const { nodes, run } = this.#options;
     this.#timer.cancel();
@@ -193,5 +194,5 @@ export class Links {
   }
 }
 
-/** The links of a group are of no use any more. `Links` knows why. */
+/** A group's hard links are no longer usable. `Links.troubles` has the cause. */
 export class LinksReleased extends Error {}

@@ -10,61 +10,61 @@ import {
 } from "@ringtide/proto";
 import { fields, listOf, malformed, optional, type Shape, text, whole } from "./shapes.ts";
 
-/** What a backup has of a data group: all up to one position of its log. */
+/** A data group's contents up to one log position. */
 export interface BackedUpGroup extends LinkedGroup {
   readonly group: number;
   readonly epoch: number;
   readonly slots: readonly SlotRun[];
-  /** About when it was at that position. */
+  /** The approximate time at which the group was at that position. */
   readonly takenMs: number;
-  /** The state file in parts. Most of them are the same in the next backup. */
+  /** The state file, split into parts. Most parts are unchanged in the next backup. */
   readonly stateParts: readonly NamedFile[];
 }
 
-/** Says what a backup has. Without it there is no backup. */
+/** Describes the contents of a backup. The backup exists once its manifest does. */
 export interface Manifest {
   readonly kind: "backup";
-  /** Random. */
+  /** A random id. */
   readonly id: string;
-  /** The number of the last tidying before it. 0: there was none. */
+  /** The number of the last prune step before this backup, or 0. */
   readonly tidying: number;
-  /** Of the program that has made it. */
+  /** The Ringtide version that created the backup. */
   readonly release: string;
   readonly cluster: BackedUpCluster;
-  /** It has all that was acknowledged before this time. */
+  /** The backup contains everything acknowledged before this time. */
   readonly beganMs: number;
-  /** The number of the last step when it began. Of runs that overlap, the one that ends last may have the older rows. */
+  /** The number of the newest step when the run started. If runs overlap, the last to finish may have older rows. */
   readonly beganAfter: number;
-  /** When all groups were taken. What was deleted until then may be missing. */
+  /** When the last group was captured. Data deleted before this time may be missing. */
   readonly takenMs: number;
-  /** The state of the meta group after all groups were taken, as JSON. */
+  /** The meta group's state after all groups were captured, as JSON. */
   readonly meta: string;
   readonly groups: readonly BackedUpGroup[];
 }
 
 export interface Backup extends Manifest {
-  /** Its place among the steps of its repository. */
+  /** The manifest's step number in the repository. */
   readonly number: number;
 }
 
 export type Begun = Pick<Backup, "number" | "beganAfter" | "beganMs">;
 
-/** Says what goes, before anything is removed. */
+/** A prune step. It records what will be removed, before anything is. */
 export interface Tidying {
   readonly kind: "tidying";
-  /** Random. */
+  /** A random id. */
   readonly id: string;
-  /** Of the backups before it, only these are left. */
+  /** The earlier backups that remain. */
   readonly keeps: readonly number[];
-  /** Uploads on which no backup may count any more. */
+  /** The uploads that backups must no longer rely on. */
   readonly removes: readonly string[];
 }
 
-/** Backups and tidyings take the numbers of one sequence. So each knows all that came before it. */
+/** Backups and prunes share one numbered sequence, so the writer of a step knows all earlier steps. */
 export type Step = Manifest | Tidying;
 
 export const FORMAT = 1;
-/** The latest time that a `Date` takes. */
+/** The latest time that a `Date` can represent. */
 const LAST_MS = 8.64e15;
 const MAX_SLOTS = 2 ** 24;
 const MAX_FILE_BYTES = 2 ** 42;
@@ -74,7 +74,7 @@ const FILE = { name: text(), sizeBytes: whole(0, MAX_FILE_BYTES), digest: text(/
 
 const slotRun: Shape<SlotRun> = (value, where) => {
   const [from = 0, to = 0] = listOf(whole())(value, where);
-  if (from >= to) throw malformed(where, "is no run of slots");
+  if (from >= to) throw malformed(where, "is not a valid slot range");
   return [from, to];
 };
 
@@ -97,7 +97,7 @@ const MANIFEST = fields<Manifest>({
   ...{ meta: text(), groups: listOf(GROUP) },
 });
 
-/** What the programs use of it. */
+/** The fields of the meta state that the backup tools use. */
 const META = fields<Pick<RestoredMeta, "storageGroups" | "ttls" | "lastPart">>({
   ...{ storageGroups: listOf(text()), lastPart: optional(whole(0, 2 ** 32 - 1)) },
   ttls: listOf(fields({ path: text(), ttlMs: whole(1) })),
@@ -105,35 +105,40 @@ const META = fields<Pick<RestoredMeta, "storageGroups" | "ttls" | "lastPart">>({
 
 const TIDYING = fields<Tidying>({ kind: text(), id: text(), keeps: listOf(whole()), removes: listOf(text()) });
 
-/** FORMAT_UNKNOWN for what a newer release has written, FRAME_MALFORMED for what is no step. */
+/** Validates a step. Throws FORMAT_UNKNOWN if a newer release wrote it, and FRAME_MALFORMED if it is invalid. */
 export function checkStep(value: unknown): Step {
   const { format } = fields<{ format: number }>({ format: whole() })(value, "step");
-  if (format > FORMAT) throw ofNewerRelease(`it has format ${format}`);
+  if (format > FORMAT) throw ofNewerRelease(`it uses format ${format}`);
   if ((value as Partial<Step>).kind === "tidying") return TIDYING(value, "tidying");
   const manifest = MANIFEST(value, "manifest");
   const { cluster, groups, release } = manifest;
-  if (cluster.version > NEWEST_CLUSTER_VERSION) throw ofNewerRelease(`it is of release ${release}`);
-  if (new Set(groups.map(({ group }) => group)).size < groups.length) throw malformed("manifest", "has a group twice");
-  if (!coversAll(groups, cluster.slotStrategy.slotCount)) throw malformed("manifest", "has not each slot once");
+  if (cluster.version > NEWEST_CLUSTER_VERSION) throw ofNewerRelease(`it was written by release ${release}`);
+  if (new Set(groups.map(({ group }) => group)).size < groups.length)
+    throw malformed("manifest", "lists a group twice");
+  if (!coversAll(groups, cluster.slotStrategy.slotCount))
+    throw malformed("manifest", "does not cover each slot exactly once");
   for (const group of groups) {
     checkManifest(snapshotOf(group), group.group);
     if (group.state.name !== STATE_FILE || bytesOf(group.stateParts) !== group.state.sizeBytes)
-      throw malformed("manifest", `has not all of the state of group ${group.group}`);
+      throw malformed("manifest", `has an incomplete state file for group ${group.group}`);
   }
   META(metaOf(manifest), "manifest.meta");
   return manifest;
 }
 
 export function ofNewerRelease(why: string): RingtideError {
-  return new RingtideError("FORMAT_UNKNOWN", `${why}, which is newer than this release ${VERSION}: use the newer one`);
+  return new RingtideError(
+    "FORMAT_UNKNOWN",
+    `${why}, which is newer than this release (${VERSION}): use a newer release`,
+  );
 }
 
-/** Sorts backups by their beginning, the latest first. Clocks are asked only about runs that overlap. */
+/** Sorts backups by start, latest first. Clock times decide only between overlapping runs. */
 export function latestFirst(a: Begun, b: Begun): number {
   return b.beganAfter - a.beganAfter || b.beganMs - a.beganMs || b.number - a.number;
 }
 
-/** True when the groups have each slot once. */
+/** Whether the groups cover each slot exactly once. */
 export function coversAll(groups: readonly Pick<BackedUpGroup, "slots">[], slotCount: number): boolean {
   const runs = groups.flatMap(({ slots }) => slots).sort(([a], [b]) => a - b);
   return runs.every(([from], i) => from === (runs[i - 1]?.[1] ?? 0)) && runs.at(-1)?.[1] === slotCount;
@@ -143,12 +148,12 @@ export function metaOf({ meta }: Pick<Manifest, "meta">, how?: { readonly withou
   return new RestoredMeta(meta, how);
 }
 
-/** The group as a replica would have sent it to another. */
+/** Describes the group as a Raft snapshot. */
 export function snapshotOf({ group, index, groupState, files, state }: BackedUpGroup): SnapshotManifest {
   return { format: 1, group, index, groupState, files: [...files, state] };
 }
 
-/** All that has to be in the store for these groups. Groups that have split off from one another may share files. */
+/** Returns the distinct files that these groups need. The parts of a split group may share files. */
 export function filesOf(groups: readonly BackedUpGroup[]): readonly NamedFile[] {
   const all = groups.flatMap(({ files, stateParts }) => [...files, ...stateParts]);
   return Array.from(new Map(all.map((file) => [identityOf(file), file])).values());
@@ -162,7 +167,7 @@ export function bytesOf(files: readonly NamedFile[]): number {
   return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** Size of the files of a backup, before they are compressed. */
+/** Returns the size of a backup's files before compression. */
 export function sizeOf({ groups }: Pick<Manifest, "groups">): number {
   return bytesOf(filesOf(groups));
 }

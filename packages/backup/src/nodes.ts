@@ -24,7 +24,7 @@ import {
 
 export interface NodesOptions {
   readonly net: Net;
-  /** The nodes that are asked first, one after the other. They name the others. */
+  /** The nodes to contact first, in order. The first to respond lists the other nodes. */
   readonly addresses: readonly Address[];
   readonly user?: string | undefined;
   readonly password?: string | undefined;
@@ -32,26 +32,29 @@ export interface NodesOptions {
 }
 
 const CONNECT_TIMEOUT_MS = 5000;
-/** A node links one group after the other, and may wait for each. */
+/** A node links groups one at a time, and may have to wait for each. */
 const ANSWER_TIMEOUT_MS = 60_000;
-/** For calls that need no other node, and whose answer nobody waits for long. */
+/** For best-effort requests that involve no other node. */
 const SHORT_TIMEOUT_MS = 5000;
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 
-/** True for the errors of a cluster that may answer a moment later, or at another node. */
+/** Whether the error is transient: the request may succeed later or on another node. */
 export function isPassing(error: RingtideError): boolean {
   return error.spec.retryable || hasCode(error, "CONSISTENCY_UNAVAILABLE");
 }
 
-/** The calls of a backup to the nodes of one cluster. */
+/** Sends a backup's requests to the nodes of one cluster. */
 export class Nodes {
   readonly #options: NodesOptions;
   readonly #connections = new Map<string, Connection>();
-  /** The address of each node, as the cluster knows it. */
+  /** The advertised address of each node. */
   readonly #addresses = new Map<NodeId, string>();
-  /** Who has answered last at an address that the user has named. That one wins: the node's own may be of another network. */
+  /**
+   * The node that last responded at each address. An address given by the user takes precedence over the advertised
+   * one, which may be on another network.
+   */
   readonly #answering = new Map<string, NodeId>();
-  /** The node that has answered last is asked first. */
+  /** The addresses to try, starting with the one that last returned a plan. */
   #asked: readonly string[];
   #clusterUuid: string | undefined;
 
@@ -69,7 +72,7 @@ export class Nodes {
     return plan;
   }
 
-  /** For commands that any node carries out. */
+  /** Sends a command that any node can execute. */
   async any<T>(command: BackupCommand): Promise<T> {
     return (await this.#askAny<T>(command))[0];
   }
@@ -82,7 +85,8 @@ export class Nodes {
       } catch (error) {
         last = asRingtideError(error);
         if (!isPassing(last) && !hasCode(last, "CLUSTER_MISMATCH")) throw last;
-        // It may be cut off from the others. If it is only a group that does not answer, the next node would wait as long.
+        // The node may be partitioned, so try it last from now on. Fail over immediately only if the node itself is the
+        // problem: the next node would wait just as long for an unresponsive group.
         this.#asked = [...this.#asked.filter((other) => other !== address), address];
         if (!hasCode(last, "NET_UNREACHABLE", "NET_CLOSED", "SHUTTING_DOWN", "NOT_FORMED", "CLUSTER_MISMATCH"))
           throw last;
@@ -102,20 +106,20 @@ export class Nodes {
   }
 
   async #ask<T>(address: string, command: BackupCommand): Promise<T> {
-    // A restored cluster has the same users and groups, and may have the address of a dead member.
+    // Send the UUID: a restored cluster has the same users and groups, and may reuse a dead member's address.
     const request = jsonRequest({ ...command, clusterUuid: this.#clusterUuid });
-    // Links are given back after Ctrl-C, too.
+    // These ignore the signal, so that hard links are released even after Ctrl-C.
     const isShort = command.do === "keep" || command.do === "unlink";
     const call = isShort
       ? { timeoutMs: SHORT_TIMEOUT_MS }
       : { timeoutMs: ANSWER_TIMEOUT_MS, signal: this.#options.signal };
-    return await callJson<T>(this.#connectionTo(address), "Backup", request, call, `answer to ${command.do}`);
+    return await callJson<T>(this.#connectionTo(address), "Backup", request, call, `response to ${command.do}`);
   }
 
   #addressOf(node: NodeId): string {
     const address =
       this.#answering.entries().find(([, answering]) => answering === node)?.[0] ?? this.#addresses.get(node);
-    if (address === undefined) throw new RingtideError("NODE_UNKNOWN", `node ${node} is lost`);
+    if (address === undefined) throw new RingtideError("NODE_UNKNOWN", `the address of node ${node} is unknown`);
     return address;
   }
 

@@ -8,25 +8,28 @@ import { requireRoom } from "./progress.ts";
 import { refused } from "./repository.ts";
 
 export interface PartOptions extends FetchingOptions {
-  /** What is at and below this path is read. */
+  /** The path prefix to read. */
   readonly path: string;
-  /** In ticks, both inclusive. Files without such rows are not fetched; the blocks of the others may have more. */
+  /** The inclusive time range, in ticks. It selects whole files, so blocks may contain rows outside it. */
   readonly from: bigint;
   readonly to: bigint;
-  /** Gets the files of one group at a time. It belongs to the caller. */
+  /** Holds the files of one group at a time. The caller owns the directory. */
   readonly workDirectory: string;
 }
 
-/** All storage groups come first. The series of a device come before its rows. A loss that was accepted comes last. */
+/** Storage groups come first, a device's series precede its rows, and an accepted loss comes last. */
 export type PartPiece =
   | { readonly kind: "storageGroup"; readonly path: string }
-  /** A time to live that held for some of the part. */
+  /** A TTL that applied to some of the data being read. */
   | ({ readonly kind: "ttl" } & Ttl)
   | { readonly kind: "loss" }
   | { readonly kind: "series"; readonly series: readonly Series[]; readonly isAligned: boolean }
   | (DeviceBlock & { readonly kind: "rows" });
 
-/** Reads what a backup has below a path, without deleted and overwritten points. BACKUP_REFUSED when it has no such path. */
+/**
+ * Reads a backup's data under a path, without deleted or overwritten points. Throws BACKUP_REFUSED if the backup has no
+ * storage group there.
+ */
 export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece> {
   const { backup, path, disk, workDirectory, from, to } = options;
   const meta = metaOf(backup);
@@ -34,7 +37,7 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
   if (storageGroups.length === 0) {
     const some = meta.storageGroups.slice(0, 20).join(", ") || "none";
     throw refused(
-      `backup ${backup.number} has no storage group at ${path}, and has ${some}. --backup names an older one`,
+      `backup ${backup.number} has no storage group at ${path} (it has: ${some}). Choose an older backup with --backup`,
     );
   }
   const isNeeded = (file: LinkedFile) => BigInt(file.from) <= to && BigInt(file.to) >= from;
@@ -44,7 +47,11 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
     .filter((group) => fetching.hasState(group))
     .map((group) => ({ ...group, files: group.files.filter((file) => !fetching.isLost(file)) }));
   const sizes = groups.map((group) => bytesOf(group.files) + stateBytesOf([group]));
-  requireRoom(`the largest group, in ${workDirectory},`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
+  requireRoom(
+    `downloading the largest group to ${workDirectory}`,
+    Math.max(0, ...sizes),
+    await freeBytesAt(disk, workDirectory),
+  );
   fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
   for (const one of storageGroups) yield { kind: "storageGroup", path: one };
   for (const ttl of ttlsWithin(meta.ttls, path)) yield { kind: "ttl", ...ttl };
@@ -53,7 +60,7 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
   if (filesOf(needed).some((file) => fetching.isLost(file))) yield { kind: "loss" };
 }
 
-/** The exceptions come first: without them, the others would let more expire. */
+/** Lists TTL exemptions first: setting the other TTLs without them would expire too much. */
 function ttlsWithin(ttls: readonly Ttl[], top: string): readonly Ttl[] {
   const limits = ttlsFor(ttls, top);
   if (limits.length === 0) return [];

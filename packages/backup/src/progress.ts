@@ -1,11 +1,11 @@
 import { bytesText, RingtideError } from "@ringtide/common";
 
-/** Is told now and then how far the work is. Both numbers may rise. */
+/** Receives periodic progress reports. The total may grow too. */
 export type Progress = (doneBytes: number, totalBytes: number) => void;
 
-/** DISK_FULL when what is to come does not fit. `what` says where. */
+/** Throws DISK_FULL if the needed space is not free. `what` is the subject of the message. */
 export function requireRoom(what: string, neededBytes: number, freeBytes: number): void {
   if (neededBytes <= freeBytes) return;
-  const message = `${what} needs ${bytesText(neededBytes)}, and ${bytesText(freeBytes)} are free: make room, and run it again`;
+  const message = `${what} needs ${bytesText(neededBytes)}, but only ${bytesText(freeBytes)} is free: free disk space and run the command again`;
   throw new RingtideError("DISK_FULL", message);
 }

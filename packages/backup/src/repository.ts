@@ -16,27 +16,27 @@ import { fields, optional, text, whole } from "./shapes.ts";
 
 export interface RepositoryOptions extends StoreRetryOptions {
   readonly store: ObjectStore;
-  /** Undefined: nothing is encrypted. */
+  /** The encryption key, or undefined for unencrypted backups. */
   readonly key: Uint8Array | undefined;
   readonly compression: Compression;
   readonly random: Random;
 }
 
-/** What the steps of a repository come to. */
+/** The state of a repository, derived from its steps. */
 export interface History {
-  /** The number of the last step. 0: there is none. */
+  /** The number of the newest step, or 0. */
   readonly newest: number;
-  /** The last one. Its number is 0 when there is none. */
+  /** The last prune step. Its number is 0 if there is none. */
   readonly tidying: Pick<Tidying, "keeps" | "removes"> & { readonly number: number };
   /** The numbers of the backups, ascending. */
   readonly backups: readonly number[];
-  /** Those that should be there, and whose manifests are not. */
+  /** The backups that should exist but have no manifest. */
   readonly missing: readonly number[];
-  /** The names of all objects among the steps, and the number that each belongs to. */
+  /** The step number of every object under `steps/`, by name. */
   readonly names: ReadonlyMap<string, number>;
 }
 
-/** Says that the place is for backups, and whether they are encrypted. It never changes. */
+/** Marks a location as a repository and records whether it is encrypted. It never changes. */
 interface Marker {
   readonly format: number;
   readonly id: string;
@@ -45,12 +45,12 @@ interface Marker {
 
 const MARKER = "ringtide-backups.json";
 const MAX_MARKER_BYTES = 4096;
-/** What the beginning of a repository may leave behind. */
+/** The objects that initializing a repository may leave behind. */
 const OF_BEGINNING = /^ringtide-(backups\.json|probe-)/;
 const STEPS = "steps";
 const STEP_NAME = /^steps\/(\d{10})(\.\w+\.part)?$/;
 const MAX_STEP_BYTES = 256 * 1024 * 1024;
-/** More manifests than this are not named as missing. */
+/** The most manifests that are reported as missing. */
 const MAX_MISSING = 1000;
 const NO_TIDYING = { number: 0, keeps: [], removes: [] };
 
@@ -60,7 +60,7 @@ export function refused(message: string): RingtideError {
   return new RingtideError("BACKUP_REFUSED", message);
 }
 
-/** A place with backups: docs/internals/backup.md says what is in it. */
+/** A backup location. docs/internals/backup.md describes its contents. */
 export class Repository {
   readonly options: RepositoryOptions;
   readonly store: RetryingStore;
@@ -72,20 +72,20 @@ export class Repository {
     this.seal = new Seal(options, marker.id, options.key);
     if (this.seal.keyCheck === marker.keyCheck) return;
     const backups = `the backups in ${store.url}`;
-    if (options.key === undefined) throw refused(`${backups} are encrypted: give their key with --key-file`);
+    if (options.key === undefined) throw refused(`${backups} are encrypted: pass their key with --key-file`);
     if (marker.keyCheck !== undefined) throw refused(`${backups} are encrypted with another key`);
-    throw refused(`${backups} are not encrypted: leave out --key-file, or take another place`);
+    throw refused(`${backups} are not encrypted: omit --key-file or use a different location`);
   }
 
-  /** BACKUP_REFUSED when the place has no backups, or the key is not theirs. */
+  /** Rejects with BACKUP_REFUSED if the location is not a repository or the key is wrong. */
   static async open(options: RepositoryOptions): Promise<Repository> {
     const store = new RetryingStore(options.store, options);
     const marker = await readMarker(store);
-    if (marker === undefined) throw refused(`${store.url} has no backups: ${MARKER} is not there`);
+    if (marker === undefined) throw refused(`${store.url} has no backups: ${MARKER} does not exist`);
     return new Repository(options, store, marker);
   }
 
-  /** Like `open`, but begins a repository in an empty place. */
+  /** Like `open`, but initializes a repository if the location is empty. */
   static async openOrBegin(options: RepositoryOptions): Promise<Repository> {
     const store = new RetryingStore(options.store, options);
     if ((await readMarker(store)) !== undefined) {
@@ -94,9 +94,9 @@ export class Repository {
       return repository;
     }
     const other = await store.find((name) => !OF_BEGINNING.test(name));
-    // Another program may have begun it meanwhile.
+    // Another process may have initialized it in the meantime.
     if (other !== undefined && (await readMarker(store)) === undefined)
-      throw refused(`${store.url} has other files, such as ${other}: backups need a folder of their own`);
+      throw refused(`${store.url} contains other files, such as ${other}: backups need their own directory`);
     const id = newId(options.random);
     await requireConditions(store, id);
     const { keyCheck } = new Seal(options, id, options.key);
@@ -104,12 +104,12 @@ export class Repository {
     return Repository.open(options);
   }
 
-  /** UNSUPPORTED for a store that would let two programs take the same number. */
+  /** Rejects with UNSUPPORTED if the store would let two processes create the same step. */
   requireConditions(): Promise<void> {
     return requireConditions(this.store, newId(this.options.random));
   }
 
-  /** Undefined when there is no such step. BACKUP_DAMAGED when it cannot be read. */
+  /** Returns undefined if the step does not exist. Rejects with BACKUP_DAMAGED if it is corrupted. */
   async step(number: number): Promise<Step | undefined> {
     const name = stepName(number);
     const sealed = await this.store.read(name, 0, MAX_STEP_BYTES + SEAL_BYTES);
@@ -118,21 +118,21 @@ export class Repository {
     return checked(name, () => checkStep(JSON.parse(utf8Text(plain))));
   }
 
-  /** False when another program has taken the number. */
+  /** Returns false if another process has already used the number. */
   async addStep(number: number, step: Step): Promise<boolean> {
     const name = stepName(number);
     const plain = utf8Bytes(JSON.stringify({ format: FORMAT, ...step }));
-    if (plain.length > MAX_STEP_BYTES) throw refused(`${name} would have more than ${MAX_STEP_BYTES} bytes`);
+    if (plain.length > MAX_STEP_BYTES) throw refused(`${name} would exceed the limit of ${MAX_STEP_BYTES} bytes`);
     return this.store.create(name, await this.seal.seal(name, plain));
   }
 
-  /** Undefined when a tidying has removed it. */
+  /** Returns undefined if the backup was pruned. */
   async backup(number: number): Promise<Backup | undefined> {
     const step = await this.step(number);
     return step?.kind === "backup" ? { ...step, number } : undefined;
   }
 
-  /** The backup with this number, or the one that began last. BACKUP_REFUSED when there is none. */
+  /** Returns the requested backup, or by default the last one started. Rejects with BACKUP_REFUSED if there is none. */
   async choose(asked: number | undefined): Promise<Backup> {
     const { backups } = await this.history();
     const number = asked ?? backups.at(-1) ?? 0;
@@ -140,11 +140,13 @@ export class Repository {
     if (backup !== undefined) return asked === undefined ? this.#latestBeside(backup, backups) : backup;
     const { url } = this.store;
     throw refused(
-      asked === undefined ? `${url} has no backup yet` : `${url} has no backup ${asked}: 'backup.sh list' names them`,
+      asked === undefined
+        ? `${url} has no backup yet`
+        : `${url} has no backup ${asked}: run 'backup.sh list' to see its backups`,
     );
   }
 
-  /** A faster run may have begun after the one that ended last. */
+  /** Finds the last backup started. A faster run may have started after the one that finished last. */
   async #latestBeside(last: Backup, numbers: readonly number[]): Promise<Backup> {
     let latest = last;
     for (const number of numbers.toReversed().slice(1)) {
@@ -162,7 +164,7 @@ export class Repository {
       const numbers = numbersIn(names);
       const tidying = await this.#lastTidying(numbers);
       if (tidying !== undefined) return historyOf(names, tidying);
-      // Either a later tidying has removed what was looked for, or it is lost.
+      // The prune step is gone: either a later prune removed it, or it is lost.
       names = await this.#names();
       if (numbersIn(names).at(-1) === numbers.at(-1)) return { ...historyOf(names, NO_TIDYING), missing: [] };
     }
@@ -177,7 +179,7 @@ export class Repository {
     return names;
   }
 
-  /** The newest step that can be read is the tidying, or names it. Undefined when that is not there. */
+  /** The newest readable step either is the last prune step or refers to it. Returns undefined if that is missing. */
   async #lastTidying(numbers: readonly number[]): Promise<History["tidying"] | undefined> {
     for (const newest of numbers.toReversed()) {
       const step = await this.#stepOrDamage(newest);
@@ -190,7 +192,7 @@ export class Repository {
     return NO_TIDYING;
   }
 
-  /** Damage of one step must not end all backups after it. It counts as a backup, so `verify` names it. */
+  /** One corrupted step must not block all later backups. It counts as a backup, so that `verify` reports it. */
   #stepOrDamage(number: number): Promise<Step | undefined | "damaged"> {
     return this.step(number).catch((error: unknown) => {
       if (hasCode(error, "BACKUP_DAMAGED")) return "damaged";
@@ -209,7 +211,7 @@ function numbersIn(names: History["names"]): readonly number[] {
     .sort((a, b) => a - b);
 }
 
-/** A program that has slept may take a number that a tidying has freed. What it writes there counts for nothing. */
+/** A suspended process may write a step under a number that a prune has freed. Such a step is ignored. */
 function historyOf(names: History["names"], tidying: History["tidying"]): History {
   const numbers = numbersIn(names);
   const [newest = 0] = numbers.slice(-1);
@@ -225,13 +227,13 @@ async function readMarker(store: ObjectStore): Promise<Marker | undefined> {
   if (bytes === undefined) return undefined;
   return checked(`${MARKER} in ${store.url}`, () => {
     const found: unknown = JSON.parse(utf8Text(bytes));
-    const { format } = fields<Pick<Marker, "format">>({ format: whole() })(found, "it");
-    if (format > FORMAT) throw ofNewerRelease(`it has format ${format}`);
-    return fields<Marker>({ format: whole(), id: text(/^[0-9a-f]{32}$/), keyCheck: optional(text()) })(found, "it");
+    const { format } = fields<Pick<Marker, "format">>({ format: whole() })(found, "marker");
+    if (format > FORMAT) throw ofNewerRelease(`it uses format ${format}`);
+    return fields<Marker>({ format: whole(), id: text(/^[0-9a-f]{32}$/), keyCheck: optional(text()) })(found, "marker");
   });
 }
 
-/** Names the object in the errors of reading it. */
+/** Runs `read` and adds the object's name to its errors. */
 function checked<T>(name: string, read: () => T): T {
   try {
     return read();

@@ -18,16 +18,16 @@ import { refused } from "./repository.ts";
 type Place = Omit<RestoreOptions, "slotStrategy">;
 
 export interface NodeRestoreOptions extends Place, Omit<FetchingOptions, "disk"> {
-  /** What the node is going to start with. */
+  /** The configuration that the node will start with. */
   readonly config: Config;
-  /** No storage group has a time to live afterwards. */
+  /** Remove all TTLs. */
   readonly withoutTtl: boolean;
 }
 
 export interface RestoredNode {
-  /** False when the directory had all of it already. */
+  /** False if the directory was already fully restored. */
   readonly isNew: boolean;
-  /** The data groups of which the node has a replica, of how many, and the size of their files. */
+  /** The number of data groups with a replica on this node, the total number, and the size of this node's files. */
   readonly groups: number;
   readonly allGroups: number;
   readonly sizeBytes: number;
@@ -35,31 +35,31 @@ export interface RestoredNode {
 
 export const contentOfDirectory = (place: NodeDirectories) => RestoredDirectory.contentOf(place);
 
-/** The keys of the configuration that the rows of a backup depend on. */
+/** Returns the configuration values that a backup's data depends on. */
 export function keysOf({ cluster: { precision, slotStrategy } }: Backup): Readonly<Record<string, string>> {
   const { name, slotCount, salt } = slotStrategy;
   return { timestamp_precision: precision, slot_strategy: name, slot_count: `${slotCount}`, slot_salt: `${salt}` };
 }
 
 /**
- * Puts into an empty data directory what its node is to have of a backup. Each seed of the new cluster works out the same
- * plan, and fetches only its own replicas. Stopped and started again, it goes on.
+ * Restores one node's share of a backup into an empty data directory. Each seed of the new cluster computes the same
+ * plan and downloads only its own replicas. An interrupted restore resumes when it is run again.
  */
 export async function restoreNode(options: NodeRestoreOptions): Promise<RestoredNode> {
   const { backup, config, dataDirectory, ports } = options;
   const self = placeAmongSeeds(config);
   requireKeys(backup, config);
   const content = await contentOfDirectory(options);
-  if (content.is === "node") throw hasData(dataDirectory, "belongs to a node of a cluster");
+  if (content.is === "node") throw hasData(dataDirectory, "already belongs to a node");
   if (content.is === "other")
-    throw hasData(dataDirectory, `or its log directory has other files, such as ${content.name}`);
+    throw hasData(dataDirectory, `or its log directory contains other files, such as ${content.name}`);
   const fetching = await Fetching.open({ ...options, disk: ports.disk });
   const plan = planOf(options, fetching);
   const own = backup.groups.filter(({ group }) => membersOf(plan, group).includes(self + 1));
   const sizes = { groups: own.length, allGroups: backup.groups.length, sizeBytes: bytesOf(filesOf(own)) };
   if (content.is === "restored") {
     if (content.text === plan.text) return { isNew: false, ...sizes };
-    throw hasData(dataDirectory, `has ${content.text} already`);
+    throw hasData(dataDirectory, `already contains ${content.text}`);
   }
   if (!options.withoutTtl) warnOfTtls(options);
   const files = own.flatMap((group) =>
@@ -67,9 +67,13 @@ export async function restoreNode(options: NodeRestoreOptions): Promise<Restored
   );
   const fetched = `${RestoredDirectory.workDirectoryOf(dataDirectory)}/files`;
   fetching.totalBytes = bytesOf(await missingIn(ports.disk, fetched, files)) + stateBytesOf(own);
-  // States are there twice for a moment. Below the low water, the node would take no rows.
+  // State files briefly exist twice. Below the low watermark, the node would reject writes.
   const neededBytes = fetching.totalBytes + stateBytesOf(own) + config.diskLowWaterBytes;
-  requireRoom(`with disk_low_water_bytes, ${dataDirectory}`, neededBytes, await freeBytesAt(ports.disk, dataDirectory));
+  requireRoom(
+    `including disk_low_water_bytes, ${dataDirectory}`,
+    neededBytes,
+    await freeBytesAt(ports.disk, dataDirectory),
+  );
   const note = { plan, self: addressText(config.seedNodes[self] as NodeAddresses) };
   const directory = await RestoredDirectory.open({ ...options, slotStrategy: backup.cluster.slotStrategy }, note);
   try {
@@ -90,12 +94,10 @@ export async function restoreNode(options: NodeRestoreOptions): Promise<Restored
 }
 
 function hasData(directory: string, how: string): RingtideError {
-  return refused(
-    `${directory} ${how}: a backup is restored into an empty directory. Name another one with --data_dirs`,
-  );
+  return refused(`${directory} ${how}: a restore needs an empty directory. Choose another one with --data_dirs`);
 }
 
-/** Counted from 0. */
+/** Returns this node's zero-based index among the seeds. */
 function placeAmongSeeds({
   seedNodes,
   clusterRpcIp: host,
@@ -109,7 +111,7 @@ function placeAmongSeeds({
   const seeds = seedNodes.map(addressText).join(",");
   throw new RingtideError(
     "CONFIG_CONFLICT",
-    `this node ${own} is not among the seeds ${seeds}: only those are restored`,
+    `this node (${own}) is not among the seeds ${seeds}: only seeds can be restored`,
   );
 }
 
@@ -118,14 +120,14 @@ function requireKeys(backup: Backup, config: Config): void {
   const others = Object.entries(keysOf(backup)).filter(([key, value]) => configured[key] !== value);
   if (others.length === 0) return;
   const lines = others.map(([key, value]) => `${key}=${value}`).join(", ");
-  throw new RingtideError("CONFIG_CONFLICT", `the rows of this backup need ${lines} in the configuration of all nodes`);
+  throw new RingtideError("CONFIG_CONFLICT", `this backup requires ${lines} in the configuration of all nodes`);
 }
 
 function planOf({ backup, config, withoutTtl }: NodeRestoreOptions, fetching: Fetching): RestorePlan {
   const { seedNodes, clusterName } = config;
   const { firstUuid, formedAtVersion } = backup.cluster;
   const replicas = Math.min(config.defaultReplicaNum, seedNodes.length);
-  // A group that begins empty has never split.
+  // A group whose state is lost starts empty, as if it had never split.
   const groups = backup.groups.map((group) => (fetching.hasState(group) ? group : { ...group, epoch: 0 }));
   const restored = { firstUuid, groups: placeRestored(groups, seedNodes, replicas), lastPart: metaOf(backup).lastPart };
   const lost = filesOf(backup.groups).filter((file) => fetching.isLost(file));
@@ -137,6 +139,7 @@ function planOf({ backup, config, withoutTtl }: NodeRestoreOptions, fetching: Fe
     keys: keysOf(backup),
     restored,
   };
+  // Do not change the digest or `text`: they are stored, and compared between seeds that any release restored.
   const digest = createHash("sha256").update(JSON.stringify([plan, backup.id, withoutTtl, lost.map(identityOf)]));
   const how = `${withoutTtl ? ", --without-ttl" : ""}${lost.length > 0 ? `, without ${lost.length} of its files` : ""}`;
   const text = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}${how} (plan ${digest.digest("hex").slice(0, 16)})`;
@@ -154,12 +157,12 @@ function warnOfTtls({ backup, repository, ports }: NodeRestoreOptions): void {
     const before = ticksOf(beforeMs, backup.cluster.precision);
     if (!files.some(({ from }) => BigInt(from) < before)) continue;
     repository.options.say(
-      `${path} has a time to live of ${durationText(ttlMs)}: any rows of it before ${new Date(beforeMs).toJSON()} will not show, and are deleted after a day. --without-ttl keeps them`,
+      `${path} has a TTL of ${durationText(ttlMs)}: any rows before ${new Date(beforeMs).toJSON()} will be hidden, and deleted after a day. Use --without-ttl to keep them`,
     );
   }
 }
 
-/** Makes a directory with the snapshot of a group, of the files that were fetched. */
+/** Assembles a group's snapshot directory from the downloaded files. */
 async function gather(
   { ports: { disk }, dataDirectory }: Place,
   fetching: Fetching,

@@ -11,18 +11,18 @@ import type { Content, ObjectStore, StoredObject } from "@ringtide/object-store"
 
 export interface StoreRetryOptions {
   readonly clock: Clock;
-  /** How long the same trouble may last before the program gives up. */
+  /** How long to retry one operation before giving up. */
   readonly retryTimeoutMs: number;
-  /** Gets a line for a person. */
+  /** Prints a line for the user. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
 const BACKOFF = { firstPauseMs: 500, longestPauseMs: 15_000 };
-/** A program that was suspended has used up its time, but has not tried yet. */
+/** A suspended process may use up its retry timeout without having retried. */
 export const MIN_ATTEMPTS = 3;
 
-/** Repeats a call with growing pauses while its error may pass, and says why. */
+/** Retries a call with backoff while `mayPass` considers its error transient, and reports each retry. */
 export function withRetries<T>(
   { clock, retryTimeoutMs, say, signal }: StoreRetryOptions,
   mayPass: (error: RingtideError) => boolean,
@@ -37,7 +37,7 @@ export function withRetries<T>(
     signal.throwIfAborted();
     const error = asRingtideError(thrown);
     if (!mayPass(error) || (attempt >= MIN_ATTEMPTS && clock.monotonicMs() >= untilMs)) throw error;
-    say(`${error.code}: ${error.message}. It is tried again in ${durationText(pauseMs)}`);
+    say(`${error.code}: ${error.message}. Retrying in ${durationText(pauseMs)}`);
     return pauseMs;
   };
   return retry(attemptUnlessAborted, { clock, signal, ...BACKOFF, onFailure });
@@ -45,7 +45,7 @@ export function withRetries<T>(
 
 const isAwayOrFull = (error: RingtideError) => error.spec.retryable || hasCode(error, "DISK_FULL");
 
-/** A store that is waited for while it is away, slow or full. */
+/** Wraps a store, and retries its calls while it is unreachable, slow or full. */
 export class RetryingStore implements ObjectStore {
   readonly url: string;
   readonly #store: ObjectStore;
@@ -72,7 +72,7 @@ export class RetryingStore implements ObjectStore {
       return this.#store.create(name, bytes, signal);
     });
     if (isCreated || attempts === 1) return isCreated;
-    // An attempt whose answer was lost may have made it.
+    // An earlier attempt whose response was lost may have created the object.
     return equalBytes((await this.read(name, 0, bytes.length + 1)) ?? new Uint8Array(0), bytes);
   }
 
@@ -80,7 +80,7 @@ export class RetryingStore implements ObjectStore {
     return this.#write((signal) => this.#store.put(name, content, signal));
   }
 
-  /** In a folder, a tidying may remove the file that is to become the object. */
+  /** Also retries DISK_NOT_FOUND: in a directory, a prune may remove the temporary file of a running write. */
   #write<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#call(call, (error) => isAwayOrFull(error) || hasCode(error, "DISK_NOT_FOUND"));
   }
@@ -89,7 +89,7 @@ export class RetryingStore implements ObjectStore {
     yield* await this.#call((signal) => Array.fromAsync(this.#store.list(folder, signal)));
   }
 
-  /** Stops at the first one: a folder that was named by mistake may have millions. */
+  /** Returns the first matching name without listing the rest: a mistyped directory may hold millions of files. */
   find(test: (name: string) => boolean): Promise<string | undefined> {
     return this.#call(async (signal) => {
       for await (const { name } of this.#store.list("", signal)) if (test(name)) return name;

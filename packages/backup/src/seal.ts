@@ -11,19 +11,17 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 
-/* docs/internals/backup.md has the layout of an object. */
-
 const CIPHER = "aes-256-gcm";
 const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const CRC_BYTES = 4;
 const HEADER_BYTES = 5;
-/** The most that sealing adds. */
+/** The maximum overhead of sealing. */
 export const SEAL_BYTES = HEADER_BYTES + NONCE_BYTES + TAG_BYTES;
 const NAME_DIGITS = 32;
 
-/** Most blocks are encoded too well to be compressed. So much of a piece is tried first, from its middle. */
+/** Most blocks are encoded too densely to compress, so a sample from the middle of a piece is tried first. */
 const SAMPLE_BYTES = 64 * 1024;
 const WORTH_SHARE = 0.9;
 
@@ -33,26 +31,27 @@ interface SealPorts {
 }
 
 /**
- * Makes objects of bytes: compressed where that saves, and encrypted or with a checksum. Each is bound to its place, so that
- * none can stand for another.
+ * Turns bytes into stored objects: compresses them if that saves space, then encrypts or checksums them. Each object is
+ * bound to its `place`, so that it cannot be substituted for another. docs/internals/backup.md has the layout.
  */
 export class Seal {
-  /** Tells whether two keys are the same, and nothing else. Undefined without a key. */
+  /** Shows whether two keys are equal, and reveals nothing else. Undefined without a key. */
   readonly keyCheck: string | undefined;
   readonly #ports: SealPorts;
   readonly #cipherKey: Uint8Array | undefined;
   readonly #nameKey: Uint8Array;
 
-  /** `salt` is another one for each repository. */
+  /** `salt` is unique to the repository. */
   constructor(ports: SealPorts, salt: string, key: Uint8Array | undefined) {
     const derived = (use: string) => new Uint8Array(hkdfSync("sha256", key ?? salt, salt, use, KEY_BYTES));
     this.#ports = ports;
+    // These three strings are inputs of the key derivation. If they change, existing backups no longer open.
     this.#cipherKey = key && derived("objects");
     this.#nameKey = derived("names");
     this.keyCheck = key && this.nameOf("key check");
   }
 
-  /** A name for what the text stands for. Without the key it tells nothing. */
+  /** Derives an object name from `text`. Without the key, the name reveals nothing. */
   nameOf(text: string): string {
     return createHmac("sha256", this.#nameKey).update(text).digest("hex").slice(0, NAME_DIGITS);
   }
@@ -82,17 +81,17 @@ export class Seal {
     return (await smaller(sample)) === sample ? plain : smaller(plain);
   }
 
-  /** The bytes that were sealed for this place. BACKUP_DAMAGED for anything else; `name` is for that message. */
+  /** Returns the bytes sealed for `place`, or rejects with BACKUP_DAMAGED. `name` is for the error message. */
   async open(place: string, sealed: Uint8Array, name: string, maxBytes: number): Promise<Uint8Array> {
     try {
       const reader = new ByteReader(sealed, "its header");
       const [isCompressed, sizeBytes] = [reader.u8() === 1, reader.u32()];
       const bound = concatBytes([utf8Bytes(place), sealed.subarray(0, HEADER_BYTES)]);
       const body = this.#checked(bound, sealed.subarray(HEADER_BYTES));
-      if (sizeBytes > maxBytes) throw new Error(`it has ${sizeBytes} bytes inside`);
+      if (sizeBytes > maxBytes) throw new Error(`its uncompressed size of ${sizeBytes} bytes exceeds the limit`);
       return isCompressed ? await this.#ports.compression.decompress(body, sizeBytes) : body;
     } catch (error) {
-      const message = `${name} is changed: ${asRingtideError(error).message}`;
+      const message = `${name} is corrupted: ${asRingtideError(error).message}`;
       throw new RingtideError("BACKUP_DAMAGED", message, { cause: error });
     }
   }
@@ -101,7 +100,7 @@ export class Seal {
     if (this.#cipherKey === undefined) {
       const body = rest.subarray(0, -CRC_BYTES);
       if (new ByteReader(rest.subarray(body.length), "its checksum").u32() === crc32c(body, crc32c(bound))) return body;
-      throw new Error("its checksum fails");
+      throw new Error("checksum mismatch");
     }
     const nonce = rest.subarray(0, NONCE_BYTES);
     const decipher = createDecipheriv(CIPHER, this.#cipherKey, nonce, { authTagLength: TAG_BYTES });

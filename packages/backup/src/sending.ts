@@ -10,7 +10,7 @@ import type { Uploads } from "./uploads.ts";
 export interface SendingOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Limit for what goes to the store. Undefined: none. */
+  /** The upload rate limit, if any. */
   readonly bytesPerSecond?: number | undefined;
   readonly progress?: Progress | undefined;
 }
@@ -20,9 +20,8 @@ interface Missing {
   readonly file: NamedFile;
 }
 
-/** Brings the linked files that the store lacks from the nodes to the store. */
+/** Copies linked files from the nodes to the store, unless the store already has them. */
 export class Sending {
-  /** What has gone to the store. */
   readonly sent = { files: 0, storedBytes: 0 };
   readonly #links: Links;
   readonly #options: SendingOptions;
@@ -37,7 +36,7 @@ export class Sending {
     this.#rate = bytesPerSecond === undefined ? undefined : new ByteRate(clock, bytesPerSecond);
   }
 
-  /** What the store lacks of the groups that are taken. The groups take turns, so that several nodes give at a time. */
+  /** Lists the captured files missing from the store, interleaved by group so that several nodes are read at a time. */
   #missing(uploads: Uploads): readonly Missing[] {
     const all = this.#links.taken.flatMap((taken) => {
       const hasState = taken.stateParts.length > 0 && taken.stateParts.every((part) => uploads.has(part));
@@ -52,9 +51,9 @@ export class Sending {
     return bytesOf(this.#missing(uploads).map(({ file }) => file));
   }
 
-  /** Afterwards the store has all files of the groups that are still taken. Rejects only for the store's trouble. */
+  /** Uploads all files of the groups that remain captured. Rejects only on store errors. */
   async send(uploads: Uploads): Promise<void> {
-    // Groups may share a file. When the one that was to give it fails, another one does.
+    // Groups may share a file. If the group chosen to supply it fails, the next pass reads it from another.
     for (let missing = this.#missing(uploads); missing.length > 0; missing = this.#missing(uploads)) {
       this.#totalBytes = this.#doneBytes + bytesOf(missing.map(({ file }) => file));
       await inLanes(missing, FILES_AT_ONCE, (one) => this.#send(uploads, one));
@@ -86,7 +85,7 @@ export class Sending {
     this.sent.files++;
   }
 
-  /** The state file is new each time, but most of it is the schema, which seldom changes. So each part is a file. */
+  /** Uploads the state file in parts. It differs in each backup, but most of it is the schema, which rarely changes. */
   async #sendState(uploads: Uploads, taken: Taken, read: (offset: number) => Promise<Uint8Array>): Promise<void> {
     const { name, sizeBytes, digest } = taken.state;
     const [whole, parts] = [await createDigest(), [] as NamedFile[]];

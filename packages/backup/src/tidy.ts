@@ -16,10 +16,10 @@ interface Plan extends Tidied {
 }
 
 const REMOVALS_AT_ONCE = 8;
-/** Each backup that ends meanwhile makes a tidying begin again. */
+/** A prune starts over whenever a concurrent backup finishes. */
 const MAX_ATTEMPTS = 20;
 
-/** Removes the backups that `keep` does not name, and the files that no other one needs. `isTrial`: only says what would go. */
+/** Prunes the backups that `keep` does not retain, and the files that only they need. `isTrial` is a dry run. */
 export async function tidy(repository: Repository, keep: Keep, { isTrial = false } = {}): Promise<Tidied> {
   const { store, options } = repository;
   if (!isTrial) await repository.requireConditions();
@@ -36,7 +36,8 @@ export async function tidy(repository: Repository, keep: Keep, { isTrial = false
     const number = history.newest + 1;
     const step = { id: newId(options.random), keeps: plan.kept, removes: uploads.map(({ id }) => id) };
     if (!(await repository.addStep(number, { kind: "tidying", ...step }))) continue;
-    // While this program slept, others may have taken the number, and freed it again. They know nothing of this plan.
+    // While this process was suspended, another may have used the number and a prune may have freed it again. Other
+    // processes then ignore this step.
     if ((await repository.history()).tidying.number !== number) continue;
     const names = [...steps.map(([name]) => name), ...uploads.flatMap(({ objects }) => [...objects.keys()])];
     await inLanes(names, REMOVALS_AT_ONCE, (name) => store.remove(name));
@@ -44,14 +45,14 @@ export async function tidy(repository: Repository, keep: Keep, { isTrial = false
   }
   throw new RingtideError(
     "OVERLOADED",
-    `others write to ${store.url} all the time, and nothing was removed: try again`,
+    `nothing was pruned because other processes keep writing to ${store.url}: try again later`,
   );
 }
 
-/** Undefined when another tidying has removed a backup meanwhile. */
+/** Returns undefined if a concurrent prune removed a backup. */
 async function planOf(repository: Repository, history: History, keep: Keep): Promise<Plan | undefined> {
   const dated: Dated[] = [];
-  // All are read twice, because there may be too many to hold them.
+  // Manifests are read twice, because they may not all fit in memory.
   for (const number of history.backups) {
     const step = await repository.step(number).catch(throwWithAdvice);
     if (step === undefined) return undefined;
@@ -70,9 +71,9 @@ async function planOf(repository: Repository, history: History, keep: Keep): Pro
   const uploads = listed.all.filter((upload) => {
     if (listed.isRemoved(upload)) return true;
     const file = needed.get(upload.key);
-    // A backup that runs, or was stopped, would have to send it again.
+    // Keep recent uploads: a running or interrupted backup would have to repeat them.
     if (file === undefined) return upload.beganMs < sinceMs;
-    // What is left of a damaged file stays until it was sent again.
+    // Keep the remains of a damaged file until it has been uploaded again.
     return listed.has(file) && !listed.whole(file).includes(upload);
   });
   const freedBytes = uploads.flatMap(({ objects }) => [...objects.values()]).reduce((sum, bytes) => sum + bytes, 0);
@@ -82,6 +83,7 @@ async function planOf(repository: Repository, history: History, keep: Keep): Pro
 
 function throwWithAdvice(error: unknown): never {
   if (!hasCode(error, "BACKUP_DAMAGED")) throw error;
-  const advice = "Nothing is removed while nobody knows which files it needs: put it back, or remove it";
+  const advice =
+    "Nothing was pruned, because the files that this manifest needs are unknown: restore or delete the manifest";
   throw new RingtideError(error.code, `${error.message}. ${advice}`, { cause: error });
 }

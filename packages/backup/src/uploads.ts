@@ -7,32 +7,32 @@ import type { History, Repository } from "./repository.ts";
 import { SEAL_BYTES } from "./seal.ts";
 
 /**
- * One sending of a file to the store, in pieces that are an object each. A file that is sent again gets other names, so that
- * a late removal cannot hit it. Manifests name only the file: any whole upload of it will do.
+ * One upload of a file, in pieces of one object each. Every upload gets new object names, so that a delayed prune
+ * cannot remove it. Manifests name only the file, and any complete upload of it will do.
  */
 export interface Upload {
   readonly id: string;
-  /** Stands for the file. */
+  /** Identifies the file. */
   readonly key: string;
-  /** By the clock of the program that sent it. */
+  /** The start time, by the uploader's clock. */
   readonly beganMs: number;
-  /** The pieces that have their size, by number. */
+  /** The names of the pieces that have the expected size, by piece number. */
   readonly pieces: Map<number, string>;
-  /** The size of each of its objects, by name. */
+  /** The size of each object, by name. */
   readonly objects: Map<string, number>;
 }
 
-/** With its seal, S3 takes it in one call. */
+/** Small enough for a single S3 PUT, including the sealing overhead. */
 const PIECE_BYTES = 7 * BACKUP_READ_BYTES;
 const OBJECTS = "objects";
-/** Key, time and a random number name the upload. Then come the number of the piece, and the size of the object. */
+/** The upload's id (key, time, random number), then the piece number and the object's size. */
 const NAME = /^objects\/(([0-9a-f]{32})-(\w+)-\w+)-(\d+)-(\d+)(\.\w+\.part)?$/;
 
 const piecesOf = ({ sizeBytes }: NamedFile) => Math.max(1, Math.ceil(sizeBytes / PIECE_BYTES));
 
-/** The files in a repository, as they were listed once. */
+/** The uploads in a repository, as of one listing. */
 export class Uploads {
-  /** The number of the tidying whose removals are known. */
+  /** The number of the prune step whose removals this listing reflects. */
   readonly tidying: number;
   readonly #repository: Repository;
   readonly #byKey = new Map<string, Upload[]>();
@@ -44,7 +44,7 @@ export class Uploads {
     this.#removed = new Set(tidying.removes);
   }
 
-  /** `history` has to be read before: then the list has the files of all its backups. */
+  /** Read `history` first, so that the listing includes the files of all its backups. */
   static async list(repository: Repository, history: History): Promise<Uploads> {
     const uploads = new Uploads(repository, history);
     for await (const { name, sizeBytes } of repository.store.list(OBJECTS)) uploads.#add(name, sizeBytes);
@@ -72,7 +72,7 @@ export class Uploads {
     return this.#repository.seal.nameOf(identityOf(file));
   }
 
-  /** A tidying has given it up, and may remove it at any time. */
+  /** Whether a prune step lists the upload, so that it may disappear at any time. */
   isRemoved({ id }: Upload): boolean {
     return this.#removed.has(id);
   }
@@ -81,7 +81,7 @@ export class Uploads {
     return (this.#byKey.get(this.keyOf(file)) ?? []).filter((upload) => !this.isRemoved(upload));
   }
 
-  /** The uploads of a file that have all pieces. */
+  /** Returns the complete uploads of a file. */
   whole(file: NamedFile): readonly Upload[] {
     return this.#of(file).filter((upload) => firstLacking(upload, file) === undefined);
   }
@@ -90,19 +90,19 @@ export class Uploads {
     return this.whole(file).length > 0;
   }
 
-  /** What is wrong with a file that has no whole upload. */
+  /** Explains why a file has no complete upload. */
   lackOf(file: NamedFile): RingtideError {
     const [upload] = this.#of(file).toSorted((a, b) => b.objects.size - a.objects.size);
     const prefix = upload && `${OBJECTS}/${upload.id}-${firstLacking(upload, file)}-`;
     const cut = upload?.objects.entries().find(([name]) => name.startsWith(prefix ?? "") && !name.endsWith(".part"));
     const missing = `${prefix ?? `${OBJECTS}/${this.keyOf(file)}-`}* is missing`;
-    const message = cut === undefined ? missing : `${cut[0]} is cut or changed: it has ${cut[1]} bytes`;
+    const message = cut === undefined ? missing : `${cut[0]} is truncated or corrupted: it has ${cut[1]} bytes`;
     return new RingtideError("BACKUP_DAMAGED", message);
   }
 
   /**
-   * Stores a file, of which `read` gives the bytes from an offset on. Its last piece goes only when all bytes are known to be
-   * right, so a damaged file never becomes a whole upload: DISK_CORRUPT. `passed` gets the size of each object.
+   * Uploads a file, calling `passed` with the size of each object. The last piece is written only if the file's digest
+   * matches, so a damaged file never becomes a complete upload; it causes DISK_CORRUPT instead.
    */
   async send(
     file: NamedFile,
@@ -134,8 +134,8 @@ export class Uploads {
   }
 
   /**
-   * Reads a file, and gives its pieces to `take`. They are right only when it resolves: it may begin again with another
-   * upload. BACKUP_DAMAGED names what is wrong with the last one.
+   * Downloads a file and passes its pieces to `take`. They are valid only once this resolves, because it may start over
+   * with another upload. If all uploads are damaged, rejects with the last one's BACKUP_DAMAGED.
    */
   async fetch(file: NamedFile, take: (bytes: Uint8Array, offset: number) => Promise<void>): Promise<void> {
     let damage: RingtideError | undefined;
@@ -161,11 +161,14 @@ export class Uploads {
       await take(plain, piece * PIECE_BYTES);
     }
     if (digest.hex() !== file.digest)
-      throw new RingtideError("BACKUP_DAMAGED", `${OBJECTS}/${upload.id}-* is changed: it is not ${file.name}`);
+      throw new RingtideError(
+        "BACKUP_DAMAGED",
+        `${OBJECTS}/${upload.id}-* is corrupted: it does not match the digest of ${file.name}`,
+      );
   }
 }
 
-/** The number of the first piece that an upload lacks. Undefined when it has all. */
+/** Returns the number of the upload's first missing piece, if any. */
 function firstLacking({ pieces }: Upload, file: NamedFile): number | undefined {
   for (let piece = 0; piece < piecesOf(file); piece++) if (!pieces.has(piece)) return piece;
   return undefined;

@@ -14,27 +14,27 @@ import type { Progress } from "./progress.ts";
 import { type Repository, refused, stepName } from "./repository.ts";
 import { Uploads } from "./uploads.ts";
 
-/** Something of a repository that is missing, cut or changed. */
+/** A missing, truncated or corrupted object in a repository. */
 export interface Fault {
-  /** Names the object, and the rows that it had. */
+  /** Describes the object and the rows in it. */
   readonly text: string;
-  /** The backups that need it. */
+  /** The affected backups. */
   readonly backups: number[];
 }
 
 interface VerifyOptions {
-  /** Reads all files. Otherwise they only have to be there, with their sizes. */
+  /** Read every file, instead of checking only that it exists with the right size. */
   readonly isDeep: boolean;
-  /** Undefined: all backups. */
+  /** The backup to verify. Default: all. */
   readonly number?: number | undefined;
   readonly progress?: Progress | undefined;
 }
 
-/** Finds what is wrong with the files of backups. Each file is looked at once. */
+/** Checks the files of backups, each file only once. */
 export class Examination {
   readonly #uploads: Uploads;
   readonly #options: VerifyOptions;
-  /** By identity. Undefined for a good file. */
+  /** The result for each file, by `identityOf`. Undefined means intact. */
   readonly #found = new Map<string, RingtideError | undefined>();
   #doneBytes = 0;
 
@@ -58,7 +58,7 @@ export class Examination {
     });
   }
 
-  /** Notes damage that was met while a file was read. Throws any other error. */
+  /** Records damage found while reading a file. Rethrows any other error. */
   note(file: NamedFile, error: unknown): void {
     if (!hasCode(error, "BACKUP_DAMAGED")) throw error;
     this.#found.set(identityOf(file), error);
@@ -68,7 +68,7 @@ export class Examination {
     return this.#found.get(identityOf(file)) !== undefined;
   }
 
-  /** A line for each file of the backup that is known to be damaged. */
+  /** Describes each file of the backup that is known to be damaged. */
   faultsOf({ groups, cluster }: Backup): readonly string[] {
     const damage = (file: NamedFile) => this.#found.get(identityOf(file))?.message ?? [];
     return groups.flatMap((group) => [
@@ -82,7 +82,7 @@ export class Examination {
 
 function stateText({ group, files }: BackedUpGroup): string {
   const points = files.reduce((sum, file) => sum + file.points, 0);
-  return `It has the series of ${groupName(group)}, without which none of its ${counted(points, "point")} can be read`;
+  return `It holds the series definitions of ${groupName(group)}, without which none of its ${counted(points, "point")} can be read`;
 }
 
 function rowsText(
@@ -92,10 +92,10 @@ function rowsText(
 ): string {
   const timeText = (ticks: string) => new Date(Number(BigInt(ticks) / TICKS_PER_MS[precision])).toJSON() ?? ticks;
   const rows = `${counted(points, "point")} of ${counted(devices, "device")} from ${timeText(from)} to ${timeText(to)}`;
-  return `It is of ${name} of ${groupName(group)}, with ${rows}`;
+  return `It is part of ${name} in ${groupName(group)}, which holds ${rows}`;
 }
 
-/** Returns the backups that were looked at, and what is wrong with them. BACKUP_REFUSED when there is none. */
+/** Returns the verified backups and their faults. Rejects with BACKUP_REFUSED if there is no backup to verify. */
 export async function verify(repository: Repository, options: VerifyOptions) {
   const history = await repository.history();
   const isAsked = (number: number) => (options.number ?? number) === number;
@@ -115,7 +115,7 @@ export async function verify(repository: Repository, options: VerifyOptions) {
   };
   const found: (readonly [text: string, backup: number])[] = [];
   for (const number of numbers) for (const text of await textsOf(number)) found.push([text, number]);
-  // A tidying may have removed backups meanwhile, and their files.
+  // A concurrent prune may have removed backups and their files.
   const now = await repository.history();
   const left = new Set([...now.missing, ...now.backups]);
   const byText = Map.groupBy(

@@ -6,7 +6,7 @@ import { backingUp, DEVICES, refusal } from "../../../test/support/backing-up.ts
 
 type Site = Awaited<ReturnType<typeof backingUp>>;
 
-/** A store whose calls of one kind wait, once, until `goOn` is called. */
+/** Returns a store that blocks one kind of call under `folder` until `goOn` is called. */
 function held({ store, process }: Site, kind: "put" | "create", folder: string) {
   const [reached, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const opened = store.open(SAFE, process);
@@ -25,7 +25,7 @@ function held({ store, process }: Site, kind: "put" | "create", folder: string) 
 const linksOf = ({ cluster }: Site) => cluster.nodes.flatMap(({ machine }) => machine.disk.files("/data/backup-links"));
 
 describe("a backup", () => {
-  it("sends only what is new, closes no file in vain, takes followers, and leaves no links", async () => {
+  it("uploads only new files, flushes only when needed, reads from followers, and leaves no hard links", async () => {
     const at = await backingUp();
     const first = await at.backUp();
     const second = await at.backUp();
@@ -45,7 +45,7 @@ describe("a backup", () => {
     expect((await at.during(third)).sent.files).toBe(6);
   });
 
-  it("takes a group from another replica when a node dies, and its parts when it has split", async () => {
+  it("recaptures a group from another replica when a node dies, and its parts after a split", async () => {
     const at = await backingUp({ changes: { minGroupsPerNode: 2 } });
     for (let time = 2; time < 5; time++) await at.write(time).then(() => at.sql("FLUSH"));
     const rows = await at.rows();
@@ -58,14 +58,14 @@ describe("a backup", () => {
     at.cluster.node(0).kill();
     gate.goOn();
     const { backup } = await at.during(running);
-    expect(at.site.said.join("\n")).toMatch(/is taken again: NET_\w+: node 1/);
+    expect(at.site.said.join("\n")).toMatch(/retrying data\(\S+\): NET_\w+: node 1/);
     expect(new Set(backup.groups.map(({ epoch }) => epoch > 0)), "some as they were, some in parts").toEqual(
       new Set([true, false]),
     );
     expect(await (await at.connect(await at.restored(2))).rows()).toEqual(rows);
   });
 
-  it("says until when deletions count, if it has to take a group again after one", async () => {
+  it("advances takenMs if it recaptures a group after a deletion", async () => {
     const at = await backingUp();
     await at.sql("INSERT INTO root.b.d(time, s) VALUES (1, 1)");
     const gate = held(at, "put", "objects");
@@ -77,11 +77,11 @@ describe("a backup", () => {
     const deletedMs = at.process.clock.wallMs();
     gate.goOn();
     const { backup } = await at.during(running);
-    expect(at.site.said).toContain("root.b was deleted while the backup ran, and is not in it");
+    expect(at.site.said).toContain("root.b was deleted during the backup and is not included");
     expect([backup.beganMs < deletedMs, deletedMs <= backup.takenMs]).toEqual([true, true]);
   });
 
-  it("that began last is the newest, also when a slower one ends after it", async () => {
+  it("that started last is the newest, even if a slower one finishes later", async () => {
     const at = await backingUp();
     const gate = held(at, "create", "steps");
     const slow = at.site.backUp(at.process, gate);
@@ -94,11 +94,11 @@ describe("a backup", () => {
     for (const keep of ["1d", "1"]) expect((await at.tidy(keep)).kept).toEqual([1]);
   });
 
-  it("names a group without a majority at the end, and keeps what it has sent of the others", async () => {
+  it("reports groups without a quorum, and keeps the uploads of the others", async () => {
     const at = await backingUp({ nodes: 5 });
     for (const position of [0, 1]) at.cluster.node(position).kill();
     const said = await refusal(at.backUp());
-    expect(said).toMatch(/^BACKUP_INCOMPLETE: there is no new backup\. data\(1,0\): .*data\(5,0\): /);
+    expect(said).toMatch(/^BACKUP_INCOMPLETE: no backup was created\. data\(1,0\): .*data\(5,0\): /);
     expect(said).not.toMatch(/data\([234],0\)/);
     expect(at.objects("steps")).toEqual([]);
     const kept = at.objects().length;
@@ -109,7 +109,7 @@ describe("a backup", () => {
     expect(sent.files).toBeLessThanOrEqual(4);
   });
 
-  it("is not told by a leader that was cut off that nothing is new", async () => {
+  it("cannot skip a flush on the word of a partitioned leader", async () => {
     const at = await backingUp();
     await at.backUp();
     const old = at.cluster.node(0);
@@ -122,7 +122,7 @@ describe("a backup", () => {
   });
 
   it.each(["NET_UNREACHABLE", "NET_TIMEOUT", "DISK_FULL"] as const)(
-    "waits for a store that says %s, and says so",
+    "retries a store that fails with %s, and reports it",
     async (code) => {
       const at = await backingUp({ nodes: 1 });
       at.store.refusal = code;
@@ -130,7 +130,7 @@ describe("a backup", () => {
       await at.cluster.run(10_000);
       at.store.refusal = undefined;
       expect((await at.during(running)).backup.number).toBe(1);
-      expect(at.site.said[0]).toBe(`${code}: ${SAFE} does not take the call. It is tried again in 1 s`);
+      expect(at.site.said[0]).toBe(`${code}: ${SAFE} does not take the call. Retrying in 1 s`);
       expect(at.site.said.length, "the pauses grow").toBeLessThan(7);
       at.store.refusal = code;
       expect(await refusal(at.backUp())).toMatch(new RegExp(`^${code}`));
@@ -148,7 +148,7 @@ describe("a backup", () => {
     expect(at.store.objects.delete(`${SAFE}/holidays/1.jpg`) && at.objects("")).toEqual([]);
     await at.backUp({ key: utf8Bytes("k".repeat(32)) });
     const before = at.objects("");
-    expect(await refusal(at.backUp())).toMatch(/^BACKUP_REFUSED: .*are encrypted: give their key/);
+    expect(await refusal(at.backUp())).toMatch(/^BACKUP_REFUSED: .*are encrypted: pass their key/);
     expect(await refusal(at.backUp({ key: utf8Bytes("K".repeat(32)) }))).toMatch(/^BACKUP_REFUSED: .*another key/);
     const other = at.site.newCluster(1);
     await other.form();
@@ -162,7 +162,7 @@ describe("a backup", () => {
   });
 
   it.each([40, -30])(
-    "takes a file that is damaged at byte %i from another replica, says so, and the node mends it",
+    "reports a file damaged at byte %i, reads it from another replica, and has the node repair it",
     async (place) => {
       const at = await backingUp();
       await at.sql("FLUSH");
@@ -187,7 +187,7 @@ describe("a backup", () => {
     },
   );
 
-  it("loses links of replaced files when the disk is full, and ends well", async () => {
+  it("succeeds after a full disk releases its hard links to compacted files", async () => {
     const at = await backingUp({ nodes: 1 });
     for (let time = 2; time < 8; time++) await at.write(time).then(() => at.sql("FLUSH"));
     const gate = held(at, "put", "objects");
@@ -216,7 +216,7 @@ describe("a backup", () => {
     );
   });
 
-  it("is missed by the doctor only when there was one, and it is too old", async () => {
+  it("is reported by doctor only if one exists and is too old", async () => {
     const at = await backingUp({ nodes: 1, flags: { backup_max_age_hours: "1" } });
     const missed = async () =>
       (await at.problems()).filter(({ problem }) => problem === "backup-old").map(({ text }) => text);
@@ -233,7 +233,7 @@ describe("a backup", () => {
   });
 });
 
-describe("a tidying", () => {
+describe("pruning", () => {
   const merged = async (at: Site, time: number) => {
     await at.write(time);
     await at.sql("FLUSH", "FULL MERGE");
@@ -251,7 +251,7 @@ describe("a tidying", () => {
     expect(await at.verify()).toEqual({ backups: [3], faults: [] });
   });
 
-  it("leaves a running backup what that has sent", async () => {
+  it("keeps the uploads of a running backup", async () => {
     const at = await backingUp({ nodes: 1 });
     for (const time of [2, 3]) await merged(at, time).then(() => at.backUp());
     await merged(at, 4);
@@ -263,7 +263,7 @@ describe("a tidying", () => {
     expect(await at.during(running)).toMatchObject({ backup: { number: 4 }, sent: { files: 2 } });
   });
 
-  it.each([1, 2])("makes a backup that has slept through %i of them send again what is gone", async (tidyings) => {
+  it.each([1, 2])("makes a backup that was suspended during %i prunes upload removed files again", async (tidyings) => {
     const at = await backingUp({ nodes: 1 });
     await at.backUp();
     const rows = await at.rows();
@@ -285,7 +285,7 @@ describe("a tidying", () => {
     expect(await (await at.connect(await at.restored(1, { number: backup.number }))).rows()).toEqual(rows);
   });
 
-  it("that has slept removes nothing on which a later backup counts", async () => {
+  it("removes nothing that a later backup needs, even after being suspended", async () => {
     const at = await backingUp({ nodes: 1 });
     await at.backUp();
     const gate = held(at, "create", "steps");
@@ -296,12 +296,12 @@ describe("a tidying", () => {
     const sleep = held(at, "create", "steps");
     const tidying = at.tidying("1", sleep.store);
     await at.during(sleep.reached);
-    // It takes the number of the tidying, with the files that this wants to remove.
+    // The slow backup takes the prune's step number, and needs the files that the prune planned to remove.
     gate.goOn();
     await at.during(slow);
     await at.backUp();
     sleep.goOn();
-    expect(await at.during(tidying), "it has looked again").toMatchObject({ kept: [4], removed: [1, 2, 3] });
+    expect(await at.during(tidying), "the prune planned again").toMatchObject({ kept: [4], removed: [1, 2, 3] });
     expect((await at.verify()).faults).toEqual([]);
   });
 });
@@ -309,8 +309,8 @@ describe("a tidying", () => {
 describe("verify", () => {
   const harms: Record<string, (at: Site, url: string, bytes: Uint8Array) => unknown> = {
     "is missing": ({ store }, url) => store.objects.delete(url),
-    "is cut": ({ store }, url, bytes) => store.objects.set(url, bytes.slice(0, -1)),
-    "is changed": ({ store }, url, bytes) => store.objects.set(url, bytes.with(20, (bytes[20] ?? 0) ^ 1)),
+    "is truncated": ({ store }, url, bytes) => store.objects.set(url, bytes.slice(0, -1)),
+    "is corrupted": ({ store }, url, bytes) => store.objects.set(url, bytes.with(20, (bytes[20] ?? 0) ^ 1)),
   };
 
   describe.each(["with", "without"])("%s a key", (keyed) => {
@@ -323,7 +323,7 @@ describe("verify", () => {
       for (const url of at.objects()) {
         const bytes = at.store.objects.get(url) as Uint8Array;
         harm(at, url, bytes);
-        const { faults } = await at.verify(how === "is changed");
+        const { faults } = await at.verify(how === "is corrupted");
         expect(faults).toMatchObject([
           { backups: [1, 2], text: expect.stringContaining(url.slice(SAFE.length + 1).slice(0, 40)) },
         ]);
@@ -334,11 +334,11 @@ describe("verify", () => {
       expect(texts.join()).toContain(
         `${DEVICES.length} points of ${DEVICES.length} devices from 1970-01-01T00:00:00.001Z`,
       );
-      expect(texts.join()).toContain("It has the series of data(1,0)");
+      expect(texts.join()).toContain("It holds the series definitions of data(1,0)");
     });
   });
 
-  it("finds older backups whole again once the next one has sent what was missing or cut", async () => {
+  it("finds older backups intact again once the next one has uploaded the missing or truncated files", async () => {
     const at = await backingUp({ nodes: 1 });
     await at.backUp();
     const [gone = "", cut = ""] = at.objects();
@@ -350,7 +350,7 @@ describe("verify", () => {
     expect(at.objects()).toHaveLength(2);
   });
 
-  it("names manifests that are missing or changed. Backups go on, and a tidying removes nothing meanwhile", async () => {
+  it("reports missing or corrupted manifests, which block pruning but not backups", async () => {
     const at = await backingUp({ nodes: 1 });
     for (let i = 0; i < 3; i++) await at.backUp();
     const [first = "", second = "", third = ""] = at.objects("steps");
@@ -359,9 +359,9 @@ describe("verify", () => {
     expect((await at.backUp()).backup.number).toBe(4);
     expect((await at.verify()).faults).toEqual([
       { backups: [1], text: "steps/0000000001 is missing" },
-      { backups: [3], text: "steps/0000000003 is changed: its checksum fails" },
+      { backups: [3], text: "steps/0000000003 is corrupted: checksum mismatch" },
     ]);
-    expect(await refusal(at.tidy("1"))).toMatch(/^BACKUP_DAMAGED: steps\/0000000003 .*put it back, or remove it/);
+    expect(await refusal(at.tidy("1"))).toMatch(/^BACKUP_DAMAGED: steps\/0000000003 .*restore or delete the manifest/);
     at.store.objects.delete(third);
     await at.tidy("5");
     expect(await at.verify()).toEqual({ backups: [2, 4], faults: [] });

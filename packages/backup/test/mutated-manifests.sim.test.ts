@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
 const ROUNDS = Number(process.env["ROUNDS"] ?? amount(2000, 1_000_000));
-/** One of so many manifests that are taken is also verified and restored. */
+/** An accepted manifest is also verified and restored once in this many rounds. */
 const RESTORED_EVERY = 40;
 const MAX_GROWTH_MIB = 1024;
 const ODD = [
@@ -28,10 +28,10 @@ const ODD = [
   [[]],
   {},
 ];
-/** Trying it would take most of the time. */
+/** Compression would take most of the time. */
 const NO_COMPRESSION: Compression = { compress: async (bytes) => bytes, decompress: async (bytes) => bytes };
 
-/** Changes one place of a value, and also of a text that is JSON itself. */
+/** Mutates one part of a value, descending into strings that contain JSON. */
 function mutated(value: unknown, random: SeededRandom): unknown {
   if (typeof value === "string" && /^\{.*\}$/.test(value) && random.chance(0.8) && isJson(value))
     return JSON.stringify(mutated(JSON.parse(value), random));
@@ -61,7 +61,7 @@ function other(value: unknown, random: SeededRandom): unknown {
   return `${value.slice(0, at)}${String.fromCharCode(random.below(128))}${value.slice(at + random.below(3))}`;
 }
 
-it(`${ROUNDS} mutated manifests with good checksums are refused by name, or can be used (SEED=${SEED})`, async () => {
+it(`${ROUNDS} mutated manifests with valid checksums are either rejected cleanly or usable (SEED=${SEED})`, async () => {
   const at = await backingUp();
   await at.sql("CREATE USER one 'secret'", "CREATE ROLE staff", "SET TTL TO root.a 1000");
   const { number: _, ...manifest } = (await at.backUp()).backup;

@@ -13,22 +13,22 @@ describe("a key file", () => {
   const utf16 = (text: string) => new Uint8Array(Buffer.from(`\ufeff${text}`, "utf16le"));
 
   it.each([
-    ["with a line end", utf8Bytes(`${KEY}\n`)],
+    ["with a trailing newline", utf8Bytes(`${KEY}\n`)],
     ["from Windows", utf8Bytes(`\ufeff${KEY}\r\n`)],
-    ["with blanks and empty lines", utf8Bytes(`  ${KEY} \n\n`)],
+    ["with spaces and empty lines", utf8Bytes(`  ${KEY} \n\n`)],
     ["in UTF-16", utf16(`${KEY}\r\n`)],
     ["in UTF-16, high byte first", new Uint8Array(Buffer.from(utf16(KEY)).swap16())],
   ])("%s has the same key", (_, content) => {
     expect(keyOf(content, "key")).toEqual(utf8Bytes(KEY));
   });
 
-  it("with random bytes is taken as it is, even if they end as a line does", () => {
+  it("with random bytes is used as is, even if they end in a newline", () => {
     const bytes = Uint8Array.of(0xff, 0xfe, ...new SeededRandom(SEED).bytes(29), 10);
     expect(keyOf(bytes, "key")).toEqual(bytes);
   });
 
   it.each(["", "\n", "secret\n", "x".repeat(5000)])("that is too short or long is refused: %#", (text) => {
-    expect(() => keyOf(utf8Bytes(text), "my.key")).toThrow(/^my.key has \d+ bytes, and a key has 32 to 4096/);
+    expect(() => keyOf(utf8Bytes(text), "my.key")).toThrow(/^my.key has \d+ bytes, but a key must have 32 to 4096/);
   });
 });
 
@@ -40,7 +40,7 @@ describe.each([
   const seal = sealOf("salt");
   const text = utf8Bytes("root.plant.pump ".repeat(20_000));
 
-  it("is compressed only where that saves", async () => {
+  it("is compressed only if that saves space", async () => {
     const noise = new SeededRandom(SEED).bytes(300_000);
     const [small, large] = [await seal.seal("here", text), await seal.seal("here", noise)];
     expect(small.length).toBeLessThan(text.length / 100);
@@ -50,7 +50,7 @@ describe.each([
     expect(Buffer.from(large).includes(Buffer.from(noise.subarray(1000, 1016)))).toBe(key === undefined);
   });
 
-  it("is refused with any bit changed, cut anywhere, at another place, and when it is larger than it may be", async () => {
+  it("is rejected if it is corrupted, truncated, moved or too large", async () => {
     const sealed = await seal.seal("here", text);
     const flipped = Array.from({ length: sealed.length * 8 }, (_, bit) =>
       Uint8Array.from(sealed).with(bit >>> 3, (sealed[bit >>> 3] ?? 0) ^ (1 << (bit & 7))),
@@ -91,7 +91,7 @@ describe("--keep", () => {
     expect(kept(keep)).toEqual(times);
   });
 
-  it("does not make all others go after a long pause, or for one wrong date", () => {
+  it("does not expire other backups after a long pause or one wrong date", () => {
     for (const year of [2000, 2027, 2099])
       expect(kept("7d", [...twiceADay, ...dated([Date.UTC(year, 5, 1)], "one", 801)])).toHaveLength(7);
   });

@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 const stateOf = (cluster: SimCluster) => cluster.node(0).node?.cluster.metaState;
 
 describe("a restored cluster", () => {
-  it("has users, rights and storage groups, a new identity, and neither feeds nor knowledge of backups", async () => {
+  it("has users, privileges, storage groups and a new identity, but no change feeds or backup history", async () => {
     const at = await backingUp();
     await at.sql("CREATE USER reader 'secret'", "GRANT USER reader PRIVILEGES READ_TIMESERIES ON root.a.d1");
     const { coordinator } = at.cluster.node(0).node?.cluster ?? expect.unreachable();
@@ -37,7 +37,7 @@ describe("a restored cluster", () => {
     expect(await at.problems(restored)).toEqual(await at.problems());
   });
 
-  it("goes on with the backups of the old one, and sends no data file again", async () => {
+  it("continues the backups of the old one, and uploads no data file again", async () => {
     const at = await backingUp({ nodes: 1 });
     await at.backUp();
     const { backup, sent } = await at.backUp({}, await at.restored(1));
@@ -80,7 +80,7 @@ describe("a restored cluster", () => {
     expect(await (await at.connect(restored)).rows()).toEqual(await at.rows());
   });
 
-  it("says which rows a time to live hides, deletes none on its first day, and has all with --without-ttl", async () => {
+  it("reports the rows that a TTL hides, deletes none on its first day, and keeps all with --without-ttl", async () => {
     const at = await backingUp({ nodes: 1, flags: { expiry_interval_ms: "1000" } });
     await at.sql(`INSERT INTO root.b.d(time, s) VALUES (${EPOCH_MS}, 1)`, `SET TTL TO root.b ${HOUR_MS}`);
     await at.backUp();
@@ -96,7 +96,7 @@ describe("a restored cluster", () => {
     expect(await kept.rows("SELECT s FROM root.b.d")).toHaveLength(1);
     const { restored, rows, sql } = await later(1);
     expect(at.site.said.slice(1)).toEqual([
-      expect.stringMatching(/^root.b has a time to live of 60 min: any rows of it before .* --without-ttl keeps them$/),
+      expect.stringMatching(/^root.b has a TTL of 60 min: any rows before .* Use --without-ttl to keep them$/),
     ]);
     expect(await rows("SELECT s FROM root.b.d")).toEqual([]);
     const deletable = () => at.during(restored.node(0).node?.cluster.expiry.deletable(false) ?? expect.unreachable());
@@ -118,7 +118,7 @@ describe("a restored cluster", () => {
 });
 
 describe("a restore", () => {
-  it("names what is damaged, and with --accept-loss brings all the rest", async () => {
+  it("reports damaged files, and restores the others with --accept-loss", async () => {
     const at = await backingUp();
     const sentBy = async (time: number) => {
       const before = at.objects();
@@ -137,7 +137,7 @@ describe("a restore", () => {
       const outcomes = [];
       for (const node of restored.nodes) outcomes.push(await refusal(at.restoreOn(node)));
       expect(outcomes.filter((text) => /^BACKUP_DAMAGED: .*--accept-loss/.test(text))).toHaveLength(3);
-      expect(at.site.said.at(-1)).toContain(`${url.slice(SAFE.length + 1)} is changed`);
+      expect(at.site.said.at(-1)).toContain(`${url.slice(SAFE.length + 1)} is corrupted`);
       const stopped = restored.node(outcomes.findIndex((text) => text !== "no error"));
       stopped.start();
       await restored.run(1000);
@@ -158,7 +158,7 @@ describe("a restore", () => {
     expect(lost.size).toBe(2);
   });
 
-  it("is refused, before anything is written, for a wrong key, other keys, a newer release, too little disk", async () => {
+  it("is refused, before anything is written, for a wrong key, other settings, a newer release or too little disk space", async () => {
     const at = await backingUp({ nodes: 1 });
     at.site.key = utf8Bytes("k".repeat(32));
     await at.backUp();
@@ -170,12 +170,12 @@ describe("a restore", () => {
       return text;
     };
     expect(await said({ timestamp_precision: "us", slot_count: "100" })).toBe(
-      "CONFIG_CONFLICT: the rows of this backup need timestamp_precision=ms, slot_count=10000 in the configuration of all nodes",
+      "CONFIG_CONFLICT: this backup requires timestamp_precision=ms, slot_count=10000 in the configuration of all nodes",
     );
     const shrink = (cluster: SimCluster) => {
       cluster.node(0).machine.disk.totalBytes = 4 * 1024 * 1024;
     };
-    expect(await said({}, shrink)).toMatch(/^DISK_FULL: .*\/data needs 4.0 MiB, and 4.0 MiB are free/);
+    expect(await said({}, shrink)).toMatch(/^DISK_FULL: .*\/data needs 4.0 MiB, but only 4.0 MiB is free/);
     at.site.key = utf8Bytes("K".repeat(32));
     expect(await said()).toMatch(/^BACKUP_REFUSED: .*another key/);
     const marker = `${SAFE}/ringtide-backups.json`;
@@ -191,10 +191,14 @@ describe("a restore", () => {
     const node = restored.node(0);
     expect(await at.restoreOn(node, { number: 1 })).toMatchObject({ isNew: true });
     expect(await at.restoreOn(node, { number: 1 })).toMatchObject({ isNew: false });
-    expect(await refusal(at.restoreOn(node))).toMatch(/^BACKUP_REFUSED: \/data has backup 1 of .* already/);
+    expect(await refusal(at.restoreOn(node))).toMatch(
+      /^BACKUP_REFUSED: \/data already contains backup 1 of .*: a restore/,
+    );
     await restored.form();
     node.kill();
-    expect(await refusal(at.restoreOn(node, { number: 1 }))).toMatch(/^BACKUP_REFUSED: \/data belongs to a node/);
+    expect(await refusal(at.restoreOn(node, { number: 1 }))).toMatch(
+      /^BACKUP_REFUSED: \/data already belongs to a node/,
+    );
     const other = at.site.newCluster(1).node(0);
     const { disk } = other.machine.start();
     await at.during(disk.mkdir("/data/photos"));
@@ -229,7 +233,7 @@ describe("nodes that were restored", () => {
     expect(restored.nodes.filter(({ state }) => state === "runs")).toEqual([]);
   });
 
-  it("do not get into the cluster of an earlier attempt with the same words", async () => {
+  it("cannot join the cluster of an earlier attempt with the same arguments", async () => {
     const at = await backingUp({ nodes: 1 });
     await at.backUp();
     const restored = await at.restored(3);
@@ -262,7 +266,7 @@ describe("nodes that were restored", () => {
   });
 });
 
-it("a restored cluster gives nothing to a backup that began with the old one", async () => {
+it("a restored cluster rejects a backup that started on the old one", async () => {
   const at = await backingUp({ nodes: 1 });
   const { backup } = await at.backUp();
   const restored = await at.restored(1);
