@@ -1,51 +1,51 @@
 import { RingtideError } from "@ringtide/common";
 
-/** An object of a store. Its name is relative to the store, with slashes between folders. */
+/** An object in a store. Its name is relative to the store, with slashes between directories. */
 export interface StoredObject {
   readonly name: string;
   readonly sizeBytes: number;
 }
 
-/** Bytes to store. They are read again when a call has to be repeated. */
+/** The bytes to store. A retry reads them again. */
 export interface Content {
   readonly sizeBytes: number;
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
 /**
- * Where files go that others read: a folder or a bucket. What returns without an error is durable. Calls repeat what may
- * pass soon; after an error that is `retryable`, the caller tries again later.
+ * A directory, S3 bucket or HDFS directory that holds files for other programs. A successful write is durable. Calls
+ * retry transient errors briefly; if one still fails with a `retryable` error, the caller should retry later.
  */
 export interface ObjectStore {
-  /** Where it is, without credentials. */
+  /** The store's location, without credentials. */
   readonly url: string;
-  /** Up to `length` bytes from `offset` on; fewer only at the end. Undefined when there is no such object. */
+  /** Reads `length` bytes at `offset`, or fewer at the end. Returns undefined if the object does not exist. */
   read(name: string, offset: number, length: number, signal?: AbortSignal): Promise<Uint8Array | undefined>;
   /**
-   * Creates a small object if there is none of that name, else returns false. Of several callers, one wins. The bytes have
-   * to be unique, by an id in them: when an answer was lost, that tells the caller's own object from another's.
+   * Creates a small object, or returns false if it exists. Among concurrent callers, exactly one succeeds. The bytes
+   * must contain a unique id: after a lost response, they distinguish the caller's object from another's.
    */
   create(name: string, bytes: Uint8Array, signal?: AbortSignal): Promise<boolean>;
-  /** Stores an object of any size, in place of an older one. It appears when it is whole. */
+  /** Stores or replaces an object of any size. The object becomes visible only when it is complete. */
   put(name: string, content: Content, signal?: AbortSignal): Promise<void>;
   /**
-   * All objects below a folder ("" for all), in no certain order. What a `put` has left that was cut off may be among
-   * them, under a name that ends with `.part`.
+   * Lists all objects under a directory ("" for all), in any order. Leftovers of an interrupted `put` may be listed
+   * under names that end in `.part`.
    */
   list(folder: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
-  /** A missing object is no error. */
+  /** Succeeds even if the object does not exist. */
   remove(name: string, signal?: AbortSignal): Promise<void>;
 }
 
 export interface BrowsableStore extends ObjectStore {
-  /** The names of the folders at the top, in no certain order. Unlike `list`, it does not look into them. */
+  /** Lists the top-level directories in any order, without descending into them. */
   folders(signal?: AbortSignal): Promise<readonly string[]>;
 }
 
 const MAX_NAME_LENGTH = 800;
 const PART = /^[\w=.-]+$/;
 
-/** Names are safe in paths, URLs and on every file system, whatever they were made of. */
+/** Whether a name is safe in paths, in URLs and on every file system. */
 export function isSafeName(name: string): boolean {
   const isSafe = (part: string) => PART.test(part) && part !== "." && part !== "..";
   return name.split("/").every(isSafe) && name.length <= MAX_NAME_LENGTH;
@@ -53,10 +53,10 @@ export function isSafeName(name: string): boolean {
 
 export function checkedName(name: string): string {
   if (isSafeName(name)) return name;
-  throw new RingtideError("PATH_INVALID", `no name for an object: ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}`);
+  throw new RingtideError("PATH_INVALID", `invalid object name: ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}`);
 }
 
-/** Reads a small object whole. */
+/** Reads all of a small object. */
 export async function readWhole(
   store: Pick<ObjectStore, "read" | "url">,
   name: string,
@@ -72,8 +72,8 @@ export async function readWhole(
 const PROBE = "ringtide-probe";
 
 /**
- * Finds out whether a store creates objects only if absent. Some ignore that condition, and two writers would then
- * overwrite each other. `id` is unique.
+ * Checks that a store supports conditional writes (create only if absent). Some stores ignore the condition, which
+ * would let two writers overwrite each other. `id` must be unique.
  */
 export async function requireConditions(store: ObjectStore, id: string): Promise<void> {
   const name = `${PROBE}-${checkedName(id)}`;
@@ -83,6 +83,6 @@ export async function requireConditions(store: ObjectStore, id: string): Promise
   if (!first || second)
     throw new RingtideError(
       "UNSUPPORTED",
-      `${store.url} overwrites objects that should be created only if absent (If-None-Match). Two writers could destroy each other's work there: use another store, or a newer release of it`,
+      `${store.url} overwrites objects that should be created only if absent (If-None-Match). Concurrent writers could destroy each other's data: upgrade the store or use another one`,
     );
 }

@@ -3,7 +3,7 @@ import { asRingtideError, type Clock, type Random, randomBelow, retry } from "@r
 const ATTEMPTS = 5;
 const BACKOFF = { firstPauseMs: 200, longestPauseMs: Number.POSITIVE_INFINITY };
 
-/** Repeats a call that may work in a moment. `isRepeat`: an earlier attempt may have taken effect, and its answer was lost. */
+/** Retries transient errors. `isRepeat` tells the call that an earlier attempt may have taken effect. */
 export function withAttempts<T>(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   signal: AbortSignal | undefined,
@@ -13,7 +13,7 @@ export function withAttempts<T>(
     signal?.throwIfAborted();
     const error = asRingtideError(thrown);
     if (!error.spec.retryable || attempt === ATTEMPTS) throw error;
-    // Half of the pause is random: others may have failed at the same moment.
+    // Add jitter, because other clients may have failed at the same moment.
     return pauseMs / 2 + randomBelow(random, pauseMs);
   };
   return retry((attempt) => call(attempt > 1), { clock, signal, ...BACKOFF, onFailure });

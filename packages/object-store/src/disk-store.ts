@@ -2,19 +2,19 @@ import { type Disk, hasCode, makeDirectory, type Random, RingtideError, randomId
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
-/** File systems have it at their top, and only root may read it. */
+/** This directory exists at the top of a file system, and only root can read it. */
 const OF_FILE_SYSTEM = "lost+found";
-/** How file systems refuse a hard link of a file that this process has just made. */
+/** The errors that link() returns for a newly created file if the file system has no hard links. */
 const NO_HARD_LINKS: readonly unknown[] = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
 
-/** Objects are files below a folder. */
+/** Stores objects as files under a directory. */
 export class DiskStore implements BrowsableStore {
   readonly url: string;
   readonly #directory: string;
   readonly #disk: Disk;
   readonly #random: Random;
 
-  /** The directory is an absolute path. It is made when something is stored. */
+  /** `directory` is an absolute path. The first write creates it. */
   constructor(directory: string, { disk, random }: { readonly disk: Disk; readonly random: Random }) {
     this.url = `file://${encodeURI(directory)}`;
     this.#directory = directory;
@@ -78,7 +78,7 @@ export class DiskStore implements BrowsableStore {
     return found;
   }
 
-  /** Others may have put folders of any name there. */
+  /** Does not validate names, because other programs may have created directories with any name. */
   async *#list(folder: string): AsyncGenerator<StoredObject> {
     const path = folder === "" ? this.#directory : `${this.#directory}/${folder}`;
     const found = await this.#disk.stat(path);
@@ -100,7 +100,7 @@ export class DiskStore implements BrowsableStore {
     return `${this.#directory}/${checkedName(name)}`;
   }
 
-  /** Writes a file beside the one that it is to become. */
+  /** Writes a temporary file next to `path`, and returns its path. */
   async #write(path: string, content: Content, signal?: AbortSignal): Promise<string> {
     await makeDirectory(this.#disk, folderOf(path));
     const part = `${path}.${randomId(this.#random).toString(36)}.part`;

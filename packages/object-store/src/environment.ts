@@ -1,4 +1,3 @@
-/** The variables of the process. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** An empty variable counts as unset: Compose files and service units often pass on variables that have no value. */

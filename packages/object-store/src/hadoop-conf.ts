@@ -8,7 +8,7 @@ type Properties = ReadonlyMap<string, string>;
 
 const DEFAULT_PORTS = { http: "9870", https: "9871" } as const;
 
-/** Where a folder in HDFS is. The configuration of Hadoop, in HADOOP_CONF_DIR, says which name nodes there are. */
+/** Locates an HDFS directory, using the name nodes of the Hadoop configuration in HADOOP_CONF_DIR. */
 export async function hdfsPlaceIn(host: string, folder: string, environment: Environment): Promise<HdfsPlace> {
   const properties = await propertiesIn(environment);
   const [, service = ""] =
@@ -16,12 +16,12 @@ export async function hdfsPlaceIn(host: string, folder: string, environment: Env
   if (service === "")
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `hdfs://${folder} names no machine: write hdfs://HOST${folder}, or set HADOOP_CONF_DIR`,
+      `hdfs://${folder} has no host: use hdfs://HOST${folder} or set HADOOP_CONF_DIR`,
     );
   return { name: `hdfs://${service}`, nameNodes: nameNodesOf(service, properties), folder };
 }
 
-/** A name node without a web address of its own, or with one for all interfaces, is at the host of its RPC address. */
+/** Returns the name nodes' URLs. If a web address is unset or 0.0.0.0, the host of the RPC address is used. */
 function nameNodesOf(service: string, properties: Properties): readonly string[] {
   const scheme = properties.get("dfs.http.policy")?.toUpperCase() === "HTTPS_ONLY" ? "https" : "http";
   const key = `dfs.namenode.${scheme}-address`;
@@ -40,7 +40,7 @@ function nameNodesOf(service: string, properties: Properties): readonly string[]
   });
 }
 
-/** Where a bare path is: in the default file system of Hadoop if there is a configuration that names one, else on the disk. */
+/** Returns the URL prefix for a bare path: Hadoop's default file system if configured, otherwise the local disk. */
 export async function defaultStoreIn(environment: Environment): Promise<string> {
   const properties = await propertiesIn(environment);
   return /^hdfs:\/\/[^/]+/.exec(properties.get("fs.defaultFS") ?? "")?.[0] ?? "file://";
@@ -54,7 +54,7 @@ async function propertiesIn(environment: Environment): Promise<Properties> {
     const text = await readFile(join(directory, file), "utf8").catch((cause: Error) => {
       throw new RingtideError("CONFIG_INVALID_VALUE", `HADOOP_CONF_DIR: ${cause.message}`, { cause });
     });
-    // Name, value and description of a property come in any order.
+    // A property's name, value and description may appear in any order.
     for (const property of text.replaceAll(/<!--.*?-->/gs, "").split("</property>")) {
       const [name, value] = [/<name>(.*?)<\/name>/s, /<value>(.*?)<\/value>/s].map((tag) => tag.exec(property)?.[1]);
       if (name !== undefined && value !== undefined) properties.set(name.trim(), value.trim());

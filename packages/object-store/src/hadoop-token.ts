@@ -6,7 +6,7 @@ import { type Environment, variableIn } from "./environment.ts";
 type Token = readonly Uint8Array[];
 
 const FILE_VARIABLE = "HADOOP_TOKEN_FILE_LOCATION";
-/** The beginning of the files that `hdfs fetchdt`, `hadoop dtutil` and YARN write. A byte with the format follows. */
+/** The prefix of the files that `hdfs fetchdt`, `hadoop dtutil` and YARN write. A format byte follows. */
 const MAGIC = "HDTS";
 const KINDS = ["HDFS_DELEGATION_TOKEN", "WEBHDFS delegation", "SWEBHDFS delegation"];
 /** A job that renews the file may be in the middle of writing it. */
@@ -14,8 +14,8 @@ const READ_ATTEMPTS = 5;
 const READ_PAUSE_MS = 200;
 
 /**
- * The query parameters that say who calls. The token file is read each time, because tokens expire. A token is as good
- * as a password, so it is in no message.
+ * Returns the query parameters that identify the caller. The token file is reread on each call, because tokens expire.
+ * A token is as sensitive as a password, so it must not appear in messages.
  */
 export async function hdfsIdentityIn(
   environment: Environment,
@@ -34,25 +34,25 @@ async function readToken(path: string, service: string, clock: Clock): Promise<s
     try {
       return tokenIn(await readFile(path), service);
     } catch (cause) {
-      const text = `${FILE_VARIABLE}: no token can be read from ${path}: ${asRingtideError(cause).message}`;
+      const text = `${FILE_VARIABLE}: cannot read a token from ${path}: ${asRingtideError(cause).message}`;
       if (attempt === READ_ATTEMPTS) throw new RingtideError("UNAUTHENTICATED", text, { cause });
     }
     await sleep(clock, READ_PAUSE_MS);
   }
 }
 
-/** The token as WebHDFS takes it. Undefined when a file of Hadoop has none for HDFS. */
+/** Returns the token in WebHDFS encoding, or undefined if a Hadoop token file has no HDFS token. */
 function tokenIn(file: Buffer, service: string): string | undefined {
   const reader: ByteReader = new ByteReader(file, "the file");
   if (file.toString("latin1", 0, MAGIC.length) !== MAGIC) {
     const text = file.toString("latin1").trim();
-    return /^[\w+/=-]+$/.test(text) ? text : reader.fail("neither a token file of Hadoop nor an encoded token");
+    return /^[\w+/=-]+$/.test(text) ? text : reader.fail("neither a Hadoop token file nor an encoded token");
   }
   reader.raw(MAGIC.length);
-  const read = [writableTokens, protobufTokens][reader.u8()] ?? reader.fail("an unknown format");
+  const read = [writableTokens, protobufTokens][reader.u8()] ?? reader.fail("unknown format");
   const text = (token: Token, field: number) => utf8Text(token[field] ?? new Uint8Array());
   const tokens = read(reader).filter((token) => KINDS.includes(text(token, 2)));
-  // A service is written as `ha-hdfs:NAME` or `HOST:PORT`. The host may be an address, which matches no name.
+  // A service is `ha-hdfs:NAME` or `HOST:PORT`. HOST may be an IP address, so fall back to the first token.
   const token = tokens.find((one) => text(one, 3).split(":").includes(service)) ?? tokens[0];
   return (
     token && Buffer.from(concatBytes(token.flatMap((field) => [vintOf(field.length), field]))).toString("base64url")
@@ -69,13 +69,13 @@ function writableTokens(reader: ByteReader): readonly Token[] {
   return tokens;
 }
 
-/** Hadoop writes a length above 127 as this number less the count of its bytes, and then these, the highest first. */
+/** Hadoop encodes a length above 127 as this value minus the byte count, followed by the bytes in big-endian order. */
 const VINT_MARK = 0x90;
 
 function readVint(reader: ByteReader): number {
   const first = reader.u8();
   if (first < 0x80) return first;
-  if (first >= VINT_MARK) reader.fail("a negative length");
+  if (first >= VINT_MARK) reader.fail("negative length");
   return reader.raw(VINT_MARK - first).reduce((value, byte) => value * 256 + byte, 0);
 }
 
@@ -85,14 +85,14 @@ function vintOf(length: number): Uint8Array {
   return Uint8Array.from(length < 0x80 ? [length] : [VINT_MARK - bytes.length, ...bytes]);
 }
 
-/** The message has the tokens in field 1. Each is an alias with the token in field 2. */
+/** Field 1 of the message holds the entries. Each entry has an alias, and its token in field 2. */
 function protobufTokens(reader: ByteReader): readonly Token[] {
   return fieldsOf(reader.raw(readVarint(reader)), 1)
     .flatMap((entry) => fieldsOf(entry, 2))
     .map((token) => [1, 2, 3, 4].map((number) => concatBytes(fieldsOf(token, number))));
 }
 
-/** All fields of these messages have a length. */
+/** Returns the values of one field. All fields of these messages are length-delimited. */
 function fieldsOf(message: Uint8Array, number: number): readonly Uint8Array[] {
   const reader = new ByteReader(message, "a token");
   const found: Uint8Array[] = [];

@@ -6,17 +6,17 @@ interface RemoteException {
   readonly message?: string;
 }
 
-/** What a name node or data node says when it refuses. */
+/** Extracts the exception from the error response of a name node or data node. */
 export function exceptionIn({ bytes }: Pick<HttpAnswer, "bytes">): RemoteException {
   try {
     const answer = JSON.parse(new TextDecoder().decode(bytes)) as { readonly RemoteException?: RemoteException };
     return answer.RemoteException ?? {};
   } catch {
-    return {}; // a proxy may have answered
+    return {}; // the response may be from a proxy
   }
 }
 
-/** The error for an answer that is none. */
+/** Converts an error response to a RingtideError. */
 export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
   const { exception = `status ${answer.status}`, message = "" } = exceptionIn(answer);
   const text = `${what}: ${exception}${message === "" ? "" : `: ${message.split("\n")[0]}`}`;
@@ -25,16 +25,16 @@ export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
   if (answer.status === 401 || exception === "SecurityException" || exception === "InvalidToken")
     return new RingtideError(
       "UNAUTHENTICATED",
-      `${text}. Set HADOOP_USER_NAME, or put a valid delegation token into the file that HADOOP_TOKEN_FILE_LOCATION names. HADOOP_TOKEN, if set, is used instead of that file`,
+      `${text}. Set HADOOP_USER_NAME, or point HADOOP_TOKEN_FILE_LOCATION to a file with a valid delegation token. If HADOOP_TOKEN is set, it overrides that file`,
     );
   if (exception === "AccessControlException")
     return new RingtideError(
       "NO_PERMISSION",
-      `${text}. The user has to own the folder, or to be allowed to write there`,
+      `${text}. The user must own the directory or have write permission for it`,
     );
   if (exception === "DSQuotaExceededException" || exception === "NSQuotaExceededException")
     return new RingtideError("DISK_FULL", text);
-  // Hadoop answers any IOException with 403, also while no data node has registered yet.
+  // Hadoop returns 403 for any IOException, including when no data node has registered yet.
   if (isTransient(answer.status) || answer.status === 403) return new RingtideError("OVERLOADED", text);
   return new RingtideError("UNSUPPORTED", text);
 }

@@ -6,18 +6,18 @@ import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
 
 export interface HdfsPlace {
-  /** As users write it, without the folder: hdfs://nameservice or hdfs://host. */
+  /** The URL without the directory: hdfs://nameservice or hdfs://host. */
   readonly name: string;
   /** The HTTP addresses of the name nodes, such as http://host:9870. One of them is active. */
   readonly nameNodes: readonly string[];
-  /** Absolute. */
+  /** An absolute path. */
   readonly folder: string;
 }
 
 export interface HdfsOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Gives `user.name` or `delegation`. Asked for each call: tokens expire. */
+  /** Returns `user.name` or `delegation`. Called for each request, because tokens expire. */
   readonly identity: () => Promise<Parameters>;
 }
 
@@ -29,12 +29,12 @@ interface FileStatus {
   readonly length: number;
 }
 
-/** Without SYNC_BLOCK, data nodes acknowledge a file that a power failure can still take. */
+/** Without SYNC_BLOCK, data nodes acknowledge a file that a power failure can still lose. */
 const CREATE = { op: "CREATE", overwrite: "true", createflag: "CREATE,SYNC_BLOCK" };
 
 /**
- * Files in HDFS, over WebHDFS. A rename that does not overwrite creates a file only if it is absent. Calls go to the name node
- * that answered last.
+ * Stores objects in HDFS through WebHDFS. `create` relies on a rename never overwriting its target. Requests go first
+ * to the name node that last responded.
  */
 export class HdfsStore implements BrowsableStore {
   readonly url: string;
@@ -44,9 +44,12 @@ export class HdfsStore implements BrowsableStore {
 
   constructor({ name, nameNodes, folder }: HdfsPlace, options: HdfsOptions) {
     this.url = `${name}${folder}`;
-    // The folder is a part of each URL. There, `%2e%2e` leads out of it, and `?` ends it.
+    // The directory is part of every URL, where `%2e%2e` would escape from it and `?` would end the path.
     if (/[%?#]/.test(folder))
-      throw new RingtideError("PATH_INVALID", `${this.url} has one of % ? # in the name of a folder: take another one`);
+      throw new RingtideError(
+        "PATH_INVALID",
+        `${this.url} has %, ? or # in a directory name: use a path without these characters`,
+      );
     this.#folder = folder === "/" ? "" : folder;
     this.#nameNodes = nameNodes;
     this.#options = options;
@@ -82,7 +85,7 @@ export class HdfsStore implements BrowsableStore {
     const content = { sizeBytes: bytes.length, read: async (at: number, end: number) => bytes.subarray(at, at + end) };
     const part = await this.#write(path, content, signal);
     if (await this.#rename(part, path, signal)) return true;
-    // An earlier attempt may have renamed it, and its answer was lost.
+    // An earlier attempt whose response was lost may have renamed the file.
     const there = await this.read(name, 0, bytes.length + 1, signal);
     await this.#delete(part, signal);
     return there !== undefined && equalBytes(there, bytes);
@@ -103,7 +106,7 @@ export class HdfsStore implements BrowsableStore {
       await this.#call("PUT", part, CREATE, { signal, body: content });
       return part;
     } catch (error) {
-      // If this fails too, the first error says more.
+      // If the cleanup fails too, the original error is more useful.
       await this.#delete(part, undefined).catch(() => undefined);
       throw error;
     }
@@ -136,7 +139,7 @@ export class HdfsStore implements BrowsableStore {
   }
 
   async *#entries(folder: string, signal: AbortSignal | undefined): AsyncGenerator<FileStatus> {
-    // Others may have put folders of any name there.
+    // Other programs may have created directories with any name.
     const encoded = folder.replaceAll(/[^\w=./-]+/g, encodeURIComponent);
     const path = folder === "" ? this.#folder || "/" : `${this.#folder}/${encoded}`;
     for (let startAfter: string | undefined = ""; startAfter !== undefined; ) {
@@ -167,7 +170,7 @@ export class HdfsStore implements BrowsableStore {
     return withAttempts(this.#options, options.signal, () => this.#once(method, path, parameters, options));
   }
 
-  /** Asks one name node after the other. Data go to the node that it names. */
+  /** Tries each name node in turn. The name node redirects data transfers to a data node. */
   async #once(method: string, path: string, parameters: Parameters, options: CallOptions) {
     const { signal, expected = [] } = options;
     const identity = await this.#options.identity();
@@ -189,7 +192,7 @@ export class HdfsStore implements BrowsableStore {
       }
       if (!failure.spec.retryable) throw failure;
     }
-    throw failure ?? new RingtideError("CONFIG_INVALID_VALUE", `${this.url} names no name node`);
+    throw failure ?? new RingtideError("CONFIG_INVALID_VALUE", `no name node is configured for ${this.url}`);
   }
 }
 
@@ -202,7 +205,7 @@ async function callRedirected(method: string, url: URL, options: CallOptions): P
   if (url.protocol === "https:" && target.protocol !== "https:")
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `${url.origin} redirects to ${target.origin}, which would get the data and the token without TLS: set dfs.http.policy on the data nodes too`,
+      `${url.origin} redirects to ${target.origin}, which would receive the data and the token without TLS: set dfs.http.policy on the data nodes too`,
     );
   const headers = { "content-type": "application/octet-stream" };
   return callHttp({ method, url: target, headers, body, wantedBytes, signal });
@@ -211,6 +214,6 @@ async function callRedirected(method: string, url: URL, options: CallOptions): P
 interface CallOptions extends Pick<HttpCall, "wantedBytes"> {
   readonly signal: AbortSignal | undefined;
   readonly body?: Content;
-  /** Exceptions that the caller understands. */
+  /** Exceptions that the caller handles. */
   readonly expected?: readonly string[];
 }

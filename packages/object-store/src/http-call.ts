@@ -8,9 +8,9 @@ export interface HttpCall {
   readonly method: string;
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
-  /** Content is read a piece at a time, as fast as it is taken. */
+  /** A `Content` is streamed in pieces, with backpressure. */
   readonly body?: Uint8Array | Content | undefined;
-  /** The size of the data that the call asks for, if that may be more than the usual limit of answers. */
+  /** The size of the requested data, if it may exceed the default limit on responses. */
   readonly wantedBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -21,13 +21,13 @@ export interface HttpAnswer {
   readonly bytes: Uint8Array;
 }
 
-/** A slow link may need long for a call. It fails only when nothing has moved for this time. */
+/** A request over a slow network may take long, so it times out only when idle. */
 const IDLE_MS = 60_000;
 const PIECE_BYTES = 1024 * 1024;
-/** For listings and errors. */
+/** The default limit, for listings and errors. */
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
-/** Makes a call, and reads the whole answer. `fetch` could limit only the time of a whole call. */
+/** Sends a request and reads the entire response. `fetch` is not used because it has no idle timeout. */
 export async function callHttp({ method, url, headers, body, wantedBytes = 0, signal }: HttpCall): Promise<HttpAnswer> {
   const maxBytes = Math.max(MAX_ANSWER_BYTES, wantedBytes);
   const open = url.protocol === "https:" ? requestHttps : requestHttp;
@@ -39,7 +39,7 @@ export async function callHttp({ method, url, headers, body, wantedBytes = 0, si
     timeout: IDLE_MS,
   });
   request.on("timeout", () =>
-    request.destroy(new RingtideError("NET_TIMEOUT", `nothing has moved for ${IDLE_MS / 1000} s`)),
+    request.destroy(new RingtideError("NET_TIMEOUT", `no data was transferred for ${IDLE_MS / 1000} s`)),
   );
   const answered = once(request, "response") as Promise<[IncomingMessage]>;
   answered.catch(() => undefined); // it is awaited below
@@ -52,22 +52,22 @@ export async function callHttp({ method, url, headers, body, wantedBytes = 0, si
     answerBytes += part.length;
     if (answerBytes > maxBytes) {
       request.destroy();
-      throw new RingtideError("FRAME_MALFORMED", `${url.host} answers with more than ${maxBytes} bytes`);
+      throw new RingtideError("FRAME_MALFORMED", `the response from ${url.host} exceeds ${maxBytes} bytes`);
     }
     parts.push(part);
   }
   return { status: answer.statusCode ?? 0, headers: answer.headers, bytes: concatBytes(parts) };
 }
 
-/** True for a status that may be another one in a moment. 501 and 505 say that the server lacks a feature. */
+/** Whether a retry may get a different status. 501 and 505 mean that the server lacks a feature. */
 export function isTransient(status: number): boolean {
   return (status >= 500 && status !== 501 && status !== 505) || status === 429 || status === 408;
 }
 
-/** The content that was to be sent cannot be read. To call again would not help. */
+/** The request body could not be read, so a retry would not help. */
 export class ContentError extends Error {}
 
-/** Ends early when the other side has answered or gone: the answer tells more. */
+/** Streams the body. Stops early if the server responds or disconnects, because that outcome is more informative. */
 async function send(request: ClientRequest, { sizeBytes, read }: Content): Promise<void> {
   let isOver = false;
   const over = new Promise<void>((resolve) => {

@@ -15,19 +15,22 @@ export interface StorePorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
-  /** The variables of the process, which say where S3 and HDFS are, and who asks. */
+  /** Supplies the endpoints and credentials for S3 and HDFS. */
   readonly environment: Environment;
 }
 
-/** Opens what a user names: a folder, file:///folder, s3://bucket/folder or hdfs://host/folder. Makes no call yet. */
+/** Opens a path, file:///path, s3://bucket/path or hdfs://host/path. Sends no request yet. */
 export async function openStore(place: string, ports: StorePorts): Promise<BrowsableStore> {
   if (!/^[a-z][a-z\d+.-]*:\/\//i.test(place)) return new DiskStore(resolve(place), ports);
-  if (!URL.canParse(place)) throw refused(place, "is no URL");
+  if (!URL.canParse(place)) throw refused(place, "is not a valid URL");
   const { environment } = ports;
   const url = new URL(place);
   if (url.username !== "" || url.password !== "")
-    throw refused(`${url.protocol}//…@${url.host}${url.pathname}`, "has a user or password: others could read them");
-  if (url.search !== "" || url.hash !== "") throw refused(place, "has more than a place");
+    throw refused(
+      `${url.protocol}//…@${url.host}${url.pathname}`,
+      "must not contain a user or password, because others could read them",
+    );
+  if (url.search !== "" || url.hash !== "") throw refused(place, "must not contain a query or fragment");
   const folder = decodeURIComponent(url.pathname).replaceAll(/^\/+|\/+$/g, "");
   if (url.protocol === "s3:") {
     const role = new MachineRole(environment, ports.clock);
@@ -40,8 +43,8 @@ export async function openStore(place: string, ports: StorePorts): Promise<Brows
     return new HdfsStore(hdfs, { ...ports, identity });
   }
   if (url.protocol !== "file:")
-    throw refused(place, "is none of file:///folder, s3://bucket/folder and hdfs://host/folder");
-  if (url.host !== "" || !isAbsolute(url.pathname)) throw refused(place, "names a machine: write file:///folder");
+    throw refused(place, "has an unsupported scheme: use file:///path, s3://bucket/path or hdfs://host/path");
+  if (url.host !== "" || !isAbsolute(url.pathname)) throw refused(place, "must not contain a host: use file:///path");
   return new DiskStore(fileURLToPath(url).replace(/(?<=.)\/+$/, ""), ports);
 }
 

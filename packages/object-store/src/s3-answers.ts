@@ -1,14 +1,14 @@
 import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
 import { ContentError, isTransient } from "./http-call.ts";
 
-/** The text of the first element of that name in an answer. S3's answers are flat, and are not read as XML in general. */
+/** Returns the text of the first element with this name. S3's responses are flat, so no XML parser is needed. */
 export function elementIn(xml: string, name: string): string | undefined {
   const start = xml.indexOf(`<${name}>`);
   const end = xml.indexOf(`</${name}>`, start);
   return start < 0 || end < 0 ? undefined : plainText(xml.slice(start + name.length + 2, end));
 }
 
-/** The insides of all elements of that name. */
+/** Returns the raw contents of all elements with this name. */
 export function elementsIn(xml: string, name: string): readonly string[] {
   return Array.from(xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, "gs")), ([, inside = ""]) => inside);
 }
@@ -22,14 +22,14 @@ function plainText(text: string): string {
   });
 }
 
-/** They come with any status: a slow upload gets 400, and the end of one in parts says 200 before it knows. */
+/** Transient errors with any status: a slow upload gets 400, and a multipart completion sends 200 before it fails. */
 const PASSING = [
   ...["ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "BadDigest"],
   ...["InternalError", "ServiceUnavailable", "SlowDown"],
 ];
 const BAD_CREDENTIALS = ["InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken"];
 
-/** The error for an answer that is none. It says what the store said, and what to do. */
+/** Converts an error response to a RingtideError with the store's message and advice. */
 export function refusal(what: string, status: number, xml: string): RingtideError {
   const code = elementIn(xml, "Code") ?? `status ${status}`;
   const said = [code, elementIn(xml, "Message")].filter((text) => (text ?? "") !== "").join(": ");
@@ -39,15 +39,15 @@ export function refusal(what: string, status: number, xml: string): RingtideErro
   if (status === 501)
     return new RingtideError(
       "UNSUPPORTED",
-      `${text}. The server lacks a feature of S3, usually conditional writes (If-None-Match): use another store, or a newer release of it`,
+      `${text}. The server lacks an S3 feature, usually conditional writes (If-None-Match): upgrade the store or use another one`,
     );
   if (code === "NoSuchBucket") return new RingtideError("DISK_NOT_FOUND", `${text}. Create the bucket first`);
   if (BAD_CREDENTIALS.includes(code))
     return new RingtideError("UNAUTHENTICATED", `${text}. Check the credentials in the environment or the profile`);
   if (code === "RequestTimeTooSkewed")
-    return new RingtideError("UNAUTHENTICATED", `${text}. Set the clock of this machine`);
+    return new RingtideError("UNAUTHENTICATED", `${text}. Correct this machine's clock`);
   if (status === 401 || status === 403)
-    return new RingtideError("NO_PERMISSION", `${text}. The credentials need to read, write, list and delete there`);
+    return new RingtideError("NO_PERMISSION", `${text}. The credentials need read, write, list and delete permissions`);
   if (status === 301 || status === 307 || code === "AuthorizationHeaderMalformed")
     return new RingtideError("CONFIG_INVALID_VALUE", `${text}. Check the region and the endpoint`);
   return new RingtideError("UNSUPPORTED", text);
@@ -55,14 +55,14 @@ export function refusal(what: string, status: number, xml: string): RingtideErro
 
 const UNTRUSTED = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|^ERR_TLS_CERT_ALTNAME_INVALID$/;
 
-/** The error for a call that got no answer. */
+/** Converts the failure of a request that got no response to a RingtideError. */
 export function unanswered(what: string, error: unknown): RingtideError {
   if (error instanceof ContentError) return asRingtideError(error.cause);
   const text = `${what}: ${asRingtideError(error).message}`;
   if (error instanceof Error && "code" in error && UNTRUSTED.test(String(error.code)))
     return new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `${text}. The server's certificate has to name its host, and a private authority has to be in the PEM file that NODE_EXTRA_CA_CERTS names`,
+      `${text}. The server's certificate must match its host name. For a private CA, set NODE_EXTRA_CA_CERTS to its PEM file`,
       { cause: error },
     );
   return new RingtideError(hasCode(error, "FRAME_MALFORMED") ? error.code : "NET_UNREACHABLE", text, { cause: error });

@@ -3,13 +3,13 @@ import { type Environment, variableIn } from "./environment.ts";
 import { type Profile, profileIn } from "./s3-profile.ts";
 import type { S3Credentials, S3Place } from "./s3-store.ts";
 
-/* Chooses region, endpoint and credentials in the order of the AWS SDKs. */
+/* Resolves region, endpoint and credentials with the precedence of the AWS SDKs. */
 
 const DEFAULT_REGION = "us-east-1";
-/** With one of these, a profile stands for another identity than that of any keys in it. */
+/** A profile with one of these settings selects a different identity than any keys that it contains. */
 const OTHER_IDENTITY = ["role_arn", "sso_session", "sso_start_url"];
 
-/** Where a bucket is. */
+/** Resolves a bucket's region and endpoint. */
 export async function placeIn(bucket: string, folder: string, environment: Environment): Promise<S3Place> {
   const profile = await profileIn(environment);
   const region =
@@ -45,14 +45,14 @@ function configuredEndpoint(
       "CONFIG_INVALID_VALUE",
       `the AWS profile ${name} refers to [${title}], which does not exist`,
     );
-  // The SDKs ignore the last one, but the manuals of several other S3 providers set it.
+  // The SDKs ignore the last setting, but several other S3 providers document it.
   const url = services["s3.endpoint_url"] ?? settings["endpoint_url"] ?? settings["s3.endpoint_url"];
   return url === undefined ? undefined : [`endpoint_url of the AWS profile ${name}`, url];
 }
 
 /**
- * Key, secret and token all come from the first source that has a key. Credentials never come from a command line:
- * others on the machine could see them.
+ * Takes key, secret and token from the first source that has a key. Credentials are never read from the command line,
+ * where other users of the machine could see them.
  */
 export async function credentialsIn(
   environment: Environment,
@@ -75,7 +75,7 @@ export async function credentialsIn(
   if (ofRole !== undefined) return ofRole;
   throw new RingtideError(
     "UNAUTHENTICATED",
-    `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE with a profile in ~/.aws/credentials, or AWS_EC2_METADATA_SERVICE_ENDPOINT for the role of an instance${profile.skipped}`,
+    `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE with a profile in ~/.aws/credentials, or AWS_EC2_METADATA_SERVICE_ENDPOINT for an instance role${profile.skipped}`,
   );
 }
 
@@ -87,7 +87,7 @@ function keysIn(read: (name: string) => string | undefined, incomplete: string):
   return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }
 
-/** Going on to the next source would use an identity that the user has not chosen. */
+/** Rejects unsupported settings. Falling back to the next source would use an identity that the user did not choose. */
 function refuseSettings({ name, settings }: Profile, keys: readonly string[]): void {
   const key = keys.find((one) => settings[one] !== undefined);
   if (key !== undefined)

@@ -4,23 +4,23 @@ import { join } from "node:path";
 import { asRingtideError, RingtideError } from "@ringtide/common";
 import { type Environment, variableIn } from "./environment.ts";
 
-/** A nested setting has the name of its parent in front, as in `s3.endpoint_url`. Empty settings are left out. */
+/** Nested settings are prefixed with their parent's name, as in `s3.endpoint_url`. Empty settings are omitted. */
 type Section = Readonly<Record<string, string | undefined>>;
 
 interface SharedFile {
   readonly path: string;
-  /** By title, such as `profile site`. */
+  /** Keyed by section header, such as `profile site`. */
   readonly sections: ReadonlyMap<string, Section>;
-  /** Why a file that may exist was not read. */
+  /** Why the file could not be read, unless it does not exist. */
   readonly problem?: string;
 }
 
-/** What the shared files of AWS say about the selected profile. */
+/** The selected profile, from the AWS config and credentials files. */
 export interface Profile {
   readonly name: string;
-  /** Of both files. The credentials file wins. */
+  /** The merged settings of both files. The credentials file takes precedence. */
   readonly settings: Section;
-  /** The section of each file by itself, the credentials file first. */
+  /** The profile's section in each file, credentials file first. */
   readonly sources: readonly { readonly path: string; readonly section: Section }[];
   /** The sections of the config file. */
   readonly config: SharedFile["sections"];
@@ -28,7 +28,7 @@ export interface Profile {
   readonly skipped: string;
 }
 
-/** Reads the files at each call, because other programs renew the credentials in them. */
+/** Rereads the files on each call, because other programs renew the credentials in them. */
 export async function profileIn(environment: Environment): Promise<Profile> {
   const selected = variableIn(environment, "AWS_PROFILE");
   const name = selected ?? "default";
@@ -50,7 +50,7 @@ export async function profileIn(environment: Environment): Promise<Profile> {
   return { name, settings: { ...configured, ...secret }, sources, config: config.sections, skipped };
 }
 
-/** Services often run without a readable home directory. So only a file that a variable names has to be readable. */
+/** Services often run without a readable home directory, so only a file named by a variable must be readable. */
 async function sharedFile(environment: Environment, variable: string, name: string): Promise<SharedFile> {
   const named = variableIn(environment, variable);
   let path = named ?? `~/.aws/${name}`;
@@ -69,7 +69,7 @@ async function sharedFile(environment: Environment, variable: string, name: stri
 function sectionsOf(text: string): SharedFile["sections"] {
   const sections = new Map<string, Record<string, string>>();
   let section: Record<string, string> = {};
-  /** A setting without a value. The lines that are indented below it are its nested settings. */
+  /** The last setting without a value. The lines indented below it are its nested settings. */
   let parent: { readonly key: string; readonly indent: number } | undefined;
   for (const whole of text.replace(/^\uFEFF/, "").split(/\r?\n/)) {
     const line = whole.replace(/(?:^|\s)[#;].*/, "").trimEnd();

@@ -5,15 +5,15 @@ import { callHttp, isTransient } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
 import type { S3Credentials } from "./s3-store.ts";
 
-/** Where ECS answers the containers of a task. */
+/** The credentials endpoint for the containers of an ECS task. */
 const ECS = "http://169.254.170.2";
-/** The platform has new credentials at least so long before the old ones end. */
+/** The platform issues new credentials at least this long before the old ones expire. */
 const RENEW_BEFORE_MS = 5 * 60_000;
 const TOKEN_SECONDS = 60;
 
 /**
- * The role of the machine or container: credentials that its platform gives, and that end after some hours. The platform is
- * asked only where the environment names it, because elsewhere anybody may answer at its address.
+ * Fetches the temporary credentials of an instance or container role. The metadata service is contacted only if the
+ * environment names it, because outside the platform anyone could answer at its address.
  */
 export class MachineRole {
   readonly #environment: Environment;
@@ -25,7 +25,7 @@ export class MachineRole {
     this.#clock = clock;
   }
 
-  /** Undefined when the environment names no platform. */
+  /** Returns undefined if the environment names no metadata service. */
   async credentials(): Promise<S3Credentials | undefined> {
     if (this.#known !== undefined && this.#clock.wallMs() < this.#known.endMs - RENEW_BEFORE_MS)
       return this.#known.credentials;
@@ -44,7 +44,7 @@ export class MachineRole {
     return ask("GET", url, token === undefined ? {} : { authorization: token });
   }
 
-  /** By version 2 of EC2's service for the metadata of instances. */
+  /** Uses version 2 of the EC2 instance metadata service. */
   async #ofInstance(): Promise<string | undefined> {
     const endpoint = variableIn(this.#environment, "AWS_EC2_METADATA_SERVICE_ENDPOINT")?.replace(/\/+$/, "");
     if (endpoint === undefined || this.#environment["AWS_EC2_METADATA_DISABLED"]?.toLowerCase() === "true")
@@ -66,23 +66,24 @@ async function tokenIn(path: string): Promise<string> {
 }
 
 async function ask(method: string, url: string, headers: Readonly<Record<string, string>>): Promise<string> {
-  if (!URL.canParse(url)) throw new RingtideError("CONFIG_INVALID_VALUE", `the machine's role: ${url} is no URL`);
-  // The path of a container's credentials is a secret.
-  const what = `the machine's role at ${new URL(url).host}`;
+  if (!URL.canParse(url))
+    throw new RingtideError("CONFIG_INVALID_VALUE", `role credentials endpoint: ${url} is not a valid URL`);
+  // Name only the host: the path of a container's credentials is a secret.
+  const what = `role credentials from ${new URL(url).host}`;
   const { status, bytes } = await callHttp({ method, url: new URL(url), headers }).catch((error: unknown) => {
     throw unanswered(what, error);
   });
   if (status === 200) return utf8Text(bytes).trim();
   if (isTransient(status)) throw new RingtideError("NET_UNREACHABLE", `${what}: status ${status}`);
-  throw new RingtideError("UNAUTHENTICATED", `${what}: status ${status}. Give the machine a role that may use S3`);
+  throw new RingtideError("UNAUTHENTICATED", `${what}: status ${status}. Give the machine a role with access to S3`);
 }
 
 function credentialsOf(text: string): { readonly credentials: S3Credentials; readonly endMs: number } {
   const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, Token: token, Expiration: end } = fieldsOf(text);
   if (typeof accessKeyId !== "string" || typeof secretAccessKey !== "string")
-    throw new RingtideError("UNAUTHENTICATED", "the answer for the machine's role has no credentials");
+    throw new RingtideError("UNAUTHENTICATED", "the response of the role credentials endpoint has no credentials");
   const credentials = { accessKeyId, secretAccessKey, ...(typeof token === "string" && { sessionToken: token }) };
-  // Without an end that can be read, they are asked for again at the next call.
+  // Without a valid expiration time, the next call fetches the credentials again.
   return { credentials, endMs: typeof end === "string" ? Date.parse(end) : 0 };
 }
 
@@ -90,7 +91,7 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
   try {
     return { ...(JSON.parse(text) as object) };
   } catch {
-    // The parser's message would quote the text, which may have secrets.
-    throw new RingtideError("UNAUTHENTICATED", "the answer for the machine's role is no JSON");
+    // The parser's message would quote the text, which may contain secrets.
+    throw new RingtideError("UNAUTHENTICATED", "the response of the role credentials endpoint is not JSON");
   }
 }

@@ -7,11 +7,11 @@ import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { elementIn, elementsIn, refusal, unanswered } from "./s3-answers.ts";
 
 export interface S3Place {
-  /** Such as https://s3.eu-central-1.amazonaws.com, without the bucket. */
+  /** The URL without the bucket, such as https://s3.eu-central-1.amazonaws.com. */
   readonly endpoint: string;
   readonly region: string;
   readonly bucket: string;
-  /** A folder in the bucket; "" for all of it. */
+  /** A key prefix, or "" for the whole bucket. */
   readonly folder: string;
 }
 
@@ -24,38 +24,38 @@ export interface S3Credentials {
 export interface S3Options {
   readonly clock: Clock;
   readonly random: Random;
-  /** Asked for each call: some end after an hour. */
+  /** Called for each request, because temporary credentials expire. */
   readonly credentials: () => Promise<S3Credentials>;
 }
 
 interface Call extends Pick<HttpCall, "wantedBytes"> {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** Undefined for calls about the bucket. */
+  /** The object's name. Undefined for requests about the bucket. */
   readonly name?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** Answers that the caller understands, beside those of success. */
+  /** Error statuses that the caller handles. */
   readonly expected?: readonly number[];
   readonly signal?: AbortSignal | undefined;
 }
 
 interface Answer extends HttpAnswer {
-  /** An earlier attempt may have taken effect: its answer was lost. */
+  /** An earlier attempt whose response was lost may have taken effect. */
   readonly isRepeat: boolean;
 }
 
-/** S3 takes parts of 5 MiB and more, and 10,000 of them. */
+/** A multipart upload has at most 10,000 parts of at least 5 MiB each. */
 const PART_BYTES = 8 * 1024 * 1024;
 const MAX_PARTS = 10_000;
-/** Consoles, and Hadoop on EMR, make an empty object with such a name for a folder. */
+/** Web consoles and Hadoop on EMR represent a directory as an empty object with such a name. */
 const FOLDER_MARKER = /(?:\/|_\$folder\$)$/;
 const PARTIAL = 206;
 const NOT_FOUND = 404;
 const EXISTS = 412;
 const BEYOND_END = 416;
 
-/** Objects in a bucket of S3, or of another store with its protocol. */
+/** Stores objects in a bucket of S3 or an S3-compatible server. */
 export class S3Store implements BrowsableStore {
   readonly url: string;
   readonly #place: S3Place;
@@ -98,7 +98,8 @@ export class S3Store implements BrowsableStore {
     const { sizeBytes } = content;
     const begun = await this.#call({ method: "POST", name, query: { uploads: "" }, signal });
     const uploadId = elementIn(utf8Text(begun.bytes), "UploadId");
-    if (uploadId === undefined) throw new RingtideError("UNSUPPORTED", `${this.url} does not take objects in parts`);
+    if (uploadId === undefined)
+      throw new RingtideError("UNSUPPORTED", `${this.url} does not support multipart uploads`);
     try {
       const partBytes = Math.max(PART_BYTES, Math.ceil(sizeBytes / MAX_PARTS));
       let parts = "";
@@ -110,7 +111,7 @@ export class S3Store implements BrowsableStore {
       }
       await this.#complete(name, uploadId, parts, sizeBytes, signal);
     } catch (error) {
-      // Else the store keeps the parts, and nobody sees them. If this fails too, the first error says more.
+      // Abort, or the store keeps the parts invisibly. If this fails too, the original error is more useful.
       await this.#call({ method: "DELETE", name, query: { uploadId }, expected: [NOT_FOUND] }).catch(() => undefined);
       throw error;
     }
@@ -124,7 +125,7 @@ export class S3Store implements BrowsableStore {
     });
     const xml = utf8Text(bytes);
     if (status !== NOT_FOUND && !xml.includes("<Error>")) return;
-    // After a lost answer, the upload may be gone because it is complete.
+    // After a lost response, the upload may be gone because it completed.
     const isThere = isRepeat && (await this.read(name, sizeBytes - 1, 2, signal))?.length === 1;
     if (!isThere) throw refusal(`PUT ${this.url}/${name}`, status, xml);
   }
@@ -190,7 +191,7 @@ export class S3Store implements BrowsableStore {
     const digest = createHash("sha256")
       .update(body ?? new Uint8Array())
       .digest("hex");
-    // A bucket with Object Lock refuses objects and parts without it.
+    // A bucket with Object Lock rejects objects and parts without Content-MD5.
     const checksum = body && { "content-md5": createHash("md5").update(body).digest("base64") };
     const signer = new AwsV4Signer({
       ...(await this.#options.credentials()),

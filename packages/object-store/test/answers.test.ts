@@ -5,7 +5,7 @@ it.each([
   [400, "RequestTimeout", "OVERLOADED"],
   [400, "IncompleteBody", "OVERLOADED"],
   [409, "OperationAborted", "OVERLOADED"],
-  // The end of an upload in parts says 200 before it knows.
+  // Completing a multipart upload returns 200 before the outcome is known.
   [200, "InternalError", "OVERLOADED"],
   [200, "SlowDown", "OVERLOADED"],
   [400, "XMinioAdminBucketQuotaExceeded", "DISK_FULL"],

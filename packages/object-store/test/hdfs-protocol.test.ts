@@ -69,7 +69,7 @@ it("does not retry what the server has not implemented", async () => {
   await expect((await storeAt(() => [501])).remove("a")).rejects.toMatchObject({ code: "UNSUPPORTED" });
 });
 
-it("lists the folders of others, whatever their names", async () => {
+it("lists other programs' directories, whatever their names", async () => {
   const store = await storeAt(({ url }) => {
     const isTop = url.pathname === "/webhdfs/v1/f";
     if (!isTop && url.pathname !== "/webhdfs/v1/f/50%25%20off%3F") return [400];
@@ -98,7 +98,7 @@ describe("with dfs.http.policy=HTTPS_ONLY", () => {
     expect(await hdfsPlaceIn("lake", "/f", configuration({ ...POLICY, ...properties }))).toMatchObject({ nameNodes });
   });
 
-  it("sends nothing in plain text, and names a certificate that it does not trust", async () => {
+  it("sends nothing in plain text, and reports an untrusted certificate", async () => {
     const validity = { fromMs: Date.now() - 3_600_000, days: 1 };
     const authority = await createAuthority(validity);
     const { certificate: cert, key } = await createCertificate(authority, ["127.0.0.1"], validity);
@@ -126,7 +126,7 @@ describe("with dfs.http.policy=HTTPS_ONLY", () => {
 });
 
 describe("the file in HADOOP_TOKEN_FILE_LOCATION", () => {
-  /** Hadoop 3.3.6 has encoded this token of `lake`, and has written both files. They also have tokens of other services. */
+  /** Hadoop 3.3.6 encoded this token for `lake` and wrote both files, which also hold tokens of other services. */
   const TOKEN = "A2lpaQJwdxVIREZTX0RFTEVHQVRJT05fVE9LRU4MaGEtaGRmczpsYWtl";
   const WRITABLE =
     "SERUUwADDGhhLWhkZnM6bGFrZQNpaWkCcHcVSERGU19ERUxFR0FUSU9OX1RPS0VODGhhLWhkZnM6bGFrZQhrbXM6OTYwMANpaWkCcHcGa21zLWR0CGttczo5NjAwDWhhLWhkZnM6b3RoZXIDaWlpAnB3FUhERlNfREVMRUdBVElPTl9UT0tFTg1oYS1oZGZzOm90aGVyAA==";
@@ -161,7 +161,7 @@ describe("the file in HADOOP_TOKEN_FILE_LOCATION", () => {
     expect(await identityWith("HDTS\0\0\0")).toBe("ann");
   });
 
-  it("is named in the error when it is empty or cut off", async () => {
+  it("is named in the error when it is empty or truncated", async () => {
     const identityWith = await withTokenFile();
     for (const content of [
       "",

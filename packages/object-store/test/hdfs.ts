@@ -21,7 +21,7 @@ export class Hdfs {
     this.#directory = directory;
   }
 
-  /** Undefined, with a line that says so, where Java or Maven are missing, and in short runs. HDFS_SERVER=required: an error. */
+  /** Returns undefined and prints why in short runs or without Java or Maven. HDFS_SERVER=required throws instead. */
   static async start(): Promise<Hdfs | undefined> {
     const isRequired = process.env["HDFS_SERVER"] === "required";
     if (!isRequired && !isFull) return undefined;
@@ -56,7 +56,7 @@ export class Hdfs {
   }
 }
 
-/** With port 0, it begins with nothing. */
+/** With port 0, the cluster starts empty. */
 async function run(directory: string, port: string) {
   const flags = ["-XX:TieredStopAtLevel=1", "--add-opens", "java.base/java.lang=ALL-UNNAMED"];
   const program = ["-cp", `${BUILT}/classes:${BUILT}/lib/*`, "MiniHdfs", join(directory, "data"), port];

@@ -8,7 +8,7 @@ import { eventually, freePort, letTimePass } from "@ringtide/testkit/testing";
 const PREFIX = join(import.meta.dirname, "../../../node_modules/.cache/minio");
 const SERVER = join(PREFIX, "bin/minio");
 
-/** An S3 server of its own, with one bucket. */
+/** A private S3 server with one bucket. */
 export class Minio {
   readonly credentials = { accessKeyId: "tester", secretAccessKey: "a secret of tests" };
   readonly bucket = "bucket";
@@ -34,7 +34,7 @@ export class Minio {
     });
   }
 
-  /** Undefined, and a line that says so, where it cannot be installed. With S3_SERVER=required, that is an error. */
+  /** Returns undefined and prints why if MinIO cannot be installed. S3_SERVER=required throws instead. */
   static async start(): Promise<Minio | undefined> {
     try {
       if (!existsSync(SERVER))

@@ -12,7 +12,7 @@ const directory = mkdtempSync(join(tmpdir(), "ringtide-store-"));
 const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, environment: { HOME: directory } };
 afterAll(() => rmSync(directory, { recursive: true }));
 
-it("opens folders and buckets", async () => {
+it("opens directories and buckets", async () => {
   const places = {
     "/srv/archive/": "file:///srv/archive",
     "file:///srv/an%20archive/": "file:///srv/an%20archive",
@@ -23,16 +23,16 @@ it("opens folders and buckets", async () => {
   for (const [place, url] of Object.entries(places)) expect((await openStore(place, ports)).url, place).toBe(url);
 });
 
-it("refuses other places, and never repeats a password", async () => {
+it("rejects invalid locations, and never echoes a password", async () => {
   const wrong = {
-    "s3://key:secret@bucket/x": "s3://…@bucket/x has a user or password",
-    "s3://bucket/x?versionId=1": "has more than a place",
-    "ftp://host/x": "is none of file:///folder",
-    "file://host/x": "names a machine",
-    "hdfs:///plant": "names no machine",
-    "hdfs://host/lake/%252e%252e/other": "has one of % ? #",
-    "hdfs://host/lake/a%3Fb": "has one of % ? #",
-    "s3://bucket/a b/../c%2f..": "no name for an object",
+    "s3://key:secret@bucket/x": "s3://…@bucket/x must not contain a user or password",
+    "s3://bucket/x?versionId=1": "must not contain a query or fragment",
+    "ftp://host/x": "has an unsupported scheme: use file:///path",
+    "file://host/x": "must not contain a host",
+    "hdfs:///plant": "has no host",
+    "hdfs://host/lake/%252e%252e/other": "has %, ? or #",
+    "hdfs://host/lake/a%3Fb": "has %, ? or #",
+    "s3://bucket/a b/../c%2f..": "invalid object name",
   };
   for (const [place, message] of Object.entries(wrong)) {
     const error: unknown = await openStore(place, ports).catch((refusal: unknown) => refusal);
@@ -41,7 +41,7 @@ it("refuses other places, and never repeats a password", async () => {
   }
 });
 
-it("takes region, endpoint and credentials from where all tools for S3 take them", async () => {
+it("reads region, endpoint and credentials from the standard AWS sources", async () => {
   const files = {
     AWS_CONFIG_FILE: join(directory, "config"),
     AWS_SHARED_CREDENTIALS_FILE: join(directory, "credentials"),
@@ -63,7 +63,7 @@ it("takes region, endpoint and credentials from where all tools for S3 take them
   await expect(credentialsIn({ ...files, AWS_PROFILE: "no" })).rejects.toThrow("there is no profile no");
 });
 
-it("finds the name nodes of a service in the configuration of Hadoop", async () => {
+it("finds the name nodes of a service in the Hadoop configuration", async () => {
   const property = (name: string, value: string) =>
     `<property><name>${name}</name>\n <value>${value}</value></property>`;
   const site = (...properties: string[]) =>

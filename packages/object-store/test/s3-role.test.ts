@@ -12,7 +12,7 @@ import { temporaryDirectory } from "./support.ts";
 const HOUR_MS = 3_600_000;
 const ROLES = "/latest/meta-data/iam/security-credentials/";
 
-/** A server on this machine that plays the platform. A number is a status without a text. */
+/** Mocks the metadata service on loopback. A number is a status without a body. */
 async function serve(answer: (request: IncomingMessage) => string | number): Promise<string> {
   const server = createServer((request, response) => {
     const given = answer(request);
@@ -48,7 +48,7 @@ it("signs with the role of an instance, unless there are keys", async () => {
   expect(signers).toEqual(["role t", "key undefined"]);
 });
 
-it("renews the credentials of a container before they end, with the token that its file has then", async () => {
+it("renews the credentials of a container before they expire, rereading the token file", async () => {
   let nowMs = 0;
   const file = join(temporaryDirectory(), "token");
   const url = await serve(({ headers }) => credentials(headers.authorization ?? "", nowMs + HOUR_MS));
@@ -67,9 +67,9 @@ it.each([
   [404, "UNAUTHENTICATED", "Give the machine a role"],
   [501, "UNAUTHENTICATED", "status 501"],
   [503, "NET_UNREACHABLE", "status 503"],
-  ['{"SecretAccessKey": "secret', "UNAUTHENTICATED", "is no JSON"],
+  ['{"SecretAccessKey": "secret', "UNAUTHENTICATED", "is not JSON"],
   ["null", "UNAUTHENTICATED", "has no credentials"],
-])("says what is wrong with the answer %s, and repeats no secret", async (answer, code, message) => {
+])("reports the invalid response %s without leaking a secret", async (answer, code, message) => {
   const environment = { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${await serve(() => answer)}/secret` };
   const error: unknown = await new MachineRole(environment, holdingClock)
     .credentials()
@@ -78,7 +78,7 @@ it.each([
   expect(String(error)).not.toContain("secret");
 });
 
-it("asks no platform whose variable is empty, or that is switched off", async () => {
+it("does not contact a metadata service that is disabled or whose variable is empty", async () => {
   const url = await serve(() => 404);
   for (const environment of [
     { AWS_CONTAINER_CREDENTIALS_FULL_URI: "", AWS_EC2_METADATA_SERVICE_ENDPOINT: "" },

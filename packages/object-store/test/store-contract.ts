@@ -6,7 +6,7 @@ import { bytesOf, namesIn } from "./support.ts";
 
 const MIB = 1024 * 1024;
 
-/** What every kind of store has to do. */
+/** The tests that every store must pass. */
 export function describeStore(kind: string, open: () => BrowsableStore): void {
   describe(kind, () => {
     let store: BrowsableStore;
@@ -63,12 +63,12 @@ export function describeStore(kind: string, open: () => BrowsableStore): void {
       expect(await namesIn(store, "broken")).toEqual([]);
     });
 
-    it("names the folders at its top", async () => {
+    it("lists its top-level directories", async () => {
       for (const name of ["root.a/x/1", "root.a/2", "root.b/1", "root.file"]) await store.create(name, bytesOf("x"));
       expect((await store.folders()).filter((name) => name.startsWith("root")).sort()).toEqual(["root.a", "root.b"]);
     });
 
-    it("takes no name that leads out of it", async () => {
+    it("rejects names that escape from it", async () => {
       for (const name of ["../a", "a/../../b", "/etc/passwd", "a//b", "a b", "a%2fb", "", "ä"])
         await expect(store.create(name, bytesOf("x")), name).rejects.toMatchObject({ code: "PATH_INVALID" });
     });

@@ -25,8 +25,8 @@ if (hdfs !== undefined) {
 }
 
 describe.runIf(minio !== undefined)("S3", () => {
-  it("knows its own object when the answer was lost", async () => {
-    // Passes bytes on, but ends the connection instead of the first answer.
+  it("recognizes its own object after a lost response", async () => {
+    // A proxy that closes the connection instead of forwarding the first response.
     let isFirst = true;
     const link = createServer((near) => {
       const far = connect(minio?.port ?? 0, "127.0.0.1");

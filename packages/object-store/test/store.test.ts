@@ -23,7 +23,7 @@ it("refuses a store that overwrites objects that should be created only if absen
   server.close();
 });
 
-it("lists more objects than one answer of S3 has", async () => {
+it("lists more objects than fit in one S3 response", async () => {
   const asked: (string | null)[] = [];
   const server = createHttpServer((request, response) => {
     const token = new URL(request.url ?? "", "http://host").searchParams.get("continuation-token");
@@ -37,7 +37,7 @@ it("lists more objects than one answer of S3 has", async () => {
   server.close();
 });
 
-it("says where it got no answer, and why", async () => {
+it("reports which request got no response, and why", async () => {
   const port = await freePort();
   await expect(s3(port, "", { clock: fastClock }).read("a", 0, 1)).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
@@ -46,7 +46,7 @@ it("says where it got no answer, and why", async () => {
 });
 
 it.each(["EPERM", "ENOTSUP", "ENOSYS"])(
-  "refuses a folder whose file system answers a hard link with %s",
+  "rejects a directory whose file system fails hard links with %s",
   async (code) => {
     const failure = (path: string) => asDiskError(Object.assign(new Error(code), { code, syscall: "link", path }));
     expect(failure("/data/a").message).toContain("hard links");
