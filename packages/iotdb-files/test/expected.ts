@@ -6,10 +6,10 @@ import { type Value, valueAt } from "@ringtide/tsfile";
 import { deviceOf, measurementOf } from "../src/folder/names.ts";
 import { findFiles, pointsIn, type SeriesOptions } from "../src/index.ts";
 
-/** What IoTDB's writers and servers have made; see the README there. `TSFILES` names a folder with more. */
+/** Files from IoTDB's writers and servers; see the README there. `TSFILES` selects another directory. */
 export const FIXTURES = process.env["TSFILES"] ?? join(import.meta.dirname, "../../../test/fixtures/tsfiles");
 
-/** The values of series by their path here, and by time. */
+/** Values by Ringtide path and timestamp. */
 export type Series = Map<string, Map<bigint, Value>>;
 
 interface TableDevice {
@@ -33,7 +33,7 @@ function put(series: Series, path: string, time: bigint, value: Value): void {
   series.set(path, (series.get(path) ?? new Map<bigint, Value>()).set(time, value));
 }
 
-/** What IoTDB itself has read, without the types that nothing here can hold. */
+/** Returns the values that IoTDB itself read, without unsupported types. */
 export function expectedIn(path: string, database = "db"): Series {
   const series: Series = new Map();
   const lines = zstdDecompressSync(readFileSync(path)).toString().split("\n");
@@ -49,7 +49,7 @@ export function expectedIn(path: string, database = "db"): Series {
   return series;
 }
 
-/** All points at or below a path, the later ones winning, and what was passed over. */
+/** Reads all points at or below a path (later values win), and lists what was skipped. */
 export async function readAll(source: string, options: Partial<SeriesOptions> = {}) {
   const disk = createDisk();
   const series: Series = new Map();
@@ -67,13 +67,13 @@ export async function readAll(source: string, options: Partial<SeriesOptions> = 
   return { series, missed };
 }
 
-/** FREQ adds up waves, and the last bits of a sum depend on its order. */
+/** FREQ sums cosines, and the last bits of a sum depend on the order of its terms. */
 function areAlike(path: string, found: Value | undefined, wanted: Value | undefined, scale: number): boolean {
   if (Object.is(found, wanted)) return true;
   return path.includes("_FREQ_") && Math.abs(Number(found) - Number(wanted)) <= scale * 1e-12;
 }
 
-/** The first difference of each series. */
+/** Returns the first difference in each series. */
 export function differences(found: Series, wanted: Series): readonly string[] {
   return Array.from(new Set([...found.keys(), ...wanted.keys()])).flatMap((path) => {
     const [ours = new Map<bigint, Value>(), theirs = new Map<bigint, Value>()] = [found.get(path), wanted.get(path)];

@@ -6,13 +6,13 @@ import { pointsIn } from "../src/index.ts";
 import { FIXTURES } from "./expected.ts";
 
 const ROUNDS = Number(process.env["ROUNDS"] ?? amount(1500, 100_000));
-/** Large files would take most of the time for the same few kinds of bytes. */
+/** Large files would take most of the time without covering more structures. */
 const MOST_BYTES = 16 * 1024;
 const ENDINGS = ["", ".mods", ".mods2"];
 
 type Files = Readonly<Record<string, Uint8Array>>;
 
-/** Has these files by the endings of their names. */
+/** Returns a disk with these files, keyed by suffix. */
 function diskWith(files: Files): Disk {
   const bytes = files[""] as Uint8Array;
   const file: Pick<DiskFile, "read" | "sizeBytes" | "close"> = {
@@ -53,7 +53,7 @@ function mutated(original: Uint8Array, below: (end: number) => number): Uint8Arr
   return bytes;
 }
 
-it("reads a mutated file to its end or calls it unreadable", async () => {
+it("reads a mutated file completely or reports it as unreadable", async () => {
   const random = new SeededRandom(SEED);
   const below = (end: number) => random.below(end);
   const all = originals();

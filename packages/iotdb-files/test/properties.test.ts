@@ -15,7 +15,7 @@ async function linesIn(source: string): Promise<readonly string[]> {
   return found.sort();
 }
 
-/** What is left after test/compat/tsfiles/statements/properties.sql. */
+/** The state after test/compat/tsfiles/statements/properties.sql. */
 const OF_PUMP = [
   "root.plant.pump.empty never () ()",
   "root.plant.pump.heat temperature (unit=C) ()",
@@ -30,26 +30,26 @@ function copyOf(release: string): string {
   return copy;
 }
 
-it("finds aliases, tags and attributes as they were last, and none of deleted series", async () => {
+it("finds the latest aliases, tags and attributes, and ignores deleted series", async () => {
   expect(await linesIn(`${folderOf("0.12.0")}/data`)).toEqual(OF_PUMP);
   expect(await linesIn(folderOf("2.0.1-beta"))).toEqual([...OF_PUMP, "root.plant.truck.born birthday (kind=day1) ()"]);
 });
 
-it("names a schema region with tags that has no snapshot", async () => {
+it("reports a schema region that has tags but no snapshot", async () => {
   const copy = copyOf("2.0.1-beta");
   rmSync(`${copy}/data/datanode/consensus`, { recursive: true });
-  expect(await linesIn(copy)).toEqual(["IoTDB has left no snapshot of this schema region"]);
+  expect(await linesIn(copy)).toEqual(["this schema region has no snapshot"]);
 });
 
 it.each([
   ["0.12.0", "mlog.bin"],
   ["2.0.1-beta", "*0/sm/*/mtree.snapshot"],
-])("says so when the schema of %s is cut, and survives any changed byte", async (release, name) => {
+])("reports a truncated schema of %s, and survives any corrupted byte", async (release, name) => {
   const copy = copyOf(release);
   const [path = ""] = globSync(`${copy}/**/${name}`);
   const bytes = readFileSync(path);
   writeFileSync(path, bytes.subarray(0, -3));
-  expect(await linesIn(copy)).toEqual(["the bytes end too early"]);
+  expect(await linesIn(copy)).toEqual(["unexpected end of data"]);
   for (let at = 0; at < bytes.length; at += 7) {
     writeFileSync(path, Uint8Array.from(bytes).with(at, 0xfe));
     expect((await linesIn(copy)).length).toBeGreaterThan(0);

@@ -10,8 +10,8 @@ it("shares only equal times, and compares them with the statistics of each page"
   const recent = new RecentTimes(Encoding.PLAIN);
   const first = recent.of(0, plain(1, 2, 4), said(3, 1n, 4n));
   expect(recent.of(0, plain(1, 2, 4), said(3, 1n, 4n))).toBe(first);
-  expect(() => recent.of(0, plain(1, 2, 4), said(2, 1n, 4n))).toThrow("is said to have 2");
-  expect(() => recent.of(0, plain(1, 2, 4), said(3, 1n, 5n))).toThrow("does not begin and end");
+  expect(() => recent.of(0, plain(1, 2, 4), said(2, 1n, 4n))).toThrow("its statistics report 2");
+  expect(() => recent.of(0, plain(1, 2, 4), said(3, 1n, 5n))).toThrow("first and last timestamps");
   expect([...recent.of(0, plain(1, 3, 4), said(3, 1n, 4n))]).toEqual([1n, 3n, 4n]);
   expect([...first]).toEqual([1n, 2n, 4n]);
 });

@@ -8,7 +8,7 @@ import { differences, expectedIn, FIXTURES, readAll } from "./expected.ts";
 const FOLDER = `${FIXTURES}/servers`;
 const RELEASES = readdirSync(FOLDER, { withFileTypes: true }).flatMap((one) => (one.isDirectory() ? [one.name] : []));
 
-it.each(RELEASES)("finds in the data folder of IoTDB %s what that server has answered", async (release) => {
+it.each(RELEASES)("reads the same values from a data directory as IoTDB %s returned", async (release) => {
   const { series } = await readAll(`${FOLDER}/${release}/data`);
   expect(series.size).toBeGreaterThan(0);
   expect(differences(series, expectedIn(`${FOLDER}/${release}/expected.zst`))).toEqual([]);
@@ -16,7 +16,7 @@ it.each(RELEASES)("finds in the data folder of IoTDB %s what that server has ans
   expect(new Set(files.map(({ precision }) => precision))).toEqual(new Set([release.endsWith("-us") ? "us" : "ms"]));
 });
 
-/** A copy of the data folder of a server, and the answers of that. */
+/** Copies a server's data directory. `wrong` lists the differences from that server's results. */
 function copyOf(release: string) {
   const data = mkdtempSync(`${tmpdir()}/ringtide-test-`);
   onTestFinished(() => rmSync(data, { recursive: true }));
@@ -30,15 +30,15 @@ function copyOf(release: string) {
   return { data, named, wrong };
 }
 
-it("asks for the release where a deletion depends on it, and the folder does not say it", async () => {
+it("asks for the release if a deletion depends on it and the directory does not record it", async () => {
   const { data, wrong } = copyOf("0.12.0");
   rmSync(`${data}/system`, { recursive: true });
-  await expect(wrong()).rejects.toThrow(/root\.fleet\.b\..* give --release/);
+  await expect(wrong()).rejects.toThrow(/root\.fleet\.b\..* pass --release/);
   expect(await wrong({ release: "0.12.6" })).toEqual([]);
   expect(await wrong({ release: "0.13" })).not.toEqual([]);
 });
 
-it("takes deletions with the line ends of Windows, and leaves out those that were taken back", async () => {
+it("accepts deletions with Windows line endings, and ignores aborted ones", async () => {
   const { named, wrong } = copyOf("0.12.0");
   const all = "DELETION,root.*,999999,0,999999";
   for (const path of named(".mods"))
@@ -46,7 +46,7 @@ it("takes deletions with the line ends of Windows, and leaves out those that wer
   expect(await wrong()).toEqual([]);
 });
 
-it("leaves out the hard links that IoTDB keeps of files, which have no deletions", async () => {
+it("skips IoTDB's hard links to files, which have no deletions", async () => {
   const { data, named, wrong } = copyOf("2.0.1-beta");
   for (const path of named(".tsfile"))
     cpSync(path, path.replace(`${data}/datanode/data/`, `${data}/datanode/data/snapshot/1/`));
@@ -56,15 +56,15 @@ it("leaves out the hard links that IoTDB keeps of files, which have no deletions
 it.each([
   ["0.12.0", ".mods", "DELETION,root.pl"],
   ["2.0.1-beta", ".mods2", "\u0001\u0000"],
-])("takes a file of %s whose %s end in the middle only when it is asked to", async (release, ending, half) => {
+])("reads a file of %s with a truncated %s only in recovery mode", async (release, ending, half) => {
   const { named, wrong } = copyOf(release);
   writeFileSync(named(ending)[0] ?? "", half, { flag: "a" });
-  await expect(wrong()).rejects.toThrow("damaged in its deletions");
+  await expect(wrong()).rejects.toThrow("the deletion file is truncated");
   await expect(wrong()).rejects.toMatchObject({ details: { recoverable: true } });
   expect(await wrong({ recovers: true })).toEqual([]);
 });
 
-it("finds the deletions and the order of files that are linked into any folder", async () => {
+it("finds the deletions and the order of files through symbolic links", async () => {
   const { data, named } = copyOf("1.0.1");
   const paths = named(".tsfile");
   mkdirSync(`${data}/links/pipe`, { recursive: true });
@@ -72,7 +72,7 @@ it("finds the deletions and the order of files that are linked into any folder",
   expect(differences((await readAll(`${data}/links`)).series, expectedIn(`${FOLDER}/1.0.1/expected.zst`))).toEqual([]);
 });
 
-it("keeps the order in which files without a version are named", async () => {
+it("keeps files without a version in argument order", async () => {
   const paths = ["pages", "empty", "names"].map((name) => `${FIXTURES}/writers/0.12.6-${name}.tsfile`);
   expect((await findFiles(createDisk(), paths)).map(({ path }) => path)).toEqual(paths);
 });

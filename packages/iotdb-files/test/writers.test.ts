@@ -19,27 +19,27 @@ it.each(named(/^(?!0\.11\.|.*-(?:open|edges|misread|times-\w+)$)/))(
   },
 );
 
-it.each(named(/-edges$/))("reads NaN and the least and greatest numbers in %s", async (name) => {
+it.each(named(/-edges$/))("reads NaN and the minimum and maximum numbers in %s", async (name) => {
   const { series } = await read(name);
-  // IoTDB's reader of GORILLA_V1 stops at a NaN, and misses the values that were written behind it.
+  // IoTDB's GORILLA_V1 reader stops at a NaN and misses the values after it.
   const behindNan = /_GORILLA_V1_\w+ at \d+: 0\.07\d*, and IoTDB has NaN$/;
   expect(differences(series, expected(name)).filter((one) => !behindNan.test(one))).toEqual([]);
 });
 
 it.each(named(/-misread$/))("reads what IoTDB reads in %s, whose writer has changed values", async (name) => {
   const { series, missed } = await read(name, { recovers: true });
-  // REGULAR cannot hold values that repeat. What is made of them has more values than times.
+  // REGULAR cannot represent repeated values: they decode to more values than timestamps.
   expect(missed.filter((one) => !one.includes("_REGULAR_"))).toEqual([]);
-  // Where the writer for Python has made wild values of 64 bits itself, nothing says which form of SPRINTZ they have.
-  // Its reader ends a BLOB at a zero.
+  // Where the Python writer itself garbled 64-bit values, the SPRINTZ variant cannot be determined. Its reader ends a
+  // BLOB at a zero byte.
   const garbled = name.startsWith("python")
     ? /(?:common|mild)\.(?:DOUBLE|INT64)_SPRINTZ_|: 0x00ff00, and/
     : /_REGULAR_/;
   expect(differences(series, expected(name)).filter((one) => !garbled.test(one))).toEqual([]);
 });
 
-// The writer for Python ignores the setting.
-it.each(named(/^\d.*-times-\w+$/))("reads %s, and asks for the encoder of its times", async (name) => {
+// The Python writer ignores the setting.
+it.each(named(/^\d.*-times-\w+$/))("reads %s, and asks for its time encoder", async (name) => {
   const [, same = "", encoder = ""] = /^(.*-times-)(\w+)$/.exec(name) ?? [];
   const { series } = await read(name, { timeEncoding: Encoding[encoder as keyof typeof Encoding] });
   // Some of IoTDB's readers lose the later pages of such a file. All these files have the same rows.
@@ -47,18 +47,18 @@ it.each(named(/^\d.*-times-\w+$/))("reads %s, and asks for the encoder of its ti
   if (!name.includes("aligned")) await expect(read(name)).rejects.toThrow("--time-encoder");
 });
 
-it.each(named(/-open$/))("takes the whole chunks of %s only when it is asked to", async (name) => {
-  await expect(read(name)).rejects.toThrow(/open or cut: run FLUSH/);
+it.each(named(/-open$/))("reads the intact chunks of %s only in recovery mode", async (name) => {
+  await expect(read(name)).rejects.toThrow(/open or truncated: run FLUSH/);
   const { series, missed } = await read(name, { recovers: true });
-  expect(missed).toEqual([expect.stringContaining("open or cut")]);
+  expect(missed).toEqual([expect.stringContaining("open or truncated")]);
   // IoTDB drops the last device, because more of its chunks might have followed.
   expect(differences(series, expected(name))).toEqual(
     Array.from({ length: 3 }, () => expect.stringMatching(/^root\.small\.b\..*IoTDB has undefined$/)),
   );
 });
 
-it("names a file of IoTDB 0.11", async () => {
-  await expect(read("0.11.4")).rejects.toThrow("it is of version 1 or 2");
+it("rejects a file of IoTDB 0.11", async () => {
+  await expect(read("0.11.4")).rejects.toThrow("has format version 1 or 2");
 });
 
 it.each([
@@ -71,7 +71,7 @@ it.each([
   expect(Array.from((await read(name)).series.keys())).toContain(path);
 });
 
-it("calls the devices of a table by their tags", async () => {
+it("names the devices of a table by their tags", async () => {
   const paths = Array.from((await read("2.5.0-table")).series.keys());
   expect(new Set(paths.map((path) => path.replace(/\.\w+$/, "")))).toMatchInlineSnapshot(`
     Set {
@@ -91,6 +91,6 @@ it("calls the devices of a table by their tags", async () => {
   `);
 });
 
-it("names an encrypted file, also when it is asked to recover", async () => {
-  await expect(read("2.5.0-encrypted", { recovers: true })).rejects.toThrow("it is encrypted");
+it("rejects an encrypted file, even in recovery mode", async () => {
+  await expect(read("2.5.0-encrypted", { recovers: true })).rejects.toThrow("the file is encrypted");
 });

@@ -3,7 +3,7 @@ import { type Input, malformed } from "./input.ts";
 import { checkedWidth } from "./integers.ts";
 import type { Numbers } from "./numbers.ts";
 
-/** TS_2DIFF: differences to the value before, in blocks that have the least difference, and what exceeds it in few bits. */
+/** Decodes TS_2DIFF: blocks of deltas, each stored as the block's minimum delta plus a bit-packed excess. */
 export function readDeltas(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) {
     const count = input.bits(32);
@@ -19,23 +19,23 @@ export function readDeltas(input: Input, out: Numbers): void {
   }
 }
 
-/** REGULAR: a first value and a step. A map of bits may say which of these values are there. */
+/** Decodes REGULAR: a first value and a step, with an optional bitmap of the values that are present. */
 export function readRegular(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) {
     const present = input.byte() === 1 ? input.bytes(input.int32()) : undefined;
     const count = input.int32();
     const step = input.big(out.bits);
     const first = input.big(out.bits);
-    if (present !== undefined && count > 8 * present.length) throw malformed("a map of values is too short");
+    if (present !== undefined && count > 8 * present.length) throw malformed("a value bitmap is too short");
     out.pushBig(first);
     for (let i = 1; i < count; i++) if (hasBit(present, i)) out.pushBig(first + BigInt(i) * step);
   }
 }
 
-/** Pushes the value that has this difference to the last one. */
+/** Pushes the previous value plus this delta. */
 export type Add = (out: Numbers, high: number, low: number) => void;
 
-/** RLBE: blocks of differences, in runs that have the same number of bits. */
+/** Decodes RLBE: blocks of deltas, in runs of equal bit width. */
 export function readRunsOfWidths(
   input: Input,
   out: Numbers,
@@ -46,7 +46,7 @@ export function readRunsOfWidths(
     const end = first + input.bits(32);
     while (out.count < end) {
       const width = checkedWidth(input.bits(out.isLong ? 7 : 6), out);
-      // The sign is not written: only negative numbers take all bits.
+      // The sign bit is implied: only negative numbers use the full width.
       const sign = width === out.bits ? 1 << 31 : 0;
       for (let left = readFibonacci(input); left > 0; left--) {
         const low = input.wide(width) ^ (out.isLong ? 0 : sign);
@@ -58,7 +58,7 @@ export function readRunsOfWidths(
   }
 }
 
-/** A sum of Fibonacci numbers, a bit for each. Two ones in a row end it. */
+/** Reads a Fibonacci code: one bit per Fibonacci number in the sum, terminated by two consecutive ones. */
 function readFibonacci(input: Input): number {
   let sum = 0;
   let wasSet = false;
@@ -68,7 +68,7 @@ function readFibonacci(input: Input): number {
     if (isOne) sum += term;
     wasSet = isOne;
   }
-  throw malformed("the length of a run has no end");
+  throw malformed("a run length is not terminated");
 }
 
 const scratch = new DataView(new ArrayBuffer(8));
@@ -79,7 +79,7 @@ function floatOf(isLong: boolean, high: number, low: number): number {
   return isLong ? scratch.getFloat64(0) : scratch.getFloat32(0);
 }
 
-/** Earlier releases took the differences of FLOAT and DOUBLE values, and not of their bits. */
+/** Earlier IoTDB releases stored the deltas of FLOAT and DOUBLE values, not of their bit patterns. */
 export const addFloats: Add = (out, high, low) => {
   const sum = floatOf(out.isLong, out.high, out.low) + floatOf(out.isLong, high, low);
   if (out.isLong) scratch.setFloat64(0, sum);

@@ -3,14 +3,14 @@ import { Input, malformed } from "./input.ts";
 import { longZigzag } from "./integers.ts";
 import { type Decoder, Numbers } from "./numbers.ts";
 
-/** Stand in the place of the number of digits, and say that one map of values or two come first. */
+/** Markers in place of the digit count. They announce one or two bitmaps before it. */
 const SOME_UNSCALED = 2 ** 31 - 1;
 const SOME_AS_BITS = 2 ** 31 - 2;
 
-/** `10 ** digits` may be one bit off. */
+/** Parses a literal, because `10 ** digits` can be off by one bit. */
 const powerOfTen = (digits: number) => Number(`1e${digits}`);
 
-/** RLE and TS_2DIFF for FLOAT and DOUBLE: whole numbers that count in some digits behind the point. */
+/** Decodes RLE and TS_2DIFF for FLOAT and DOUBLE, which are stored as integers scaled by a power of ten. */
 export function readScaled(input: Input, out: Float32Array | Float64Array, decode: Decoder): void {
   const head = input.varint();
   const mapBytes = head === SOME_UNSCALED || head === SOME_AS_BITS ? (input.varint() >>> 3) + 1 : 0;
@@ -32,21 +32,21 @@ export function readScaled(input: Input, out: Float32Array | Float64Array, decod
 
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** The DOUBLE whose bits differ from those of `value` in these. */
+/** Returns `value` with its bit pattern XORed with `bits`. */
 function flipped(value: number, bits: bigint): number {
   scratch.setFloat64(0, value);
   scratch.setBigInt64(0, scratch.getBigInt64(0) ^ bits);
   return scratch.getFloat64(0);
 }
 
-/** As Java makes a long of a double. */
+/** Converts like Java's cast from double to long. */
 export function longOf(value: number): bigint {
   if (Number.isNaN(value)) return 0n;
   if (Math.abs(value) >= 2 ** 63) return value > 0 ? 2n ** 63n - 1n : -(2n ** 63n);
   return BigInt(Math.trunc(value));
 }
 
-/** CAMEL: the whole part and the digits behind the point apart. Values with too many digits are as in GORILLA. */
+/** Decodes CAMEL, which stores integer and fraction separately. Values with too many digits use GORILLA's XOR. */
 export function readCamel(input: Input, out: Float64Array): void {
   for (let count = 0; count < out.length; ) {
     const bits = input.zigzag();
@@ -72,7 +72,7 @@ export function readCamel(input: Input, out: Float64Array): void {
   }
 }
 
-/** Here the bit that says that more follow stands behind the seven others. */
+/** Reads a zigzag varint whose continuation bit follows the seven data bits. */
 function camelNumber(block: Input): bigint {
   return longZigzag(() => block.bits(7) | (block.bits(1) << 7));
 }
@@ -88,14 +88,14 @@ function withDigits(block: Input, whole: bigint): number {
 }
 
 const widthOf = (value: bigint) => (value === 0n ? 0 : value.toString(2).length);
-/** Values of a block times its waves. IoTDB's blocks have 1,024 values. */
+/** The limit on a block's values times its frequency components. IoTDB's blocks have 1,024 values. */
 const MOST_TERMS = 2 ** 24;
 
-/** FREQ, which loses precision: blocks that are sums of waves, the strongest first. */
+/** Decodes the lossy FREQ encoding: each block is a sum of cosine waves, strongest first. */
 export function readWaves(input: Input, out: Float64Array): void {
   for (let count = 0; count < out.length; ) {
     const [size, waves, exponent] = [input.bits(16), input.bits(16), (input.bits(16) << 16) >> 16];
-    if (size > out.length - count || size * waves > MOST_TERMS) throw malformed("a block of waves is too large");
+    if (size > out.length - count || size * waves > MOST_TERMS) throw malformed("a FREQ block is too large");
     const groupBits = widthOf(BigInt(widthOf(BigInt(Math.max(0, size - 1)))));
     const frequencies: number[] = [];
     for (let width = 0; frequencies.length < waves; frequencies.push(input.bits(width)))
@@ -106,7 +106,7 @@ export function readWaves(input: Input, out: Float64Array): void {
   }
 }
 
-/** The inverse of a discrete cosine transform. */
+/** Computes the inverse discrete cosine transform. */
 function addWaves(input: Input, out: Float64Array, frequencies: readonly number[], unit: number): void {
   if (frequencies.length === 0) return;
   const size = out.length;

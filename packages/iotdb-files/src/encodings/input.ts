@@ -1,31 +1,31 @@
 import { RingtideError, utf8Text } from "@ringtide/common";
 
-/** The most bytes of one input, and of one page. Positions in bits then fit 31 bits. */
+/** The maximum size of an input or page. It keeps bit positions within 31 bits. */
 export const MAX_INPUT_BYTES = 128 * 1024 * 1024;
 
 export function malformed(problem: string): RingtideError {
   return new RingtideError("FRAME_MALFORMED", problem);
 }
 
-/** Reads bits, numbers and texts as IoTDB writes them, the highest bit first. FRAME_MALFORMED at the end of the bytes. */
+/** Reads IoTDB's bit fields, numbers and strings, most significant bit first. Throws FRAME_MALFORMED at the end. */
 export class Input {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #endBit: number;
   #bit = 0;
-  /** The upper 32 bits of what `wide` has read last. */
+  /** The upper 32 bits of the last result of `wide`. */
   high = 0;
-  /** True when somebody has asked for more than there is. */
+  /** Whether a read went past the end. */
   wasShort = false;
 
   constructor(bytes: Uint8Array) {
-    if (bytes.length > MAX_INPUT_BYTES) throw malformed(`${bytes.length} bytes are too many for one piece`);
+    if (bytes.length > MAX_INPUT_BYTES) throw malformed(`${bytes.length} bytes exceed the size limit for one read`);
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#endBit = 8 * bytes.length;
   }
 
-  /** The next byte that was not begun. */
+  /** The offset of the first byte that is entirely unread. */
   get offset(): number {
     return (this.#bit + 7) >>> 3;
   }
@@ -38,7 +38,7 @@ export class Input {
     return this.offset >= this.#bytes.length;
   }
 
-  /** Returns where the bits begin. */
+  /** Advances by `bits` and returns the previous bit position. */
   #pass(bits: number): number {
     const at = this.#bit;
     if (bits < 0 || bits > this.#endBit - at) throw this.#refusal(bits);
@@ -49,10 +49,10 @@ export class Input {
   #refusal(bits: number): RingtideError {
     if (bits < 0) return malformed("a length is negative");
     this.wasShort = true;
-    return malformed("the bytes end too early");
+    return malformed("unexpected end of data");
   }
 
-  /** The 32 bits from `bit` on, with zeros behind the end. */
+  /** Returns the 32 bits starting at `bit`, zero-padded past the end. */
   #wordAt(bit: number): number {
     const at = bit >>> 3;
     if (at + 4 >= this.#bytes.length) return this.#lastBytes(at) << (bit & 7);
@@ -65,13 +65,13 @@ export class Input {
     return word;
   }
 
-  /** Up to 32 bits as an unsigned number. */
+  /** Reads up to 32 bits as an unsigned number. */
   bits(count: number): number {
     const at = this.#pass(count);
     return count === 0 ? 0 : this.#wordAt(at) >>> (32 - count);
   }
 
-  /** Up to 64 bits, moved up by `shift`. Returns the lower 32, and leaves the others in `high`. */
+  /** Reads up to 64 bits and shifts them left by `shift`. Returns the lower 32 and leaves the upper 32 in `high`. */
   wide(count: number, shift = 0): number {
     if (shift < 0 || count + shift > 64) throw malformed("a number has more than 64 bits");
     const at = this.#pass(count);
@@ -83,13 +83,13 @@ export class Input {
     return shift >= 32 ? 0 : low << shift;
   }
 
-  /** Like `wide`, with a sign at 64 bits. */
+  /** Reads up to 64 bits as a bigint, which is signed only if all 64 are read. */
   big(count: number): bigint {
     const low = this.wide(count);
     return (BigInt(this.high) << 32n) | BigInt(low >>> 0);
   }
 
-  /** Goes on with the next whole byte. */
+  /** Skips to the next byte boundary. */
   align(): void {
     this.#bit = 8 * this.offset;
   }
@@ -102,14 +102,14 @@ export class Input {
     return this.bits(32) | 0;
   }
 
-  /** A number of 64 bits that is a place in a file. */
+  /** Reads a 64-bit file offset. */
   position(): number {
     const low = this.wide(64) >>> 0;
-    if (this.high >>> 21 !== 0) throw malformed("a place lies outside of any file");
+    if (this.high >>> 21 !== 0) throw malformed("a file offset is out of range");
     return this.high * 2 ** 32 + low;
   }
 
-  /** Up to 32 bits, seven in each byte, the lowest first. */
+  /** Reads an unsigned LEB128 number of up to 32 bits. */
   varint(): number {
     let value = 0;
     for (let shift = 0; shift < 35; shift += 7) {
@@ -120,13 +120,13 @@ export class Input {
     throw malformed("a number has more than 32 bits");
   }
 
-  /** A varint whose lowest bit is the sign. */
+  /** Reads a varint whose lowest bit is the sign. */
   zigzag(): number {
     const value = this.varint();
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** Shares the bytes. */
+  /** Returns a view, not a copy. */
   bytes(count: number): Uint8Array {
     const from = this.#pass(8 * count) >>> 3;
     return this.#bytes.subarray(from, from + count);
@@ -136,7 +136,7 @@ export class Input {
     return this.bytes(this.#bytes.length - this.offset);
   }
 
-  /** A text behind its length. IoTDB's null has a negative one. */
+  /** Reads a length-prefixed string. A negative length means null. */
   textOrNull(length = this.zigzag()): string | null {
     if (length < 0) return null;
     const bytes = this.bytes(length);
@@ -153,7 +153,7 @@ export class Input {
     return text;
   }
 
-  /** Reads so many things, each of which has a byte at least. */
+  /** Reads `count` items. Each must consume at least one byte, which bounds the list by the input's size. */
   list<T>(count: number, read: () => T): T[] {
     const all: T[] = [];
     for (let i = 0; i < count; i++) all.push(read());

@@ -1,17 +1,17 @@
 import { Input, malformed } from "./input.ts";
 import { littleEndian, type Numbers } from "./numbers.ts";
 
-/** PLAIN for numbers as they are, but for INT32. */
+/** Decodes PLAIN for all numeric types except INT32. */
 export function readPlain(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) out.pushBits(input, out.bits);
 }
 
-/** PLAIN for INT32. */
+/** Decodes PLAIN for INT32. */
 export function readVarints(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) out.push(0, input.zigzag());
 }
 
-/** ZIGZAG: blocks of varints whose lowest bit is the sign. */
+/** Decodes ZIGZAG: blocks of varints whose lowest bit is the sign. */
 export function readZigzag(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) {
     const [length, count] = [input.varint(), input.varint()];
@@ -23,7 +23,7 @@ export function readZigzag(input: Input, out: Numbers): void {
   }
 }
 
-/** `next` gives seven bits, the lowest ones first. The bit above them says that more follow. */
+/** Decodes a 64-bit zigzag varint. `next` returns seven data bits, lowest group first, below a continuation bit. */
 export function longZigzag(next: () => number): bigint {
   let value = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
@@ -34,7 +34,7 @@ export function longZigzag(next: () => number): bigint {
   throw malformed("a number has more than 64 bits");
 }
 
-/** RLE: blocks with runs of one value, and with groups of eight values in few bits. */
+/** Decodes RLE: blocks that mix runs of one value with bit-packed groups of eight values. */
 export function readRuns(input: Input, out: Numbers): void {
   while (out.wantsMore(input)) {
     const block = new Input(input.bytes(input.varint()));
@@ -47,7 +47,7 @@ export function readRuns(input: Input, out: Numbers): void {
         readGroups(block, out, count, width);
         continue;
       }
-      // Only numbers of 32 bits have their lowest byte first.
+      // Only 32-bit numbers are little-endian.
       const low = out.isLong ? block.wide(8 * valueBytes) : littleEndian(block, valueBytes);
       for (let i = 0; i < count; i++) out.push(block.high, low);
     }
@@ -56,12 +56,12 @@ export function readRuns(input: Input, out: Numbers): void {
 
 function readGroups(block: Input, out: Numbers, groups: number, width: number): void {
   const inLast = block.byte();
-  if (groups === 0 || inLast > 8) throw malformed("a group of values has a wrong size");
+  if (groups === 0 || inLast > 8) throw malformed("a bit-packed group has an invalid size");
   const packed = new Input(block.bytes(groups * width));
   for (let i = 8 * (groups - 1) + inLast; i > 0; i--) out.pushBits(packed, width);
 }
 
 export function checkedWidth(width: number, { bits }: Numbers): number {
-  if (width > bits) throw malformed(`values of ${bits} bits are said to have ${width}`);
+  if (width > bits) throw malformed(`bit width ${width} is too large for ${bits}-bit values`);
   return width;
 }

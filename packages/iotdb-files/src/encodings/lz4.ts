@@ -1,19 +1,16 @@
 import { malformed } from "./input.ts";
 
-/** A length of 15 goes on in the bytes that follow, each up to 255. */
+/** A length of 15 continues in the following bytes, each of which adds up to 255. */
 const MORE = 15;
 const FULL_BYTE = 255;
-/** Shorter repetitions are not worth their place in the format. */
+/** The format's minimum match length. */
 const MIN_REPEATED = 4;
-/** Up to this length, a loop is faster than a call that copies. */
+/** Up to this length, a loop copies faster than a call. */
 const SHORT_BYTES = 64;
-/** Most pieces have a few bytes. It is faster to copy this many than to count: what follows overwrites the rest. */
+/** Most copies are short, and copying a fixed 8 bytes is faster than counting. Later output overwrites the excess. */
 const STRIDE_BYTES = 8;
 
-/**
- * Decompresses a block of LZ4 that makes `size` bytes. Each step has bytes as they are, and then a piece that was there
- * before.
- */
+/** Decompresses an LZ4 block of `size` uncompressed bytes. Each sequence has literals followed by a match. */
 export function decompressLz4(from: Uint8Array, size: number): Uint8Array {
   const out = new Uint8Array(size);
   const [fromView, outView] = [new DataView(from.buffer, from.byteOffset, from.length), new DataView(out.buffer)];
@@ -30,21 +27,21 @@ export function decompressLz4(from: Uint8Array, size: number): Uint8Array {
     else for (let i = 0; i < plain; i++) out[length + i] = from[at + i] as number;
     at += plain;
     length += plain;
-    // The last step has no repetition.
+    // The last sequence has no match.
     if (at === from.length) break;
     const distance = (from[at++] as number) | ((from[at++] ?? 0) << 8);
     let repeated = (token & MORE) + MIN_REPEATED;
     if ((token & MORE) === MORE)
       for (let byte = FULL_BYTE; byte === FULL_BYTE; repeated += byte) byte = from[at++] ?? 0;
     if (at > from.length || distance === 0 || distance > length || repeated > size - length)
-      throw wrong("repetition", at, from);
+      throw wrong("match", at, from);
     if (repeated <= STRIDE_BYTES && repeated <= distance && length + STRIDE_BYTES <= size)
       copyStride(outView, length - distance, outView, length);
-    // The piece may reach into what it makes, so it is copied byte by byte.
+    // The match may overlap its own output, so copy byte by byte.
     else for (let i = length; i < length + repeated; i++) out[i] = out[i - distance] as number;
     length += repeated;
   }
-  if (length !== size) throw malformed(`LZ4: ${length} bytes, not ${size}`);
+  if (length !== size) throw malformed(`LZ4: decompressed to ${length} bytes instead of ${size}`);
   return out;
 }
 
@@ -54,5 +51,5 @@ function copyStride(from: DataView, at: number, to: DataView, toAt: number): voi
 }
 
 function wrong(what: string, at: number, { length }: Uint8Array) {
-  return malformed(`LZ4: a wrong ${what} at byte ${at} of ${length}`);
+  return malformed(`LZ4: invalid ${what} at byte ${at} of ${length}`);
 }

@@ -1,12 +1,12 @@
 import { Input, malformed } from "./input.ts";
 import { littleEndian } from "./numbers.ts";
 
-/** A repetition of this distance ends the bytes. */
+/** A match with this distance marks the end of the stream. */
 const END = 16_384;
-/** Stands for any number of plain bytes above three. */
+/** Stands for any run of four or more literals. */
 const MANY = 4;
 
-/** A length of 0 goes on in the bytes that follow. */
+/** A length of 0 continues in the following bytes. */
 function lengthOf(input: Input, code: number, mask: number): number {
   if ((code & mask) !== 0) return code & mask;
   let length = mask;
@@ -15,7 +15,7 @@ function lengthOf(input: Input, code: number, mask: number): number {
   return length + byte;
 }
 
-/** A piece that was there before, and how many plain bytes follow it. `before` came before it. Undefined at the end. */
+/** Reads a match and the count of literals after it, or undefined at the end. `before` counts the preceding ones. */
 function readRepetition(input: Input, code: number, before: number) {
   if (code >= 64)
     return { length: (code >>> 5) + 1, distance: (input.byte() << 3) + ((code >>> 2) & 7) + 1, plain: code & 3 };
@@ -29,13 +29,13 @@ function readRepetition(input: Input, code: number, before: number) {
   return code < 32 && distance === END ? undefined : { length, distance, plain: word & 3 };
 }
 
-/** Decompresses LZO1X that makes up to `size` bytes. Only the writers in C++ and Python have it. */
+/** Decompresses LZO1X to at most `size` bytes. Only the C++ and Python writers use it. */
 export function decompressLzo(from: Uint8Array, size: number): Uint8Array {
   const input = new Input(from);
   const out = new Uint8Array(size);
   let at = 0;
   const takePlain = (count: number) => {
-    if (count > size - at) throw malformed("there are too many bytes");
+    if (count > size - at) throw malformed("the output exceeds the declared size");
     out.set(input.bytes(count), at);
     at += count;
     return Math.min(count, MANY);
@@ -49,7 +49,7 @@ export function decompressLzo(from: Uint8Array, size: number): Uint8Array {
     }
     const { length, distance = 0, plain = 0 } = readRepetition(input, code, before) ?? {};
     if (length === undefined) return out.subarray(0, at);
-    if (distance > at || length > size - at) throw malformed("a repetition is out of place");
+    if (distance > at || length > size - at) throw malformed("a match is out of range");
     for (const end = at + length; at < end; at++) out[at] = out[at - distance] as number;
     before = takePlain(plain);
   }

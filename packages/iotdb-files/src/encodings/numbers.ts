@@ -1,26 +1,26 @@
 import { type Input, malformed } from "./input.ts";
 
-/** IoTDB ends a page after 10,000 rows, and after a million in release 0.12. */
+/** IoTDB ends a page after 10,000 rows, or after 1 million in release 0.12. */
 const MAX_PAGE_ROWS = 4 * 1024 * 1024;
 const FIRST_ROOM = 1024;
 const MOST_FIRST_ROOM = 65_536;
 
 /**
- * Takes the numbers that a decoder finds, of 32 or 64 bits. They are handled as words of 32 bits, because BigInts are slow.
- * For numbers of 32 bits, the upper word means nothing.
+ * Collects a decoder's 32-bit or 64-bit numbers as 32-bit words, because bigints are slow. For 32-bit numbers, the
+ * upper word is ignored.
  */
 export class Numbers {
   readonly bits: 32 | 64;
   readonly isLong: boolean;
-  /** Undefined: as many as the input has, which is so for times. */
+  /** The number of values to decode. Undefined for timestamps, which are read to the end of the input. */
   readonly wanted: number | undefined;
   #words: Int32Array<ArrayBuffer>;
   count = 0;
-  /** The last number. */
+  /** The last number pushed. */
   high = 0;
   low = 0;
 
-  /** `likely` is how many there may be when that is not certain. */
+  /** `likely` estimates the count if `wanted` is undefined. */
   constructor(bits: 32 | 64, wanted?: number, likely = FIRST_ROOM) {
     this.bits = bits;
     this.isLong = bits === 64;
@@ -28,7 +28,7 @@ export class Numbers {
     this.#words = new Int32Array(((wanted ?? Math.min(Math.max(likely, 1), MOST_FIRST_ROOM)) * bits) / 32);
   }
 
-  /** As the numbers lie in memory: of 64 bits, the lower word first. */
+  /** The numbers in memory layout: for 64 bits, the lower word comes first. */
   get words(): Int32Array<ArrayBuffer> {
     return this.#words.subarray(0, this.isLong ? 2 * this.count : this.count);
   }
@@ -46,13 +46,13 @@ export class Numbers {
     this.count++;
   }
 
-  /** Pushes the last number plus this one. The lower word is unsigned, and may have more than 32 bits. */
+  /** Pushes the last number plus this one. `low` is unsigned and may exceed 32 bits. */
   pushSum(high: number, low: number): void {
     const sum = (this.low >>> 0) + low;
     this.push(this.high + high + Math.floor(sum / 2 ** 32), sum);
   }
 
-  /** Pushes the next bits of the input. */
+  /** Pushes the next `count` bits of the input as one number. */
   pushBits(input: Input, count: number): void {
     const low = input.wide(count);
     this.push(input.high, low);
@@ -70,10 +70,9 @@ export class Numbers {
   }
 }
 
-/** Reads numbers until `out` has all that it wants. */
+/** Decodes numbers until `out.wantsMore` is false. */
 export type Decoder = (input: Input, out: Numbers) => void;
 
-/** The bytes of a number the other way round. */
 export function littleEndian(input: Input, bytes: number): number {
   let value = 0;
   for (let i = 0; i < bytes; i++) value |= input.byte() << (8 * i);

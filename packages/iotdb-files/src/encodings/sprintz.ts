@@ -3,12 +3,12 @@ import { checkedWidth, readRuns } from "./integers.ts";
 import { Numbers } from "./numbers.ts";
 import { readGorilla } from "./xor.ts";
 
-/** Marks a last block, which has too few values for a forecast. */
+/** Marks a final block that has too few values for a forecast. */
 const SHORT = 0x80;
 
 /**
- * SPRINTZ: blocks of a first value, and of the errors of a forecast for eight more. `isWide`: a product in the forecast does
- * not overflow, as in the writer for Python.
+ * Decodes SPRINTZ: each block has a first value and the forecast errors of eight more. With `isWide`, the forecast's
+ * product does not overflow, as in the Python writer.
  */
 export function readSprintz(input: Input, out: Numbers, { isFloat = false, isWide = false } = {}): void {
   while (out.wantsMore(input)) {
@@ -26,7 +26,7 @@ export function readSprintz(input: Input, out: Numbers, { isFloat = false, isWid
   }
 }
 
-/** The forecast is the last step times a factor, which it learns. All numbers overflow as the writer's did. */
+/** The forecast is the last delta times a learned factor. All arithmetic overflows exactly as in the writer. */
 function readErrors(input: Input, out: Numbers, first: bigint, width: number, isWide: boolean): void {
   const wrap = (value: bigint) => BigInt.asIntN(out.bits, value);
   const [slowness, fractionBits] = out.isLong ? [3n, 16n] : [2n, 8n];

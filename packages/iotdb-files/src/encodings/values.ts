@@ -18,7 +18,7 @@ import { type Decoder, Numbers } from "./numbers.ts";
 import { readSprintz } from "./sprintz.ts";
 import { readChimp, readFirstGorilla, readGorilla } from "./xor.ts";
 
-/** IoTDB's numbers. It has no encoders for 3 and 5. */
+/** IoTDB's encoding codes. It has no encoders for 3 and 5. */
 export const Encoding = {
   PLAIN: 0,
   DICTIONARY: 1,
@@ -57,7 +57,7 @@ const OF_FLOATS: Readonly<Record<number, Decoder>> = {
 
 type NumberType = Exclude<FixedType, typeof DataType.BOOLEAN>;
 
-/** What a file says of some FLOAT, DOUBLE or INT64 values. */
+/** A file's statistics for a range of FLOAT, DOUBLE or INT64 values. */
 export interface Known {
   readonly least: number;
   readonly greatest: number;
@@ -65,21 +65,21 @@ export interface Known {
 }
 
 function unknown(encoding: number, what: string): RingtideError {
-  return new RingtideError("FORMAT_UNKNOWN", `encoding ${encoding} of ${what} is not known`);
+  return new RingtideError("FORMAT_UNKNOWN", `unknown encoding ${encoding} for ${what}`);
 }
 
-/** Decodes all times that the input has, of which there are `likely` so many. */
+/** Decodes all timestamps in the input. `likely` estimates their count. */
 export function decodeTimes(input: Input, encoding: number, likely?: number): BigInt64Array {
   const decode = OF_INTEGERS[encoding];
-  if (decode === undefined) throw unknown(encoding, "times");
+  if (decode === undefined) throw unknown(encoding, "timestamps");
   const numbers = new Numbers(64, undefined, likely);
   if (!input.isAtEnd) decode(input, numbers);
   return new BigInt64Array(numbers.words.buffer, 0, numbers.count);
 }
 
 /**
- * Decodes `rows` values, at least one, and leaves the input behind them. Some encodings need what is `known` of them.
- * FRAME_MALFORMED or FORMAT_UNKNOWN.
+ * Decodes `rows` values (at least one) and advances the input past them. Some encodings need the statistics in `known`.
+ * Throws FRAME_MALFORMED or FORMAT_UNKNOWN.
  */
 export function decodeValues(
   input: Input,
@@ -116,17 +116,23 @@ function valuesBy(decode: Decoder, input: Input, type: NumberType, rows: number)
   return valuesOver(type, numbers.words.buffer);
 }
 
-/** IoTDB has changed what RLBE means for fractions, and files do not say which they have. The later form is exact. */
+/**
+ * IoTDB changed RLBE for floats, and files do not record the variant. The later one is lossless, so it is chosen if it
+ * reproduces the last value in the statistics.
+ */
 function eitherRlbe(bytes: Uint8Array, type: NumberType, rows: number, last: number | undefined): ColumnValues {
   const later = valuesBy(readRunsOfWidths, new Input(bytes), type, rows);
   const earlier = valuesBy((input, out) => readRunsOfWidths(input, out, addFloats), new Input(bytes), type, rows);
   const lastOf = (values: ColumnValues) => valueAt({ ...values, present: undefined }, rows - 1);
   if (last === undefined)
-    throw new RingtideError("FORMAT_UNKNOWN", "only the end of the file says which form of RLBE these values have");
+    throw new RingtideError("FORMAT_UNKNOWN", "cannot determine the RLBE variant without the file's index");
   return Object.is(lastOf(later), last) && !Number.isNaN(last) ? later : earlier;
 }
 
-/** The writers for Java and Python differ in SPRINTZ for large steps. Read as the other one, values are wild. */
+/**
+ * The Java and Python writers encode large SPRINTZ deltas differently. Picks the variant with fewer values outside the
+ * range in the statistics.
+ */
 function eitherSprintz(bytes: Uint8Array, type: NumberType, rows: number, { least, greatest }: Known): ColumnValues {
   const read = (isWide: boolean) => {
     const decode: Decoder = (input, out) => readSprintz(input, out, { isFloat: type === DataType.DOUBLE, isWide });
@@ -174,9 +180,9 @@ function readTexts(input: Input, encoding: number, rows: number): TextVector {
   const offsets = new Uint32Array(rows + 1);
   for (let i = 0; i < rows; i++) {
     const text = textOf(i);
-    if (text === undefined) throw malformed("a text is not in its dictionary");
+    if (text === undefined) throw malformed("a dictionary index is out of range");
     const end = (offsets[i] as number) + text.length;
-    if (end > MAX_INPUT_BYTES) throw malformed(`the texts of a page have over ${MAX_INPUT_BYTES} bytes`);
+    if (end > MAX_INPUT_BYTES) throw malformed(`the text values of a page exceed ${MAX_INPUT_BYTES} bytes`);
     offsets[i + 1] = end;
   }
   const bytes = new Uint8Array(offsets[rows] as number);

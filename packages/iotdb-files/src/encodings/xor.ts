@@ -2,28 +2,28 @@ import type { Input } from "./input.ts";
 import { littleEndian, type Numbers } from "./numbers.ts";
 
 /*
- * These encodings have the bits in which a value differs from an earlier one, without the zeros around them. A last value
- * that is none ends them: NaN, or the least whole number. It may be a real value too, so it counts only for times.
+ * These encodings store the XOR of each value with an earlier one, without its leading and trailing zeros. A sentinel
+ * (NaN or the minimum integer) ends the sequence. It can also be a real value, so only timestamps rely on it.
  */
 
-/** The number that a decoder has read last. */
+/** The last number decoded. */
 interface Current {
   high: number;
   low: number;
 }
 
-/** False when this is the value that ends them. */
+/** Returns false if this value is the sentinel at the end. */
 function goesOn(out: Numbers, high: number, low: number): boolean {
   return out.wanted === undefined ? high !== 1 << 31 || low !== 0 : out.count < out.wanted;
 }
 
-/** The writer adds the byte that it was filling, also when that has no bit yet. */
+/** The writer always appends its current byte, even if no bit of it is used. */
 function passLastByte(input: Input): void {
   if (input.bitOffset % 8 === 0 && !input.isAtEnd) input.byte();
   input.align();
 }
 
-/** Takes values from `next` until there are enough, and reads the one that ends them. */
+/** Collects values from `next` until there are enough, and consumes the sentinel. */
 function readUntilEnd(input: Input, out: Numbers, value: Current, next: () => void): void {
   do {
     out.push(value.high, value.low);
@@ -42,7 +42,7 @@ function flip(value: Current, input: Input, width: number, trailing: number): vo
   value.high ^= input.high;
 }
 
-/** IoTDB's default for fractions. It has a loop of its own, because a call of `next` for each value is slow. */
+/** Decodes GORILLA, IoTDB's default for floats. It has its own loop, because calling `next` per value is slow. */
 export function readGorilla(input: Input, out: Numbers): void {
   let { high, low } = firstOf(input, out);
   const countBits = out.isLong ? 6 : 5;
@@ -64,7 +64,7 @@ export function readGorilla(input: Input, out: Numbers): void {
 
 const trailingZeros = (word: number) => (word === 0 ? 32 : 31 - Math.clz32(word & -word));
 
-/** GORILLA_V1. Without zeros of its own, a value has those around the value before it. */
+/** Decodes GORILLA_V1. A value without its own zero counts uses the leading and trailing zeros of the previous one. */
 export function readFirstGorilla(input: Input, out: Numbers): void {
   const { isLong, bits } = out;
   const value = { low: littleEndian(input, 4), high: isLong ? littleEndian(input, 4) : 0 };
@@ -84,11 +84,11 @@ export function readFirstGorilla(input: Input, out: Numbers): void {
   });
 }
 
-/** CHIMP has three bits for the zeros in front. */
+/** The leading zero counts that CHIMP's 3-bit codes stand for. */
 const LEADING = [0, 8, 12, 16, 18, 20, 22, 24];
 const Chimp = { EARLIER: 0, NEAR_EARLIER: 1, SAME_ZEROS: 2, OTHER_ZEROS: 3 } as const;
 
-/** CHIMP: a value may also refer to one of the last 64 or 128. */
+/** Decodes CHIMP, in which a value may also refer to one of the last 64 or 128 values. */
 export function readChimp(input: Input, out: Numbers): void {
   const value = firstOf(input, out);
   const indexBits = out.isLong ? 7 : 6;

@@ -16,39 +16,39 @@ import { decompress } from "./compression.ts";
 import { type FileType, markOf, readStatistics, readType, type Statistics } from "./statistics.ts";
 import type { Window } from "./window.ts";
 
-/** Points of one series that were written together, in pages. Aligned series have their times in a chunk of their own. */
+/** The pages of one series that were written together. Aligned series keep their timestamps in a separate chunk. */
 export interface Chunk {
-  /** Where its header begins. */
+  /** The file offset of the chunk header. */
   readonly offset: number;
   readonly has: "points" | "times" | "values";
   readonly measurement: string;
   readonly type: FileType;
   readonly compression: number;
   readonly encoding: number;
-  /** A single page has no statistics: those of the chunk are in the index. */
+  /** A single page has no statistics of its own; the index has those of the chunk. */
   readonly hasOnePage: boolean;
   readonly dataBytes: number;
 }
 
 const Marker = { PAGES: 1, ONE_PAGE: 5, TIMES: 0x80, VALUES: 0x40 } as const;
 
-/** Reads the header behind its first byte. */
+/** Reads a chunk header, whose first byte is `marker`. */
 export function readChunkHeader(input: Input, marker: number, offset: number): Chunk {
   const has = marker & Marker.TIMES ? "times" : marker & Marker.VALUES ? "values" : "points";
   const kind = marker & ~(Marker.TIMES | Marker.VALUES);
-  if (kind !== Marker.PAGES && kind !== Marker.ONE_PAGE) throw malformed(`nothing begins with byte ${marker}`);
+  if (kind !== Marker.PAGES && kind !== Marker.ONE_PAGE) throw malformed(`unknown marker byte ${marker}`);
   const [measurement, dataBytes, type] = [input.text(), input.varint(), readType(input)];
   const [compression, encoding] = [input.byte(), input.byte()];
   return { offset, has, measurement, type, compression, encoding, hasOnePage: kind === Marker.ONE_PAGE, dataBytes };
 }
 
 export interface Page {
-  /** Undefined for a page of an aligned series without any value. */
+  /** Undefined for an empty page of an aligned series. */
   readonly input: Input | undefined;
   readonly statistics: Statistics | undefined;
 }
 
-/** The pages of a chunk whose header ends at `from`. `ofChunk` is what the index says of it. */
+/** Yields the pages of a chunk whose header ends at `from`. `ofChunk` holds its statistics from the index. */
 export async function* pagesOf(
   window: Window,
   chunk: Chunk,
@@ -65,7 +65,7 @@ export async function* pagesOf(
     });
     const { sizeBytes, storedBytes, statistics } = value;
     at = dataAt + storedBytes;
-    if (at > end) throw malformed("a page ends behind its chunk");
+    if (at > end) throw malformed("a page extends past the end of its chunk");
     const stored = await window.bytes(dataAt, storedBytes);
     const input = sizeBytes === 0 ? undefined : new Input(await decompress(chunk.compression, stored, sizeBytes));
     yield { input, statistics };
@@ -74,7 +74,7 @@ export async function* pagesOf(
 
 function checkCount(count: number, statistics: Statistics | undefined): void {
   if (statistics !== undefined && statistics.count !== count)
-    throw malformed(`a page has ${count} points, and is said to have ${statistics.count}`);
+    throw malformed(`a page has ${count} points, but its statistics report ${statistics.count}`);
 }
 
 function checkEnds(times: BigInt64Array, statistics: Statistics | undefined): void {
@@ -84,10 +84,10 @@ function checkEnds(times: BigInt64Array, statistics: Statistics | undefined): vo
     times.length > 0 &&
     statistics.timesMark !== markOf(times[0] ?? 0n, times.at(-1) ?? 0n)
   )
-    throw malformed("a page does not begin and end at the times that its statistics have");
+    throw malformed("the first and last timestamps of a page do not match its statistics");
 }
 
-/** Times that do not ascend are damaged, or have another encoding. */
+/** Decodes a page's timestamps. If they do not ascend, they are damaged or use another encoding. */
 export function timesOf(input: Input, encoding: number, statistics: Statistics | undefined): BigInt64Array {
   const times = decodeTimes(input, encoding, statistics?.count);
   checkEnds(times, statistics);
@@ -95,16 +95,16 @@ export function timesOf(input: Input, encoding: number, statistics: Statistics |
   for (let i = 2; i < words.length; i += 2) {
     const highStep = (words[i + 1] as number) - (words[i - 1] as number);
     if (highStep < 0 || (highStep === 0 && (words[i] as number) >>> 0 < (words[i - 2] as number) >>> 0))
-      throw malformed("the times of a page do not ascend");
+      throw malformed("the timestamps of a page are out of order");
   }
   return times;
 }
 
-/** The times of so many pages of a chunk are kept, unless they take more than so many bytes. */
+/** Limits of the timestamp cache: pages per chunk, and bytes per page. */
 const KEPT_PAGES = 32;
 const KEPT_PAGE_BYTES = 256 * 1024;
 
-/** Series that are not aligned often have the same times as the series before them. These are decoded once, and shared. */
+/** Caches decoded timestamps, because consecutive unaligned series often have the same ones. */
 export class RecentTimes {
   readonly #encoding: number;
   readonly #pages = new Map<number, { readonly bytes: Uint8Array; readonly times: BigInt64Array }>();
@@ -121,21 +121,21 @@ export class RecentTimes {
       return kept.times;
     }
     const times = timesOf(new Input(bytes), this.#encoding, statistics);
-    // A copy, so that the rest of the page can go.
+    // Copy the bytes, so that the rest of the page can be garbage-collected.
     if (nth < KEPT_PAGES && bytes.length + times.buffer.byteLength <= KEPT_PAGE_BYTES)
       this.#pages.set(nth, { bytes: new Uint8Array(bytes), times });
     return times;
   }
 }
 
-/** The values of a page of an aligned series, one for each of its times. Undefined when there is none. */
+/** Decodes a page of an aligned series into one row per timestamp. Returns undefined if all values are null. */
 export function alignedValues({ input, statistics }: Page, chunk: Chunk, type: DataType, rows: number) {
   if (input === undefined) return undefined;
-  if (input.int32() !== rows) throw malformed("a page has not as many rows as the page with its times");
+  if (input.int32() !== rows) throw malformed("a value page and its time page have different row counts");
   const map = input.bytes((rows + 7) >>> 3);
   const filled = new Uint32Array(rows);
   let count = 0;
-  // This map has the highest bit of each byte first.
+  // This bitmap starts with the most significant bit of each byte.
   for (let row = 0; row < rows; row++) if (((map[row >>> 3] as number) << (row & 7)) & 0x80) filled[count++] = row;
   checkCount(count, statistics);
   if (count === 0) return undefined;
@@ -143,7 +143,7 @@ export function alignedValues({ input, statistics }: Page, chunk: Chunk, type: D
   return count === rows ? { ...values, present: undefined } : spread(values, filled.subarray(0, count), rows);
 }
 
-/** A column of `rows` rows, of which those that are `filled` have the values. */
+/** Expands dense values into a column of `rows` rows, at the row numbers in `filled`. */
 function spread(dense: ColumnValues, filled: Uint32Array, rows: number): Column {
   const present = new Uint8Array(presenceBytes(rows));
   for (const row of filled) setBit(present, row);

@@ -7,7 +7,7 @@ import { decompressLzo } from "../encodings/lzo.ts";
 
 type Decompress = (bytes: Uint8Array, sizeBytes: number) => Uint8Array | Promise<Uint8Array>;
 
-/** By IoTDB's numbers. */
+/** Keyed by IoTDB's compression code. */
 const COMPRESSIONS: Readonly<Record<number, readonly [name: string, decompress: Decompress]>> = {
   0: ["UNCOMPRESSED", (bytes) => bytes],
   1: ["SNAPPY", decodeSnappy],
@@ -18,23 +18,23 @@ const COMPRESSIONS: Readonly<Record<number, readonly [name: string, decompress: 
   9: ["LZMA2", decompressXz],
 };
 
-/** The bytes of a page. FRAME_MALFORMED unless there are `sizeBytes` of them. */
+/** Decompresses a page. Rejects with FRAME_MALFORMED unless the result has `sizeBytes` bytes. */
 export async function decompress(compression: number, bytes: Uint8Array, sizeBytes: number): Promise<Uint8Array> {
   const [name, run] = COMPRESSIONS[compression] ?? [];
-  if (run === undefined) throw new RingtideError("FORMAT_UNKNOWN", `compression ${compression} is not known`);
-  if (sizeBytes > MAX_INPUT_BYTES) throw malformed(`a page is said to have ${sizeBytes} bytes`);
+  if (run === undefined) throw new RingtideError("FORMAT_UNKNOWN", `unknown compression ${compression}`);
+  if (sizeBytes > MAX_INPUT_BYTES) throw malformed(`the page size of ${sizeBytes} bytes exceeds the limit`);
   let page: Uint8Array;
   try {
     page = await run(bytes, sizeBytes);
   } catch (error) {
-    throw malformed(`a page is not ${name}: ${asRingtideError(error).message}`);
+    throw malformed(`a page is not valid ${name}: ${asRingtideError(error).message}`);
   }
-  if (page.length !== sizeBytes) throw malformed(`a page has ${page.length} bytes, and not ${sizeBytes}`);
+  if (page.length !== sizeBytes) throw malformed(`a page has ${page.length} bytes instead of ${sizeBytes}`);
   return page;
 }
 
 async function decompressXz(bytes: Uint8Array, sizeBytes: number): Promise<Uint8Array> {
-  const { XzReadableStream } = (await import("xz-decompress")).default; // only then: few files have it
+  const { XzReadableStream } = (await import("xz-decompress")).default; // loaded lazily: few files use it
   const parts: Uint8Array[] = [];
   let length = 0;
   for await (const part of new XzReadableStream(ReadableStream.from([bytes]))) {

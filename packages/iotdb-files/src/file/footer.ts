@@ -2,34 +2,34 @@ import { Input, malformed } from "../encodings/input.ts";
 import { readStatistics, readType, type Statistics } from "./statistics.ts";
 import type { Window } from "./window.ts";
 
-/** Files of IoTDB 0.12 to 1.x have version 3, those of 2.x version 4. */
+/** IoTDB 0.12 to 1.x write format version 3, and 2.x writes version 4. */
 export type Version = 3 | 4;
 
-/** A path in parts; or a table and the values of its tags. */
+/** The segments of a path, or a table name followed by its tag values. */
 export type DeviceId = readonly (string | null)[];
 
 export function readDeviceId(input: Input, version: Version): DeviceId {
   return version === 3 ? [input.text()] : input.list(input.varint(), () => input.textOrNull());
 }
 
-/** What the end of a closed file says. */
+/** The metadata at the end of a completely written file. */
 export interface Footer {
-  /** Where the chunks end. */
+  /** The offset at which the chunks end. */
   readonly dataEnd: number;
   readonly roots: readonly IndexNode[];
-  /** The names of the tags of each table, in the order in which devices have their values. */
+  /** The tag names of each table, in the order of the values in a `DeviceId`. */
   readonly tables: ReadonlyMap<string, readonly string[]>;
   readonly isEncrypted: boolean;
 }
 
-/** Its children lie one behind the other, up to `end`. */
+/** A node of the index tree. Its children are stored consecutively, up to `end`. */
 interface IndexNode {
   readonly starts: readonly number[];
   readonly end: number;
   readonly kind: number;
 }
 
-/** Inner nodes of devices have more of their kind below them, leaves of devices have nodes of measurements. */
+/** Inner device nodes point to other device nodes, and device leaves point to measurement nodes. */
 const NodeKind = { DEVICES: 0, LAST_DEVICES: 1, MEASUREMENTS: 2, LAST_MEASUREMENTS: 3 } as const;
 const TAG = 0;
 
@@ -69,24 +69,24 @@ function readTags(input: Input): readonly string[] {
 }
 
 const FIELDS = 6;
-/** In the first byte of what the index has of a series: it has several chunks, each with statistics. */
+/** These bits of a series' first index byte are nonzero if it has several chunks, each with its own statistics. */
 const SEVERAL_CHUNKS = 0x3f;
 
 /**
- * The chunks that the index of a file names, by their place. IoTDB 0.12 may leave others in a file when it merges, with rows
- * that were deleted. Takes 52 bytes a chunk.
+ * The chunks listed in a file's index, by offset. Compaction in IoTDB 0.12 may leave unlisted chunks with deleted rows
+ * in a file. Uses 52 bytes per chunk.
  */
 export class ChunkIndex {
-  /** Of each chunk: its place, and its statistics. */
+  /** The offset and statistics of each chunk. */
   #fields = new Float64Array(FIELDS * 256);
   #count = 0;
-  /** The numbers of the chunks, by their place. */
+  /** The chunk numbers, sorted by offset. */
   #order = new Uint32Array(0);
 
   static async read(window: Window, { roots, dataEnd }: Footer, version: Version): Promise<ChunkIndex> {
     const index = new ChunkIndex();
     const open = [...roots];
-    // A sound index has each byte once. So a damaged one cannot lead in a circle.
+    // A valid index uses each byte once, so counting bytes stops a cycle in a damaged one.
     let leftBytes = window.sizeBytes - dataEnd;
     for (let node = open.pop(); node !== undefined; node = open.pop()) {
       const { starts, end, kind } = node;
@@ -94,12 +94,12 @@ export class ChunkIndex {
       for (const [i, start] of starts.entries()) {
         const length = (starts[i + 1] ?? end) - start;
         leftBytes -= length;
-        if (length <= 0 || leftBytes < 0) throw malformed("the parts of the index overlap");
+        if (length <= 0 || leftBytes < 0) throw malformed("index nodes overlap");
         const input = new Input(await window.bytes(start, length));
         if (kind === NodeKind.LAST_MEASUREMENTS) while (!input.isAtEnd) index.#readSeries(input);
         else children.push(readNode(input, () => readDeviceId(input, kind === NodeKind.DEVICES ? version : 3)));
       }
-      // The first one next, as the file has them.
+      // Visit the children in file order.
       for (const child of children.reverse()) open.push(child);
     }
     index.#order = Uint32Array.from({ length: index.#count }, (_, i) => i);
@@ -130,7 +130,7 @@ export class ChunkIndex {
     return this.#fields[FIELDS * chunk] as number;
   }
 
-  /** How many chunks begin before this place. */
+  /** Counts the chunks that start before this offset. */
   countBefore(place: number): number {
     let [low, high] = [0, this.#count];
     while (low < high) {
@@ -141,7 +141,7 @@ export class ChunkIndex {
     return low;
   }
 
-  /** Undefined when the index names no chunk there. */
+  /** Returns the statistics of the chunk at this offset, if the index lists one. */
   at(place: number): Statistics | undefined {
     const chunk = this.#order[this.countBefore(place)];
     if (chunk === undefined || this.#placeOf(chunk) !== place) return undefined;

@@ -3,12 +3,12 @@ import { DataType } from "@ringtide/tsfile";
 import type { Input } from "../encodings/input.ts";
 import type { Known } from "../encodings/values.ts";
 
-/** A type of IoTDB. */
+/** An IoTDB data type. */
 export interface FileType {
   readonly name: string;
-  /** What its values become here. Undefined: nothing can hold them. */
+  /** The Ringtide type that stores its values, if there is one. */
   readonly own: DataType | undefined;
-  /** What its statistics have behind count and times: bytes, and texts with their lengths. */
+  /** What follows the count and time range in its statistics: fixed bytes, then length-prefixed strings. */
   readonly statisticsBytes: number;
   readonly statisticsTexts: number;
 }
@@ -17,7 +17,7 @@ function type(name: string, own: DataType | undefined, statisticsBytes: number, 
   return { name, own, statisticsBytes, statisticsTexts };
 }
 
-/** By IoTDB's numbers. VECTOR is the type of the times of aligned series. */
+/** Keyed by IoTDB's type code. VECTOR is the type of the time chunk of aligned series. */
 const TYPES: Readonly<Record<number, FileType>> = {
   0: type("BOOLEAN", DataType.BOOLEAN, 10),
   1: type("INT32", DataType.INT32, 24),
@@ -36,18 +36,18 @@ const TYPES: Readonly<Record<number, FileType>> = {
 export function readType(input: Input): FileType {
   const code = input.byte();
   const found = TYPES[code];
-  if (found === undefined) throw new RingtideError("FORMAT_UNKNOWN", `data type ${code} is not known`);
+  if (found === undefined) throw new RingtideError("FORMAT_UNKNOWN", `unknown data type ${code}`);
   return found;
 }
 
-/** What a file says of the points of a page or chunk. TsFiles have no checksums, so this is all that shows damage. */
+/** The statistics of a page or chunk. TsFiles have no checksums, so only these can reveal damaged data. */
 export interface Statistics extends Known {
   readonly count: number;
   /** See `markOf`. */
   readonly timesMark: number;
 }
 
-/** Stands for the first and the last time, in the room of one number. */
+/** Hashes the first and last timestamp into one number. */
 export function markOf(first: bigint, last: bigint): number {
   return Number(BigInt.asUintN(52, 3n * first + last));
 }

@@ -16,24 +16,24 @@ import type { Statistics } from "./statistics.ts";
 import { Window } from "./window.ts";
 
 export interface ReadOptions {
-  /** Takes what can be read of a file that is open, cut or damaged. */
+  /** Read the intact parts of a file that is still open, truncated or damaged. */
   readonly recovers?: boolean;
-  /** Of series that are not aligned. Files do not say it. Default: TS_2DIFF, as in IoTDB. */
+  /** The time encoding of unaligned series, which files do not record. Default: TS_2DIFF, as in IoTDB. */
   readonly timeEncoding?: number;
 }
 
-/** What a file has, in its order. */
+/** The contents of a file, in file order. */
 export type Item =
-  /** The next chunks are of this device. Reading can begin again at `offset`. */
+  /** The following chunks belong to this device. Reading can resume at `offset`. */
   | { readonly is: "device"; readonly id: DeviceId; readonly offset: number }
-  /** A page. Times ascend. */
+  /** A page, with ascending timestamps. */
   | { readonly is: "points"; readonly chunk: Chunk; readonly times: BigInt64Array; readonly column: Column }
-  /** Nothing here can hold values of its type. */
+  /** A chunk of a type that Ringtide does not support. */
   | { readonly is: "foreign"; readonly chunk: Chunk }
-  /** With `recovers`: something that is passed over. */
+  /** A damaged part that was skipped because of `recovers`. */
   | { readonly is: "damage"; readonly error: RingtideError };
 
-/** A chunk with the place of its pages, and what the index says of it. */
+/** A chunk, the offset of its pages, and its statistics from the index. */
 interface Placed {
   readonly chunk: Chunk;
   readonly from: number;
@@ -45,7 +45,7 @@ const HEAD_BYTES = MAGIC.length + 1;
 const TAIL_BYTES = 4 + MAGIC.length;
 const Marker = { DEVICE: 0, END: 2, PLANS: 4 } as const;
 const PLANS_BYTES = 16;
-/** All times of a chunk of aligned series are in memory while its values are read. */
+/** Bounds memory: all timestamps of an aligned chunk are held while its values are read. */
 const MAX_ALIGNED_ROWS = 32 * 1024 * 1024;
 
 const unreadable = (problem: string) => new RingtideError("TSFILE_UNREADABLE", problem);
@@ -54,16 +54,16 @@ const unreadable = (problem: string) => new RingtideError("TSFILE_UNREADABLE", p
 export const recoverable = (problem: string) =>
   new RingtideError("TSFILE_UNREADABLE", problem, { details: { recoverable: true } });
 
-/** Says where the bytes of a file make no sense. Other errors stay as they are. */
+/** Adds the location to a decoding error. Other errors are returned unchanged. */
 function located(error: unknown, where: string): RingtideError {
   const { code, message } = asRingtideError(error);
-  if (code === "FRAME_MALFORMED") return recoverable(`it is damaged ${where}: ${message}`);
+  if (code === "FRAME_MALFORMED") return recoverable(`the file is damaged ${where}: ${message}`);
   return code === "FORMAT_UNKNOWN"
-    ? recoverable(`it is damaged or too new ${where}: ${message}`)
+    ? recoverable(`the file is damaged or uses a newer format ${where}: ${message}`)
     : asRingtideError(error);
 }
 
-/** A TsFile of Apache IoTDB, read from front to back. All that is wrong with its content is TSFILE_UNREADABLE. */
+/** Reads an Apache IoTDB TsFile sequentially. Any problem with its contents is reported as TSFILE_UNREADABLE. */
 export class TsFile {
   readonly #file: DiskFile;
   readonly #window: Window;
@@ -72,9 +72,9 @@ export class TsFile {
   #version: Version = 3;
   #footer: Footer | undefined;
   #index: ChunkIndex | undefined;
-  /** With `recovers`: why the file has no footer or index. */
+  /** Why the footer or index could not be read, if `recovers` is set. */
   #indexError: RingtideError | undefined;
-  /** Of the present device. The n-th chunk of a measurement belongs to the n-th chunk of times. */
+  /** The time chunks of the current device. The nth chunk of a measurement belongs to the nth time chunk. */
   #timeChunks: Placed[] = [];
   readonly #valueChunks = new Map<string, number>();
   #times: { readonly of: Placed; readonly pages: readonly BigInt64Array[] } | undefined;
@@ -96,7 +96,7 @@ export class TsFile {
         if (options.recovers !== true || opened.#indexError.code !== "TSFILE_UNREADABLE") throw opened.#indexError;
       });
       if (opened.#footer?.isEncrypted === true)
-        throw unreadable("it is encrypted: export its rows from IoTDB without a key");
+        throw unreadable("the file is encrypted: export its rows from IoTDB without encryption");
       return opened;
     } catch (error) {
       await file.close();
@@ -108,24 +108,25 @@ export class TsFile {
     return this.#footer !== undefined;
   }
 
-  /** The names of the tags of each table. Empty for a file without its end. */
+  /** The tag names of each table. Empty if the file has no footer. */
   get tables(): ReadonlyMap<string, readonly string[]> {
     return this.#footer?.tables ?? new Map();
   }
 
   async #readHead(): Promise<void> {
     const { sizeBytes } = this.#window;
-    if (sizeBytes === 0) throw unreadable("it is empty");
+    if (sizeBytes === 0) throw unreadable("the file is empty");
     const head = await this.#window.bytes(0, Math.min(sizeBytes, HEAD_BYTES));
     if (!equalBytes(head.subarray(0, MAGIC.length), MAGIC))
-      throw unreadable("it is no TsFile of IoTDB: it begins otherwise");
+      throw unreadable("the file is not an IoTDB TsFile: wrong magic bytes");
     const version = head[MAGIC.length];
-    // These have their version as a text: "000002" or "v0.8.0".
+    // Older formats store their version as text: "000002" or "v0.8.0".
     if (version === 0x30 || version === 0x76)
       throw unreadable(
-        "it is of version 1 or 2, from IoTDB 0.11 or earlier: IoTDB 0.12 upgrades such files when it starts",
+        "the file has format version 1 or 2 (IoTDB 0.11 or earlier): start IoTDB 0.12 on the data directory to upgrade it",
       );
-    if (version !== 3 && version !== 4) throw unreadable(`it has version ${version ?? "none"}: 3 and 4 can be read`);
+    if (version !== 3 && version !== 4)
+      throw unreadable(`unsupported format version ${version ?? "none"}: only 3 and 4 can be read`);
     this.#version = version;
   }
 
@@ -134,13 +135,15 @@ export class TsFile {
     const tailAt = window.sizeBytes - TAIL_BYTES;
     const tail = tailAt < HEAD_BYTES ? undefined : await window.bytes(tailAt, TAIL_BYTES);
     if (tail === undefined || !equalBytes(tail.subarray(4), MAGIC))
-      throw recoverable("it has no end, so it is open or cut: run FLUSH in IoTDB first, and copy it again");
+      throw recoverable(
+        "the file has no footer, so it is still open or truncated: run FLUSH in IoTDB and copy it again",
+      );
     const footerBytes = new Input(tail).int32();
     this.#footer = readFooter(await window.bytes(tailAt - footerBytes, footerBytes), this.#version);
     this.#index = await ChunkIndex.read(window, this.#footer, this.#version);
   }
 
-  /** `from` is the offset of an earlier item "device". */
+  /** `from` is the offset of a "device" item from an earlier read. */
   async *items(from = HEAD_BYTES): AsyncGenerator<Item> {
     if (this.#indexError !== undefined) yield { is: "damage", error: this.#indexError };
     const end = this.#index === undefined ? this.#window.sizeBytes : (this.#footer?.dataEnd ?? 0);
@@ -153,7 +156,7 @@ export class TsFile {
         if (found === "end") break;
         if (found !== "plans" && "id" in found) yield this.#begin(found.id, offset);
         else if (found !== "plans") {
-          if (next + found.dataBytes > end) throw malformed("a chunk ends behind the data");
+          if (next + found.dataBytes > end) throw malformed("a chunk extends past the end of the data");
           const statistics = this.#index?.at(offset);
           if (statistics !== undefined) named++;
           if (statistics !== undefined || this.#index === undefined)
@@ -162,9 +165,9 @@ export class TsFile {
         at = next + (found !== "plans" && "dataBytes" in found ? found.dataBytes : 0);
       }
       if (named < (this.#index?.countBefore(Number.POSITIVE_INFINITY) ?? 0))
-        throw malformed("chunks of the index are missing");
+        throw malformed("chunks listed in the index are missing");
     } catch (error) {
-      yield this.#damage(error, `at byte ${at}, where reading ends`);
+      yield this.#damage(error, `at byte ${at}, where reading stopped`);
     }
   }
 
@@ -184,7 +187,7 @@ export class TsFile {
     return { is: "device", id, offset };
   }
 
-  /** Throws unless the caller wants what is left. */
+  /** Throws unless `recovers` is set. */
   #damage(cause: unknown, where: string): Item {
     const error = located(cause, where);
     if (this.#options.recovers !== true || !hasCode(error, "TSFILE_UNREADABLE")) throw error;
@@ -208,7 +211,7 @@ export class TsFile {
       const pages = has === "points" ? this.#points(placed, type.own) : this.#values(placed, type.own, nth);
       const count = yield* pages;
       if (statistics !== undefined && count !== statistics.count)
-        throw malformed(`it has ${count} points, and the index says ${statistics.count}`);
+        throw malformed(`the chunk has ${count} points, but the index reports ${statistics.count}`);
     } catch (error) {
       yield this.#damage(error, `in the chunk of ${measurement} at byte ${chunk.offset}`);
     }
@@ -224,7 +227,9 @@ export class TsFile {
       try {
         times = this.#recentTimes.of(nth++, timeBytes, statistics);
       } catch (error) {
-        throw malformed(`${asRingtideError(error).message}. Or IoTDB had another time_encoder: see --time-encoder`);
+        throw malformed(
+          `${asRingtideError(error).message}. If IoTDB used another time_encoder, pass it with --time-encoder`,
+        );
       }
       if (times.length === 0) continue;
       const values = decodeValues(input, type, chunk.encoding, times.length, statistics);
@@ -241,7 +246,7 @@ export class TsFile {
     let [count, i] = [0, 0];
     for await (const page of pagesOf(this.#window, chunk, from, statistics)) {
       const times = timePages[i++];
-      if (times === undefined) throw malformed("it has more pages than its times");
+      if (times === undefined) throw malformed("the chunk has more pages than its time chunk");
       const column = alignedValues(page, chunk, type, times.length);
       if (column === undefined) continue;
       count += page.statistics?.count ?? 0;
@@ -252,14 +257,14 @@ export class TsFile {
 
   async #timePages(nth: number): Promise<readonly BigInt64Array[]> {
     const of = this.#timeChunks[nth];
-    if (of === undefined) throw malformed("it has no chunk of times");
+    if (of === undefined) throw malformed("the time chunk is missing");
     if (this.#times?.of === of) return this.#times.pages;
     const pages: BigInt64Array[] = [];
     let rows = 0;
     for await (const { input, statistics } of pagesOf(this.#window, of.chunk, of.from, of.statistics)) {
       const times = timesOf(input ?? new Input(new Uint8Array(0)), of.chunk.encoding, statistics).slice();
       rows += times.length;
-      if (rows > MAX_ALIGNED_ROWS) throw malformed(`it has more than ${MAX_ALIGNED_ROWS} rows`);
+      if (rows > MAX_ALIGNED_ROWS) throw malformed(`the time chunk has more than ${MAX_ALIGNED_ROWS} rows`);
       pages.push(times);
     }
     this.#times = { of, pages };

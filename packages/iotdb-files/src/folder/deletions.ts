@@ -3,33 +3,33 @@ import { Input, malformed } from "../encodings/input.ts";
 import { type DeviceId, readDeviceId } from "../file/footer.ts";
 import { type Device, measurementOf, nodesOf, ownNode } from "./names.ts";
 
-/** The times of a deletion, both included. */
+/** The inclusive time range of a deletion. */
 export interface Deleted {
   readonly from: bigint;
   readonly to: bigint;
 }
 
 interface Deletion extends Deleted {
-  /** It holds only for chunks that begin before this place: the others were written after it. */
+  /** The deletion applies only to chunks that start before this offset; the others were written later. */
   readonly beforeOffset: number;
 }
 
-/** Takes back the line before it. */
+/** Cancels the preceding line. */
 const ABORTED = "aborted";
 
-/** Says whether a deletion is about a series. `nodes` are those of its path, or of the beginning of that. */
+/** Tests whether a deletion applies to a series. `nodes` is the series' path or a prefix of it. */
 type Test = (device: Device, name: string, nodes: readonly string[]) => boolean;
 
-/** What IoTDB has deleted of a TsFile. It notes that beside the file: in `.mods`, and from release 2.0 on in `.mods2`. */
+/** The deletions of a TsFile, which IoTDB records next to it in `.mods`, and since 2.0 in `.mods2`. */
 export class Deletions {
   readonly #ofPath = new Map<string, Deletion[]>();
   readonly #ofMany: (Deletion & { readonly test: Test })[] = [];
-  /** In release 0.12, a path means all series below it. Undefined: the release is not known. */
+  /** In release 0.12, a path covers all series below it. Undefined if the release is unknown. */
   #meansAllBelow: boolean | undefined = false;
-  /** The last one is not whole. A crash leaves that of a deletion that was not acknowledged, but so may damage to any. */
+  /** The last record is incomplete: either a crash interrupted an unacknowledged deletion, or the file is damaged. */
   isCut = false;
 
-  /** TSFILE_UNREADABLE when they cannot be understood: loading the file would bring back what was deleted. */
+  /** Rejects with TSFILE_UNREADABLE if the deletions cannot be parsed, because deleted rows would reappear. */
   static async of(
     disk: Pick<Disk, "stat" | "readFile">,
     path: string,
@@ -44,14 +44,14 @@ export class Deletions {
         else deletions.#readRecords(new Input(bytes));
       } catch (error) {
         const { message } = asRingtideError(error);
-        throw new RingtideError("TSFILE_UNREADABLE", `its deletions in ${ending} are damaged: ${message}`);
+        throw new RingtideError("TSFILE_UNREADABLE", `the ${ending} deletion file is damaged: ${message}`);
       }
       if (ending === ".mods") deletions.#meansAllBelow = release === undefined ? undefined : /^0\.12\b/.test(release);
     }
     return deletions;
   }
 
-  /** Lines such as `DELETION,root.a.d.s,4096,0,99`. */
+  /** Parses lines such as `DELETION,root.a.d.s,4096,0,99`. */
   #readLines(text: string): void {
     const lines = text.split(/\r?\n/);
     for (const [i, line] of lines.entries()) {
@@ -60,7 +60,7 @@ export class Deletions {
       if (path !== undefined && from !== undefined && to !== undefined)
         this.#add(path, { from: BigInt(from), to: BigInt(to), beforeOffset: Number(offset) });
       else if (i === lines.length - 1 && "DELETION,".startsWith(line.slice(0, 9))) this.isCut = true;
-      else throw malformed(`line ${i + 1} is no deletion`);
+      else throw malformed(`line ${i + 1} is not a deletion record`);
     }
   }
 
@@ -68,7 +68,7 @@ export class Deletions {
     try {
       while (!input.isAtEnd) {
         const kind = input.byte();
-        if (kind > 1) throw malformed(`no deletion begins with byte ${kind}`);
+        if (kind > 1) throw malformed(`unknown deletion type ${kind}`);
         const deletion = { from: input.big(64), to: input.big(64), beforeOffset: Number.POSITIVE_INFINITY };
         if (kind === 1) this.#add(input.text(), deletion);
         else this.#ofMany.push({ ...deletion, test: readTableTest(input) });
@@ -93,7 +93,7 @@ export class Deletions {
     this.#ofMany.push({ ...deletion, test: (_device, _name, nodes) => nodes.length > 0 && pattern.matches(nodes) });
   }
 
-  /** What is deleted of the chunk at `offset`. `name` is its measurement as the file has it. */
+  /** Returns the deleted ranges of the chunk at `offset`. `name` is its measurement as spelled in the file. */
   of(device: Device, name: string, offset: number): readonly Deleted[] {
     const nodes = device.nodes === undefined ? [] : [...device.nodes, measurementOf(device, name)];
     const naming = (some: readonly string[]) =>
@@ -107,13 +107,13 @@ export class Deletions {
     if (this.#meansAllBelow === undefined && above.some((one) => !own.includes(one)))
       throw new RingtideError(
         "TSFILE_UNREADABLE",
-        `whether a deletion holds for ${nodes.join(".")} depends on the release of IoTDB: give --release`,
+        `whether a deletion applies to ${nodes.join(".")} depends on the IoTDB release: pass --release`,
       );
     return [...own, ...above];
   }
 }
 
-/** A table, which of its devices, and which columns. */
+/** Reads the scope of a table deletion: the table, a device condition and the columns. */
 function readTableTest(input: Input): Test {
   const table = input.text();
   const matches = readDeviceTest(input, 0);
@@ -129,15 +129,14 @@ function readDeviceTest(input: Input, depth: number): (id: DeviceId) => boolean 
   if (kind === DeviceTest.ANY) return () => true;
   if (kind === DeviceTest.EQUAL) {
     const wanted = readDeviceId(input, 4);
-    // Tags at the end that are null may be left out.
+    // Trailing null tags may be omitted.
     return (id) => [id, wanted].every((parts) => parts.every((_, i) => (id[i] ?? null) === (wanted[i] ?? null)));
   }
   if (kind === DeviceTest.TAG) {
     const [value, place] = [input.textOrNull(), input.zigzag()];
     return (id) => (id[place] ?? null) === value;
   }
-  if (kind !== DeviceTest.ALL_OF || depth === MAX_DEPTH)
-    throw malformed(`condition ${kind} of a deletion is not known`);
+  if (kind !== DeviceTest.ALL_OF || depth === MAX_DEPTH) throw malformed(`unknown deletion condition ${kind}`);
   const tests = input.list(input.zigzag(), () => readDeviceTest(input, depth + 1));
   return (id) => tests.every((test) => test(id));
 }

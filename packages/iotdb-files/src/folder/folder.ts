@@ -2,52 +2,52 @@ import { realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Disk, type Precision, RingtideError, readTextIfThere } from "@ringtide/common";
 
-/** What a data folder says of the server that has written it. */
+/** The settings of the IoTDB server that wrote a data directory. */
 interface Settings {
   readonly precision?: Precision | undefined;
   readonly release?: string | undefined;
 }
 
-/** A TsFile, and what its place in a data folder says of it. */
+/** A TsFile, with what its location in a data directory implies. */
 export interface FoundFile extends Settings {
   readonly path: string;
-  /** Where it really is, with its deletions beside it: `path` may be a link. */
+  /** `path` with symbolic links resolved. The deletion files are next to it. */
   readonly target: string;
   readonly sizeBytes: number;
-  /** The storage group, or the database of tables. Undefined outside of a data folder. */
+  /** The storage group or table database. Undefined outside a data directory. */
   readonly database: string | undefined;
 }
 
 /**
- * A data folder has two *spaces*: rows that came out of order, or overwrite others, are in `unsequence`. Each folder in a space is
- * a database. Matches the folder above, the space and the database.
+ * A data directory has two *spaces*: `sequence`, and `unsequence` for rows that arrived out of order or overwrite
+ * others. Each subdirectory of a space is a database. Captures the parent directory, the space and the database.
  */
 const SPACE = /^(.*)\/(sequence|unsequence)\/([^/]+)\/(?!.*\/(?:un)?sequence\/[^/]+\/)/;
-/** Beside its spaces, IoTDB keeps hard links of files in these folders, without the deletions that came later. */
+/** In these directories next to the spaces, IoTDB keeps hard links to files, without their later deletions. */
 const WITH_LINKS = new Set(["snapshot", "consensus", "pipe", "system", "wal"]);
-/** From the folder that has `sequence`: in releases 0.12 and 0.13, and in later ones. */
+/** The settings files of 0.12, 0.13 and later releases, relative to the parent of `sequence`. */
 const PROPERTIES = [
   "../system/schema/system.properties",
   "../system/system.properties",
   "../../confignode/system/confignode-system.properties",
 ];
-/** Links may lead in a circle. */
+/** Symbolic links may form a cycle. */
 const MAX_DEPTH = 32;
 
 /**
- * The TsFiles at or below these paths, in an order in which later values overwrite earlier ones as in IoTDB: sequence files
- * first, each kind by the version in its name, else as they are given. DISK_NOT_FOUND for a path that has none.
+ * Finds the TsFiles at or below these paths, ordered so that later values overwrite earlier ones as in IoTDB: sequence
+ * files first, each space by the version in the file name, otherwise in argument order. Rejects with DISK_NOT_FOUND if
+ * a path has no TsFile.
  */
 export async function findFiles(disk: Disk, sources: readonly string[]): Promise<readonly FoundFile[]> {
   const sizes = new Map<string, number>();
   for (const source of sources) {
     const stat = await disk.stat(source);
-    if (stat === undefined) throw new RingtideError("DISK_NOT_FOUND", `there is no file or folder ${source}`);
+    if (stat === undefined) throw new RingtideError("DISK_NOT_FOUND", `${source} does not exist`);
     const found = stat.isDirectory
       ? await below(disk, resolve(source), 0)
       : [[resolve(source), stat.sizeBytes] as const];
-    if (found.length === 0)
-      throw new RingtideError("DISK_NOT_FOUND", `${source} has no file whose name ends with .tsfile`);
+    if (found.length === 0) throw new RingtideError("DISK_NOT_FOUND", `${source} contains no .tsfile files`);
     for (const [path, sizeBytes] of found) sizes.set(path, sizeBytes);
   }
   const settings = new Map<string | undefined, Settings>();
@@ -62,7 +62,7 @@ export async function findFiles(disk: Disk, sources: readonly string[]): Promise
   return ranked.sort((a, b) => Number(a.rank > b.rank) - Number(a.rank < b.rank)).map(({ file }) => file);
 }
 
-/** True for a folder of IoTDB that has its spaces, or their folder `data`. */
+/** Whether the directory contains the spaces, directly or under `data`. */
 async function hasSpaces(disk: Disk, directory: string): Promise<boolean> {
   for (const space of ["sequence", "unsequence", "data/sequence", "data/unsequence"])
     if ((await disk.stat(join(directory, space)))?.isDirectory === true) return true;
@@ -70,7 +70,8 @@ async function hasSpaces(disk: Disk, directory: string): Promise<boolean> {
 }
 
 async function below(disk: Disk, directory: string, depth: number): Promise<(readonly [string, number])[]> {
-  if (depth === MAX_DEPTH) throw new RingtideError("DISK_IO", `${directory} lies too deep: do links lead in a circle?`);
+  if (depth === MAX_DEPTH)
+    throw new RingtideError("DISK_IO", `${directory} is nested too deeply: check for a cycle of symbolic links`);
   const found: (readonly [string, number])[][] = [];
   for (const name of await disk.list(directory)) {
     const path = join(directory, name);
@@ -82,7 +83,7 @@ async function below(disk: Disk, directory: string, depth: number): Promise<(rea
   return found.flat();
 }
 
-/** A text that sorts as the files have to. Names are `TIME-VERSION-…`. */
+/** Returns a file's sort key. File names have the form `TIME-VERSION-…`. */
 function rankOf(path: string): string {
   const [, time = "", version = ""] = /^(\d+)-(\d+)-/.exec(basename(path)) ?? [];
   const space = SPACE.exec(path)?.[2] ?? (basename(dirname(path)) === "unsequence" ? "unsequence" : "sequence");

@@ -2,42 +2,42 @@ import { isNode, quotedNode } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import type { DeviceId } from "../file/footer.ts";
 
-/** Release 0.12 has names with dots in double quotes, later ones in back quotes. */
+/** Release 0.12 puts names that contain dots in double quotes; later releases use back quotes. */
 const NODES = /"(?:[^"\\]|\\.|"")+"(?=\.|$)|`(?:[^`]|``)+`(?=\.|$)|[^.]+/gs;
 
-/** The node for any name: in quotes only where it needs them. */
+/** Turns any name into a path node, quoted only if necessary. */
 function nodeFor(name: string): string {
   return isNode(name) && !name.startsWith('"') ? name : quotedNode(name);
 }
 
-/** A node of a path of IoTDB, as it is spelled here. */
+/** Converts an IoTDB path node to Ringtide's spelling. */
 export function ownNode(node: string): string {
   if (isNode(node)) return node;
   if (/^`.+`$/s.test(node)) return ownPath(node);
   return quotedNode(/^".+"$/s.test(node) ? node.slice(1, -1) : node);
 }
 
-/** The nodes of a path or pattern, as IoTDB spells them. */
+/** Splits an IoTDB path or pattern into nodes, keeping their spelling. */
 export function nodesOf(path: string): readonly string[] {
   return path.match(NODES) ?? [];
 }
 
-/** A device of a file, and what it is called here. */
+/** A device in a TsFile, and its Ringtide path. */
 export interface Device {
   readonly id: DeviceId;
   readonly path: string;
-  /** The nodes by which deletions name it. Undefined for a device of a table. */
+  /** The path nodes that deletions are matched against. Undefined for a device of a table. */
   readonly nodes: readonly string[] | undefined;
 }
 
-/** The measurement for a name in a file. Columns of tables have no quotes. */
+/** Converts a measurement name to Ringtide's spelling. Table columns are stored without quotes. */
 export function measurementOf({ nodes }: Device, name: string): string {
   return nodes === undefined ? nodeFor(name) : ownNode(name);
 }
 
 /**
- * A path from `root` on stays as it is. What has none lies below `root.<database>`: a device of a table as
- * `table.tag:value`, without the tags that are null. `tags` are those of its table, if it has one.
+ * Maps a device id to a Ringtide path. A path that starts with `root` is kept; others go under `root.<database>`. A
+ * device of a table becomes `table.tag:value`, without its null tags. `tags` holds that table's tag names.
  */
 export function deviceOf(id: DeviceId, tags: readonly string[] | undefined, database: string): Device {
   const [first = null, ...values] = id;
@@ -50,7 +50,7 @@ export function deviceOf(id: DeviceId, tags: readonly string[] | undefined, data
   return { id, nodes: undefined, path: [...top, ...[first ?? "", ...pairs].map(nodeFor)].join(".") };
 }
 
-/** Version 4 has the beginning of a path in the place of a table. */
+/** For a tree device, format version 4 stores a path prefix in place of the table name. */
 export function isTreePath([first]: DeviceId): boolean {
   return first === "root" || first?.startsWith("root.") === true;
 }

@@ -13,12 +13,12 @@ import { type ReadOptions, recoverable, TsFile } from "../file/tsfile.ts";
 import { type Deleted, Deletions } from "./deletions.ts";
 import { type Device, deviceOf, isTreePath, measurementOf } from "./names.ts";
 
-/** Points of a series, by its name here. */
+/** Points of one series, under its Ringtide name. */
 export interface Points {
   readonly is: "points";
   readonly device: string;
   readonly measurement: string;
-  /** They ascend. Several series may share them. */
+  /** Ascending timestamps. Several series may share the array. */
   readonly times: BigInt64Array;
   readonly column: Column;
   readonly meaning: Meaning | undefined;
@@ -26,28 +26,28 @@ export interface Points {
 }
 
 export type Found =
-  /** Reading can begin again at `offset`, when all that came before is stored. */
+  /** Reading can resume at `offset` once everything before it is stored. */
   | { readonly is: "place"; readonly offset: number }
   | Points
-  /** A series whose type nothing here can hold. */
+  /** A series of a type that Ringtide does not support. */
   | { readonly is: "foreign"; readonly path: string; readonly type: string }
-  /** With `recovers`: something that is passed over. */
+  /** A damaged part that was skipped because of `recovers`. */
   | { readonly is: "damage"; readonly error: RingtideError };
 
 export interface SeriesOptions extends ReadOptions {
-  /** For tables, and for devices whose path does not begin with `root`. */
+  /** The database for tables, and for devices whose path does not start with `root`. */
   readonly database: string | undefined;
-  /** Of the IoTDB that has written the file. */
+  /** The IoTDB release that wrote the file. */
   readonly release?: string | undefined;
-  /** An earlier "place". */
+  /** The offset of a "place" item to resume from. */
   readonly from?: number | undefined;
 }
 
-/** What is left of the points of a TsFile after its deletions, with the names that they have here. */
+/** Yields the points of a TsFile that were not deleted, under their Ringtide names. */
 export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions): AsyncGenerator<Found> {
   const deletions = await Deletions.of(disk, path, options.release);
   if (deletions.isCut) {
-    const error = recoverable("it is damaged in its deletions, whose last one has no end");
+    const error = recoverable("the deletion file is truncated: its last record is incomplete");
     if (options.recovers !== true) throw error;
     yield { is: "damage", error };
   }
@@ -61,7 +61,7 @@ export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions
         device = named(item.id, file, options.database);
         yield { is: "place", offset: item.offset };
       } else {
-        if (device === undefined) throw recoverable("it is damaged: a chunk has no device");
+        if (device === undefined) throw recoverable("the file is damaged: a chunk has no device");
         const { chunk } = item;
         const measurement = measurementOf(device, chunk.measurement);
         if (last?.chunk !== chunk) last = { chunk, deleted: deletions.of(device, chunk.measurement, chunk.offset) };
@@ -88,10 +88,10 @@ function named(id: Device["id"], file: TsFile, database: string | undefined): De
   if (database === undefined)
     throw new RingtideError(
       "TSFILE_UNREADABLE",
-      `it does not say in which database ${id.join(".")} is: give --database`,
+      `the file does not record the database of ${id.join(".")}: pass --database`,
     );
   if (tags === undefined && id.length > 1 && !file.isClosed)
-    throw new RingtideError("TSFILE_UNREADABLE", `only its end has the names of the tags of table ${id[0]}`);
+    throw new RingtideError("TSFILE_UNREADABLE", `the tag names of table ${id[0]} are in the missing footer`);
   return deviceOf(id, tags, database);
 }
 

@@ -25,9 +25,9 @@ interface LoggedTemplatePart {
   readonly series: readonly (Format & { readonly measurement: string })[];
 }
 
-/** The default of `tag_attribute_total_size`: IoTDB reads this many bytes for each series with tags or attributes. */
+/** The default `tag_attribute_total_size`. IoTDB reads this many bytes per series with tags or attributes. */
 const TAG_BYTES = 700;
-/** The numbers of the types, by their position. */
+/** Indexed by IoTDB's type code. */
 const TYPES: readonly DataType[] = [
   DataType.BOOLEAN,
   DataType.INT32,
@@ -38,19 +38,19 @@ const TYPES: readonly DataType[] = [
 ];
 const KNOWN_ENCODINGS = ENCODINGS.slice(0, ENCODINGS.indexOf("FREQ") + 1);
 const KNOWN_COMPRESSIONS = COMPRESSIONS.slice(0, COMPRESSIONS.indexOf("LZ4") + 1);
-/** What stands before the series of a template. */
+/** The markers that precede the series of a template. */
 const [UNALIGNED, ALIGNED] = [-1, -2];
 const NO_TAGS = -1;
 
-/** Makes `mlog.bin` and `tlog.txt` as IoTDB 0.13 exports them, a piece at a time. */
+/** Incrementally writes `mlog.bin` and `tlog.txt` in the format that IoTDB 0.13 exports. */
 export class SchemaLogWriter {
-  /** Counts the series that the files cannot describe as they are. */
+  /** Counts the series that these files cannot represent exactly. */
   readonly changed = { types: 0, formats: 0, longTags: 0, alignedSettings: 0 };
   #log: Uint8Array[] = [];
   #tags: Uint8Array[] = [];
   #tagsAt = 0;
 
-  /** The bytes that were added to each file since the last call. */
+  /** Returns the bytes added to each file since the last call. */
   take(): { readonly log: Uint8Array; readonly tags: Uint8Array } {
     const taken = { log: Buffer.concat(this.#log), tags: Buffer.concat(this.#tags) };
     [this.#log, this.#tags] = [[], []];
@@ -61,9 +61,9 @@ export class SchemaLogWriter {
     this.#plan(Kind.CREATE_GROUP, [pathText(path)]);
   }
 
-  /** `parts` has the series by the path of their device below the one that uses the template. */
+  /** `parts` is keyed by device path, relative to the device that uses the template. */
   template(name: string, parts: ReadonlyMap<string, LoggedTemplatePart>): void {
-    // A list of several series is an aligned device.
+    // A list of several series represents an aligned device.
     const lists = Array.from(parts).flatMap(([below, { isAligned, series }]) => {
       const all = series.map((one) => ({
         path: pathText(below === "" ? one.measurement : `${below}.${one.measurement}`),
@@ -102,7 +102,6 @@ export class SchemaLogWriter {
     ]);
   }
 
-  /** Series of one aligned device. */
   alignedSeries(device: string, all: readonly LoggedSeries[]): void {
     const numbers = all.map((one) => this.#numbersOf(one));
     this.#plan(Kind.CREATE_ALIGNED, [
@@ -118,14 +117,14 @@ export class SchemaLogWriter {
     }
   }
 
-  /** Alias, tags and attributes of a series that an earlier record has created without them. */
+  /** Writes the alias, tags and attributes of a series that an earlier record created without them. */
   properties(series: LoggedSeries): void {
     if (series.alias !== undefined) this.#record(Kind.ALIAS, [pathText(series.path), pathText(series.alias)]);
     const tagsAt = this.#addTags(series);
     if (tagsAt !== NO_TAGS) this.#record(Kind.TAGS_AT, [pathText(series.path), int64(tagsAt)]);
   }
 
-  /** Type, encoding and compression. */
+  /** Returns the codes of the type, encoding and compression. */
   #numbersOf({ type, encoding, compression }: Format): Uint8Array {
     const stored = storedType(type);
     const known = TYPES.includes(stored) ? stored : DataType.TEXT;
@@ -140,7 +139,7 @@ export class SchemaLogWriter {
     );
   }
 
-  /** Returns where they begin in their file. */
+  /** Appends tags and attributes to the tag file, and returns their offset. */
   #addTags({ tags, attributes }: LoggedSeries): number {
     if (isEmpty(tags) && isEmpty(attributes)) return NO_TAGS;
     const both = Buffer.concat([pairs(tags), pairs(attributes)]);
@@ -183,7 +182,7 @@ function text(value: string): Uint8Array {
   return Buffer.concat([int32(bytes.length), bytes]);
 }
 
-/** Names in double quotes keep them. A quote inside of one has a backslash before it. */
+/** Quoted names keep their double quotes. A quote inside a name is escaped with a backslash. */
 function pathText(path: string): Uint8Array {
   if (!path.includes('""')) return text(path);
   const nodes = splitPath(path.startsWith("root.") ? path : `root.${path}`).slice(path.startsWith("root.") ? 0 : 1);

@@ -7,7 +7,7 @@ import { Kind, NotedSeries, nameIn, offsetIn, ownPathOf, textOrNone } from "./pa
 /** Type, encoding and compression. */
 const TYPE_BYTES = 3;
 
-/** Plays `mlog.bin` of releases 0.12 and 0.13, which has each change of the schema. */
+/** Replays `mlog.bin`, the log of schema changes in IoTDB 0.12 and 0.13. */
 export async function readSchemaLog(window: Window): Promise<NotedSeries> {
   const series = new NotedSeries();
   for (let at = 0; at < window.sizeBytes; ) {
@@ -22,9 +22,9 @@ function recordIn(input: Input): Uint8Array {
   const record = input.bytes(input.int32());
   const checksum = crc32(record);
   const first = input.bits(32);
-  // The checksum has 64 bits in the first releases, and 32 in later ones.
+  // The checksum has 64 bits in early releases and 32 in later ones.
   if (first === checksum || (first === 0 && input.bits(32) === checksum)) return record;
-  throw malformed("a record has another checksum");
+  throw malformed("checksum mismatch in a schema log record");
 }
 
 function play(input: Input, series: NotedSeries): void {
@@ -66,7 +66,7 @@ function playAligned(input: Input, series: NotedSeries): void {
   const names = input.list(input.int32(), () => nameIn(input));
   input.bytes(TYPE_BYTES * names.length);
   const aliases = input.byte() === 1 ? names.map(() => textOrNone(input)) : [];
-  // In 0.13, this record has no place for tags.
+  // In 0.13, this record has no tag offsets.
   for (const [at, name] of names.entries())
     series.note(ownPathOf(`${device}.${name}`), { alias: aliases[at], tagsAt: undefined });
 }

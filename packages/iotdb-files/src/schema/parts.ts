@@ -1,7 +1,7 @@
 import { type Input, malformed } from "../encodings/input.ts";
 import { nodesOf, ownNode } from "../folder/names.ts";
 
-/** The kinds of records in `mlog.bin` that matter here, by IoTDB's numbers. */
+/** IoTDB's codes for the `mlog.bin` record types that this package uses. */
 export const Kind = {
   CREATE_GROUP: 3,
   CREATE: 4,
@@ -15,14 +15,14 @@ export const Kind = {
   CREATE_ALIGNED: 41,
 } as const;
 
-/** What IoTDB's schema says of a series beside its type. */
+/** The properties of a series in IoTDB's schema. */
 export interface Noted {
   readonly alias: string | undefined;
-  /** Where its tags and attributes stand in their own file. */
+  /** The offset of its tags and attributes in the tag file. */
   readonly tagsAt: number | undefined;
 }
 
-/** By path, as it is spelled here. Series of which nothing is noted are left out. */
+/** The series that have an alias, tags or attributes, by Ringtide path. */
 export class NotedSeries extends Map<string, Noted> {
   note(path: string, noted: Noted): void {
     if (noted.alias === undefined && noted.tagsAt === undefined) this.delete(path);
@@ -34,7 +34,7 @@ export function ownPathOf(path: string): string {
   return nodesOf(path).map(ownNode).join(".");
 }
 
-/** In the schema, the length of a text has 32 bits. */
+/** In schema files, a string's length prefix has 32 bits. */
 export function textOrNone(input: Input): string | undefined {
   return input.textOrNull(input.int32()) ?? undefined;
 }
@@ -52,6 +52,6 @@ export function offsetIn(input: Input): number | undefined {
 
 export function pairsIn(input: Input): ReadonlyMap<string, string> {
   const count = input.int32();
-  if (count < -1) throw malformed("tags lie in several blocks");
+  if (count < -1) throw malformed("tags that span several blocks are not supported");
   return new Map(input.list(count, () => [nameIn(input), textOrNone(input) ?? ""] as const));
 }

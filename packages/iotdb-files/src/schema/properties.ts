@@ -7,7 +7,7 @@ import { readSchemaLog } from "./log.ts";
 import { type Noted, type NotedSeries, pairsIn } from "./parts.ts";
 import { readSchemaSnapshot } from "./snapshot.ts";
 
-/** What a data folder says of a series, by its name here. */
+/** The properties of a series in a data directory, under its Ringtide path. */
 export interface FoundProperties {
   readonly is: "properties";
   readonly path: string;
@@ -16,7 +16,7 @@ export interface FoundProperties {
   readonly attributes: ReadonlyMap<string, string>;
 }
 
-/** Properties that the folder may have, and that cannot be read. */
+/** A part of the schema that may hold properties but cannot be read. */
 interface Unread {
   readonly is: "unread";
   readonly path: string;
@@ -25,11 +25,11 @@ interface Unread {
 
 type Found = FoundProperties | Unread;
 
-/** From a folder that a user names to the one that has `system`. */
+/** The possible parents of `system`, relative to the directory that the user gives. */
 const HOMES = ["", "data", "datanode", "data/datanode"];
 const NONE: ReadonlyMap<string, string> = new Map();
 
-/** The aliases, tags and attributes in these data folders. TsFiles have none. */
+/** Yields the aliases, tags and attributes in these data directories. TsFiles do not contain them. */
 export async function* propertiesIn(disk: Disk, sources: readonly string[]): AsyncGenerator<Found> {
   for (const source of sources) {
     if ((await disk.stat(source))?.isDirectory !== true) continue;
@@ -37,7 +37,7 @@ export async function* propertiesIn(disk: Disk, sources: readonly string[]): Asy
       const schema = join(home, "system/schema");
       const names = await namesIn(disk, schema);
       if (names.includes("mtree-1.snapshot.bin"))
-        yield { is: "unread", path: schema, reason: "snapshots of the schema are not read before release 1.0" };
+        yield { is: "unread", path: schema, reason: "schema snapshots of IoTDB before 1.0 are not supported" };
       if (names.includes("mlog.bin"))
         yield* withTags(disk, join(schema, "mlog.bin"), readSchemaLog, join(schema, "tlog.txt"));
       for (const database of names.filter((name) => name.startsWith("root.")))
@@ -46,12 +46,12 @@ export async function* propertiesIn(disk: Disk, sources: readonly string[]): Asy
   }
 }
 
-/** None where there is no such folder. */
+/** Returns an empty list if the directory does not exist. */
 async function namesIn(disk: Disk, directory: string): Promise<readonly string[]> {
   return (await disk.stat(directory))?.isDirectory === true ? await disk.list(directory) : [];
 }
 
-/** The folder of a region's consensus ends with its number, and has snapshots that are named `TERM_INDEX`. */
+/** The name of a region's consensus directory ends with the region's number. Its snapshots are named `TERM_INDEX`. */
 async function* ofRegion(disk: Disk, home: string, database: string, region: string): AsyncGenerator<Found> {
   const all = join(home, "consensus/schema_region");
   const ending = Number(region).toString(16).padStart(8, "0");
@@ -64,7 +64,7 @@ async function* ofRegion(disk: Disk, home: string, database: string, region: str
   if (newest === undefined) {
     const path = join(home, "system/schema", database, region);
     if (((await disk.stat(join(path, "tlog.txt")))?.sizeBytes ?? 0) > 0)
-      yield { is: "unread", path, reason: "IoTDB has left no snapshot of this schema region" };
+      yield { is: "unread", path, reason: "this schema region has no snapshot" };
     return;
   }
   const read = (window: Window) => readSchemaSnapshot(window, database);
@@ -86,7 +86,7 @@ async function* withTags(
   try {
     const all = [...(await read(await open(path)))];
     const tags = await open(tagsPath);
-    // In this order, the file of tags is read once.
+    // Sort by offset, so that the tag file is read once.
     for (const [series, noted] of all.sort(([, a], [, b]) => (a.tagsAt ?? 0) - (b.tagsAt ?? 0)))
       yield await propertiesOf(series, noted, tags).catch((error: unknown) => unread(series, error));
   } catch (error) {

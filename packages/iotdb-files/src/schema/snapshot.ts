@@ -4,10 +4,10 @@ import type { Window } from "../file/window.ts";
 import { ownNode } from "../folder/names.ts";
 import { type Noted, NotedSeries, nameIn, offsetIn, ownPathOf, pairsIn, textOrNone } from "./parts.ts";
 
-/** The kinds of nodes, by IoTDB's numbers. */
+/** IoTDB's node type codes. */
 const Kind = { INNER: 0, DATABASE: 1, SERIES: 2, DEVICE: 3, DATABASE_AND_DEVICE: 4, VIEW: 5 } as const;
 const VERSION_BYTES = 1;
-/** The number of a template, and whether it is used. A device then says whether it is aligned. */
+/** A template id and an in-use flag. A device adds a byte for whether it is aligned. */
 const TEMPLATE_BYTES = 5;
 /** Type, encoding and compression. */
 const TYPE_BYTES = 3;
@@ -18,7 +18,7 @@ interface Node {
   readonly noted?: Noted;
 }
 
-/** Reads `mtree.snapshot` of a schema region from release 1.0 on: the tree of a database, each node before its children. */
+/** Reads the `mtree.snapshot` of a schema region (IoTDB 1.0 and later): a database's tree in preorder. */
 export async function readSchemaSnapshot(window: Window, database: string): Promise<NotedSeries> {
   const series = new NotedSeries();
   const above: { readonly path: string; left: number }[] = [];
@@ -39,9 +39,10 @@ export async function readSchemaSnapshot(window: Window, database: string): Prom
 function nodeIn(input: Input): Node {
   const kind = input.byte();
   if (kind === Kind.SERIES) return seriesIn(input);
-  // A view has its expression here, and nothing tells where that ends.
-  if (kind === Kind.VIEW) throw new RingtideError("FORMAT_UNKNOWN", "it has views: delete them in IoTDB first");
-  if (kind > Kind.VIEW) throw malformed(`no node begins with byte ${kind}`);
+  // A view's expression has no length prefix, so it cannot be skipped.
+  if (kind === Kind.VIEW)
+    throw new RingtideError("FORMAT_UNKNOWN", "the schema region has views: delete them in IoTDB first");
+  if (kind > Kind.VIEW) throw malformed(`unknown schema node type ${kind}`);
   const [children, name] = [input.int32(), nameIn(input)];
   if (children < 0) throw malformed("a length is negative");
   input.bytes(TEMPLATE_BYTES + (kind === Kind.DEVICE || kind === Kind.DATABASE_AND_DEVICE ? 1 : 0));
@@ -50,9 +51,9 @@ function nodeIn(input: Input): Node {
 
 function seriesIn(input: Input): Node {
   const name = nameIn(input);
-  nameIn(input); // once more
+  nameIn(input); // the name again
   input.bytes(TYPE_BYTES);
-  pairsIn(input); // settings of its encoding
+  pairsIn(input); // encoding settings
   const noted = { alias: textOrNone(input), tagsAt: offsetIn(input) };
   const isBeingDeleted = input.byte() === 1;
   return { name, children: 0, ...(!isBeingDeleted && { noted }) };
