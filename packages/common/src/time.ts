@@ -1,6 +1,6 @@
 import { hasCode, RingtideError } from "./errors.ts";
 import { type Clock, sleep, type Timer, yieldTurn } from "./ports/index.ts";
-import { type RetryOptions, retry } from "./retry.ts";
+import type { RetryOptions } from "./retry.ts";
 
 /** The unit of a cluster's timestamps. */
 export type Precision = "ms" | "us" | "ns";
@@ -177,15 +177,19 @@ export class RoomWait {
   async repeat<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const { clock, firstPauseMs, longestPauseMs, onFull } = this.#options;
     let isWaiting = false;
-    const onFailure = (error: unknown, pauseMs: number) => {
-      if (!hasCode(error, "DISK_FULL")) throw error;
-      signal?.throwIfAborted();
-      if (!isWaiting && ++this.#waiting === 1) onFull?.(error);
-      isWaiting = true;
-      return pauseMs;
-    };
     try {
-      return await retry(work, { clock, firstPauseMs, longestPauseMs, signal, onFailure });
+      // Every log write passes through here, so this loop avoids the extra promise that `retry` would add.
+      for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+        try {
+          return await work();
+        } catch (error) {
+          if (!hasCode(error, "DISK_FULL")) throw error;
+          signal?.throwIfAborted();
+          if (!isWaiting && ++this.#waiting === 1) onFull?.(error);
+          isWaiting = true;
+        }
+        await sleep(clock, pauseMs, signal);
+      }
     } finally {
       if (isWaiting) this.#waiting--;
     }
