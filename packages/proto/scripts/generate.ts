@@ -68,7 +68,7 @@ function messageText(type: protobuf.Type): string {
     if (oneof.isProto3Optional)
       throw new Error(`${type.name}: optional is not supported, decoders cannot tell absence`);
     const names = oneof.fieldsArray.map((field) => `"${field.name}"`).join(" | ");
-    lines.push(`  /** Which of them is set. */\n  readonly ${oneof.name}: ${names} | undefined;\n`);
+    lines.push(`  /** The member of the oneof that is set. */\n  readonly ${oneof.name}: ${names} | undefined;\n`);
   }
   lines.push("}\n", `export const ${type.name}: MessageType<${type.name}> = `);
   lines.push(`messageType("${type.name}", ringtide.v1["${type.name}"] as never);\n`);

@@ -1,64 +1,64 @@
 import type { Precision, SlotStrategy } from "@ringtide/common";
 
-/** What a program that makes a backup asks of a node. Beside each command stands the type of its answer. */
+/** The requests that the backup program sends to a node. Each comment starts with the response type, if any. */
 export type BackupCommand =
-  /** `BackupPlan`. The first one of a run is named in the audit. */
+  /** `BackupPlan`. The first one of a run is recorded in the audit log. */
   | { readonly do: "plan" }
-  /** `FlushedGroup`: the group closes its newest rows into a file, if it has any. */
+  /** `FlushedGroup`: flushes the group's memtable, if it has rows. */
   | { readonly do: "close"; readonly group: number }
-  /** `LinkedGroup`: this node links the files of its replica, once they reach the log index. */
+  /** `LinkedGroup`: hard-links the files of this node's replica, once they reach the log index. */
   | (OfLinks & { readonly do: "link"; readonly epoch: number; readonly index: number })
-  /** The run goes on, and needs its links at this node. */
+  /** Keeps the run's hard links on this node from expiring. */
   | { readonly do: "keep"; readonly run: number }
-  /** A linked file is not what the node has said of it. */
+  /** Reports that a linked file does not match the node's description of it. */
   | (OfLinks & { readonly do: "distrust"; readonly name: string })
-  /** The run needs none of its links at this node any more. */
+  /** Releases the run's hard links on this node. */
   | { readonly do: "unlink"; readonly run: number }
-  /** A backup exists. */
+  /** Records a completed backup. */
   | ({ readonly do: "note" } & LastBackup);
 
 interface OfLinks {
-  /** A random number above 0 for one run of the program. */
+  /** A random positive id for one run of the program. */
   readonly run: number;
   readonly group: number;
 }
 
-/** What a cluster remembers of its last good backup. */
+/** The cluster's record of its last successful backup. */
 export interface LastBackup {
-  /** It has all that was acknowledged before this time. */
+  /** The backup contains every write acknowledged before this time. */
   readonly beganMs: number;
   readonly sizeBytes: number;
 }
 
-/** What stays true of a cluster's rows, wherever they are restored. */
+/** The properties of a cluster that stay with its data, wherever it is restored. */
 export interface BackedUpCluster {
   readonly uuid: string;
-  /** That of the cluster which had the rows first: a restored cluster has another one. */
+  /** The UUID of the original cluster. It differs from `uuid` in a restored cluster. */
   readonly firstUuid: string;
   readonly name: string;
   readonly precision: Precision;
   readonly slotStrategy: SlotStrategy;
   readonly version: number;
-  /** Missing where release 0.2 or an earlier one formed the cluster. */
+  /** Absent if release 0.2 or earlier formed the cluster. */
   readonly formedAtVersion?: number | undefined;
 }
 
 export interface PlannedGroup {
   readonly group: number;
   readonly epoch: number;
-  /** Runs [first, after the last]. */
+  /** Half-open ranges of slots. */
   readonly slots: readonly (readonly [number, number])[];
   readonly members: readonly number[];
-  /** 0: unknown. */
+  /** 0 if unknown. */
   readonly leader: number;
 }
 
-/** The cluster as a majority of its nodes knows it. */
+/** The state of the cluster, as confirmed by a majority of its nodes. */
 export interface BackupPlan {
   readonly cluster: BackedUpCluster;
-  /** What a majority of the clocks shows. */
+  /** The time on which a majority of the clocks agrees. */
   readonly nowMs: number;
-  /** The node that answers. */
+  /** The responding node. */
   readonly self: number;
   readonly nodes: readonly { readonly node: number; readonly address: string; readonly isUp: boolean }[];
   readonly groups: readonly PlannedGroup[];
@@ -67,7 +67,7 @@ export interface BackupPlan {
 }
 
 export interface FlushedGroup {
-  /** Files up to this log index have all that was acknowledged before the call. */
+  /** The files up to this log index contain every write acknowledged before the call. */
   readonly index: number;
 }
 
@@ -77,7 +77,7 @@ export interface NamedFile {
   readonly digest: string;
 }
 
-/** A data file, and the rows that it has. The times are in ticks, both inclusive. */
+/** A data file and a summary of its rows. The times are in ticks, both inclusive. */
 export interface LinkedFile extends NamedFile {
   readonly points: number;
   readonly devices: number;
@@ -90,12 +90,12 @@ export interface LinkedGroup {
   readonly index: number;
   /** See `SnapshotManifest`. */
   readonly groupState: string;
-  /** The file with all that is no row. */
+  /** The file with everything other than rows. */
   readonly state: NamedFile;
   readonly files: readonly LinkedFile[];
 }
 
-/** The most that one call for a part of a file gets. */
+/** The maximum number of bytes that one `BackupRead` call returns. */
 export const BACKUP_READ_BYTES = 1024 * 1024;
-/** Links fall when their run was not heard of for this long. */
+/** A node releases a run's hard links after this long without a request from it. */
 export const BACKUP_LINKS_MS = 60_000;

@@ -2,7 +2,7 @@ import { type Connection, hasCode, isErrorCode, parseDetails, RingtideError } fr
 import { decodeMessage, encodeMessage } from "./codec.ts";
 import { JsonResponse, OperateRequest, type WireError } from "./generated/types.ts";
 
-/** Who makes a call that has no session. Metadata is ASCII, so other characters are encoded. */
+/** Returns the credentials for a call without a session. Metadata is ASCII, so other characters are escaped. */
 export function callerMetadata(user = "", password = ""): Readonly<Record<string, string>> {
   if (user === "") return {};
   const encoded = (text: string) => encodeURIComponent(text.toWellFormed());
@@ -20,15 +20,14 @@ export async function callJson<T>(
   method: string,
   request: Uint8Array,
   options: Parameters<Connection["unary"]>[2],
-  what = `answer to ${method}`,
+  what = `response to ${method}`,
 ): Promise<T> {
   const response = await connection.unary(method, request, options);
   return JSON.parse(decodeMessage(JsonResponse, response, what).json) as T;
 }
 
-/** The error that an answer names. */
 export function errorFromWire({ code, message, detailsJson }: WireError): RingtideError {
-  // The node is newer and uses a code unknown here. No program can act on it, so the message shows it.
+  // A newer node sent an unknown code. No program can act on it, so put it in the message.
   if (!isErrorCode(code)) return new RingtideError("INTERNAL", `${code}: ${message}`);
   return new RingtideError(code, message, { details: parseDetails(detailsJson) });
 }

@@ -1,15 +1,15 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
 import { WireReader, WireWriter } from "./wire.ts";
 
-/** What pbjs generates for one message. */
+/** The codec that pbjs generates for one message type. */
 export interface GeneratedMessage {
   encode(message: object, writer: WireWriter): WireWriter;
   decode(reader: WireReader): unknown;
 }
 
 /**
- * A message as `encodeMessage` takes it. Every field may be left out, and then has its default. Each item of a list of
- * bytes may be given in parts, which saves putting them together first.
+ * The input of `encodeMessage`. Omitted fields get their defaults. Each item of a repeated `bytes` field may be given
+ * in parts, which avoids concatenating them first.
  */
 export type Init<T> = { readonly [K in keyof T]?: InitField<T[K]> | undefined };
 type InitField<T> = T extends number | string | boolean | Uint8Array | null
@@ -32,16 +32,16 @@ export function messageType<T>(name: string, generated: GeneratedMessage): Messa
   return { name, generated };
 }
 
-/** The memory of a writer that has grown beyond this is given back. */
+/** A writer whose buffer has grown beyond this size is discarded. */
 const KEPT_BYTES = 2 * 1024 * 1024;
 
 /**
- * Writes all messages. Otherwise the memory for each message would grow step by step. Encoding is synchronous, and a
- * finished message is a copy.
+ * One writer is reused for all messages, so that each need not grow its own buffer. This is safe because encoding is
+ * synchronous and `finish` returns a copy.
  */
 let writer = new WireWriter();
 
-/** Encodes a message. VALUE_OUT_OF_RANGE when a 64-bit field is not a safe integer ≥ 0. */
+/** Encodes a message. Throws VALUE_OUT_OF_RANGE if a 64-bit field is not a safe integer ≥ 0. */
 export function encodeMessage<T>(type: MessageType<T>, message: Init<T>): Uint8Array {
   try {
     return type.generated.encode(message, writer).finish();
@@ -53,13 +53,16 @@ export function encodeMessage<T>(type: MessageType<T>, message: Init<T>): Uint8A
 
 /**
  * Decodes a message. Its `bytes` fields are views of `bytes`, not copies. Fields with their default value are on the
- * prototype: read them by name, and do not spread or list them. If the bytes are not such a message, throws
- * FRAME_MALFORMED, and the error names `what`.
+ * prototype, so read fields by name and do not spread or enumerate them. Throws FRAME_MALFORMED, naming `what`, if the
+ * bytes are invalid.
  */
 export function decodeMessage<T>(type: MessageType<T>, bytes: Uint8Array, what: string): T {
   try {
     return type.generated.decode(new WireReader(bytes)) as T;
   } catch (error) {
-    throw new RingtideError("FRAME_MALFORMED", `${what} is no ${type.name}: ${asRingtideError(error).message}`);
+    throw new RingtideError(
+      "FRAME_MALFORMED",
+      `${what} is not a valid ${type.name}: ${asRingtideError(error).message}`,
+    );
   }
 }

@@ -1,80 +1,81 @@
 /**
- * What a program that copies rows elsewhere asks the node beside it. Only who owns the data directory may. Beside each
- * command stands the type of its answer.
+ * The requests that a sync client or collector sends to its local node. Only the owner of the data directory may send
+ * them. Each comment starts with the response type. "Copy" in these names means a sync target or an export.
  */
 export type CopyCommand =
-  /** `CopySource`: the cluster and this node. */
+  /** `CopySource`: describes the cluster and this node. */
   | { readonly do: "greet" }
-  /** `CopyFeed`: begins a copy. Returns the one of that name if there is one. */
+  /** `CopyFeed`: creates a change feed, or returns the existing one with that name. */
   | { readonly do: "begin"; readonly name: string; readonly settings: CopySettings }
-  /** `Changed`: ends a copy, so that another one can begin anew. Without effect if there is none of that name. */
+  /** `Changed`: deletes the feed with that name, if it exists, so that a new one can start from scratch. */
   | { readonly do: "end"; readonly name: string }
   /**
-   * `CopyNext`: what the copy lacks of a group. Asking again gives the same range, until `finished` says that the copy has
-   * everything up to its end. A copy that the group does not know yet begins behind `finished`, if another one has that border.
+   * `CopyNext`: returns the feed's next change range in a group. It returns the same range until `finished` confirms
+   * its end. A feed that is new to the group starts after `finished`, if another feed has that position.
    */
   | {
       readonly do: "next";
       readonly feed: number;
       readonly group: number;
       readonly finished?: CopyBorder;
-      /** What the program wants to find again, also at another node. At most 64 KiB. Missing: it stays. */
+      /** State to store with the feed, readable from any node. At most 64 KiB. If absent, the stored note is kept. */
       readonly note?: string;
       /**
-       * Programs beside other nodes leave the group to this one for twice this time. 0: it only looks, and nothing changes but
-       * the note, whoever copies the group.
+       * Claims the group for twice this time, during which other nodes' programs skip it. With 0, the request changes
+       * nothing but the note, and works whoever has claimed the group.
        */
       readonly everyMs: number;
     }
   /**
-   * `CopyLinks`: links what the range has to `sync-client/CENTRE/snapshot/GROUP` in the data directory. They stay for ten
-   * minutes after the last call for the group, or until the node stops. Asking again while they are there gives the same links.
+   * `CopyLinks`: hard-links the range's files into `sync-client/CENTRE/snapshot/GROUP` in the data directory. The links
+   * last until 10 minutes after the last request for the group, or until the node stops. Until then, repeating the
+   * request returns the same links.
    */
   | {
       readonly do: "link";
       readonly feed: number;
       readonly group: number;
       readonly end: CopyBorder;
-      /** A name of letters, digits, `.`, `-` and `_`. */
+      /** The directory name: letters, digits, `.`, `-` and `_`. */
       readonly centre: string;
-      /** Name of a file that could not be read: the node gets a good copy from another one. */
+      /** The name of a file that could not be read. The node fetches an intact copy from another node. */
       readonly damaged?: string;
     }
   /**
-   * `Changed`: what keeps the program from sending, for the operators. Without `code`, it sends. The node forgets it at its
-   * next start.
+   * `Changed`: reports, for operators, the error that keeps the program from sending. A request without `code` clears
+   * it. The node forgets it on restart.
    */
   | { readonly do: "tell"; readonly centre: string; readonly code?: string; readonly text?: string }
-  /** `Collecting`: a collector runs beside the node, at that address. It says so every few seconds. */
+  /** `Collecting`: announces the address of the node's collector. It is repeated every few seconds. */
   | { readonly do: "collect"; readonly endpoint: string }
-  /** `ExportTask`: that of this id, if a SyncTool with this token runs and the creator of the task still has the rights. */
+  /** `ExportTask`: returns the task, if a SyncTool with this token is running and its creator is still authorized. */
   | { readonly do: "ticket"; readonly token: string; readonly task: number }
-  /** `Changed`: the links are not needed any more. */
+  /** `Changed`: releases the hard links. */
   | { readonly do: "unlink"; readonly group: number; readonly centre: string };
 
-/** A place of a group's log at which a memtable was closed. */
+/** A feed position: a point in a group's log at which a memtable was flushed. */
 export interface CopyBorder {
   readonly index: number;
   readonly name: number;
 }
 
-/** What all nodes remember of a copy. */
+/** The settings of a feed, which all nodes store. */
 export interface CopySettings {
   /**
-   * `ahead`: a part of another copy, which sends the newest rows of one group while older ones wait. `table`: that of a task
-   * which exports rows, with which it begins and ends.
+   * An `ahead` feed belongs to another feed, and sends one group's newest rows ahead of its backlog. A `table` feed
+   * belongs to an export task, and starts and ends with it.
    */
   readonly kind: "sync" | "export" | "ahead" | "table";
-  /** The cluster that gets the rows. */
+  /** The target cluster. */
   readonly clusterUuid?: string;
   readonly clusterName?: string;
-  /** Where the program was told to find it. */
+  /** The target address that the sync client was configured with. */
   readonly address?: string;
-  /** Below this path the rows arrive. */
+  /** The path below which the target stores the rows. */
   readonly targetPath?: string;
-  /** When it began, as ISO 8601. */
+  /** The creation time, in ISO 8601. */
   readonly since?: string;
-  /** Of `ahead`: the id of the other copy. */
+  /** For an `ahead` feed, the id of its main feed. */
   readonly of?: string;
 }
 
@@ -86,7 +87,7 @@ export interface CopyFeed {
 }
 
 export interface CopySource {
-  /** False while the node cannot find out whether another one has begun or ended a feed. */
+  /** False while the node cannot confirm that its list of feeds is up to date. */
   readonly isCurrent: boolean;
   readonly clusterUuid: string;
   readonly clusterName: string;
@@ -94,82 +95,81 @@ export interface CopySource {
   readonly node: number;
   readonly version: string;
   readonly slotStrategy: { readonly name: "device-hash"; readonly slotCount: number; readonly salt: number };
-  /** For blocks that the program has to make. */
+  /** The encoder version for blocks that the program encodes itself. */
   readonly encoderVersion: number;
   readonly storageGroups: readonly string[];
   readonly feeds: readonly CopyFeed[];
   /** The data groups of which this node has a replica. */
   readonly groups: readonly { readonly group: number; readonly leads: boolean }[];
-  /** Clusters whose rows are here because they send them, with the path below which they are. */
+  /** The clusters that sync to this one, each with its target path. */
   readonly sources: readonly { readonly clusterUuid: string; readonly path: string }[];
 }
 
 export interface CopyNext {
-  /** `idle`: the copy has everything. `elsewhere`: a program beside another node copies this group. */
+  /** `idle`: there are no new changes. `elsewhere`: another node's program has claimed this group. */
   readonly state: "range" | "idle" | "elsewhere";
-  /** Up to here the copy has everything. Missing: it has nothing yet. */
+  /** The consumer has everything up to this position. Absent if it has nothing yet. */
   readonly done?: CopyBorder;
-  /** Where the range ends. Missing without one. */
+  /** The end of the range, if there is one. */
   readonly end?: CopyBorder;
-  /** What a program has noted last, beside any node. "": nothing. */
+  /** The last note stored from any node, or "". */
   readonly note: string;
-  /** Another one after each split of the group: links from before it have rows that other groups send now. */
+  /** Changes with each split of the group. Files linked before a split contain rows that other groups now send. */
   readonly epoch: number;
   /**
-   * The splits of the group, and those of the groups from which it has split off, as far as it has come out of them. `parts`
-   * are the groups that a split has made.
+   * The splits of this group, and those of its ancestors that led to it. `parts` are the groups that a split created.
    */
   readonly splits: readonly { readonly group: number; readonly epoch: number; readonly parts: readonly number[] }[];
 }
 
 export interface Collecting {
   readonly node: number;
-  /** For the operator of the collector. */
+  /** A warning for the collector's operator. */
   readonly warning?: string;
 }
 
 export interface CopyLinks {
-  /** Absolute. `RangeReader` reads it. */
+  /** An absolute path, for `RangeReader`. */
   readonly directory: string;
-  /** Bytes of the data files. */
+  /** The total size of the data files. */
   readonly bytes: number;
 }
 
 /**
- * What the sender notes of a group with `next`, as JSON: how far the range has come, for the sender beside another node,
- * and what the other cluster did not take, for people.
+ * The note that a sync client stores per group with `next`, as JSON. It has the range's progress, for other nodes'
+ * clients, and the rejected series, for operators.
  */
 export interface CopyNote {
-  /** Of the range that ends here, the copy has everything up to `place`. Missing: it has begun none. */
+  /** The end of the range in progress, which the target has up to `place`. Absent if no range is in progress. */
   readonly end?: CopyBorder;
-  /** As in `RangePlace` of the storage engine. */
+  /** The storage engine's `RangePlace`. */
   readonly place?: { readonly major: number; readonly minor: number };
-  /** The `cut` of the `RangeReader` that gave the rows. */
+  /** The `cut` of the `RangeReader` that read the rows. */
   readonly cut?: number;
-  /** Series that were left out, by their path here: the newest, as far as they fit. */
+  /** The most recently rejected series that fit in the note, by source path. */
   readonly refused?: readonly CopyRefusal[];
-  /** How many more there were. */
+  /** The number of rejections that did not fit. */
   readonly moreRefused?: number;
   readonly ahead?: AheadNote;
-  /** Series with a property that both clusters have set differently. */
+  /** Series with a property that the two clusters have set to different values. */
   readonly conflicts?: CopyNotices;
-  /** Series in which a deletion has left rows at the other cluster. */
+  /** Series in which a deletion left rows on the target. */
   readonly heldBack?: CopyNotices;
 }
 
-/** How often something has happened since the copy began, and the latest case. */
+/** The number of occurrences since the feed was created, and the latest one. */
 export interface CopyNotices {
   readonly count: number;
   readonly latest: CopyRefusal;
 }
 
-/** What a copy notes that sends the newest rows ahead. */
+/** The state of an `ahead` feed. */
 export interface AheadNote {
-  /** It has begun here, where a range of the other copy ends. */
+  /** The feed's start, which is the end of a range of the main feed. */
   readonly from: CopyBorder;
-  /** Where the range ends for which devices were chosen last. */
+  /** The end of the last range for which the waiting devices were chosen. */
   readonly end: CopyBorder;
-  /** The devices that wait for the other copy, each with the log index up to which everything of it has arrived. */
+  /** The devices that wait for the main feed, each with the log index up to which its changes have arrived. */
   readonly waiting: Readonly<Record<string, number>>;
 }
 
@@ -179,12 +179,12 @@ export interface CopyRefusal {
 }
 
 /**
- * What the file `owner-door.json` in a data directory says: where programs of its owner reach the node. Beside it, the file
- * `owner-key` has the password of root for them.
+ * The contents of `owner-door.json`, which tells the programs of the data directory's owner how to reach the node. They
+ * log in as root with the password in `owner-key`, next to it.
  */
 export interface OwnerDoor {
   /** The client port, as `host:port`. */
   readonly address: string;
-  /** The file with the authorities to trust. Missing: the port takes plain connections. */
+  /** The file with the certificate authorities to trust. Absent if the port does not use TLS. */
   readonly authorities?: string;
 }

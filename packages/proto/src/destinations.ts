@@ -1,32 +1,32 @@
 import { RingtideError } from "@ringtide/common";
 
 const SCHEMES = ["file:", "s3:", "hdfs:"];
-/** The meta group takes no longer texts. */
+/** The meta group rejects longer strings. */
 const MAX_LENGTH = 2000;
 
-/** A bare `/path` is in the default store, such as `file://`. So is `hdfs:///path`, if that is HDFS. */
+/** Resolves a bare `/path` against the default store, such as `file://`, and `hdfs:///path` if that is HDFS. */
 export function withStore(place: string, defaultStore: string): string {
   if (place.startsWith("/")) return `${defaultStore}${place.split("/").map(encodeURIComponent).join("/")}`;
   return defaultStore.startsWith("hdfs:") ? place.replace(/^hdfs:\/\/(?=\/)/, () => defaultStore) : place;
 }
 
 /**
- * The one form of a destination: without `..`, and without a slash at its end. Refuses what is no place to write to. The
- * message has no password that the text has.
+ * Returns the canonical URL of a destination, without `..` or a trailing slash, or throws if it is invalid. The error
+ * never repeats a password from the input.
  */
 export function destinationUrl(text: string): string {
   if (/^[^/]*\/\/[^/]*@|^[^/]*\/\/[^/:]*:[^/]*[^\d/].*@/s.test(text) || /[?#]/.test(text))
     throw refused(
-      "the destination has a user, password, key or parameter, which others could read. The SyncTool takes credentials from its environment",
+      "the destination must not contain a user, password, key or parameter, which others could read. The SyncTool reads credentials from its environment",
     );
   const url = URL.parse(text);
   if (url === null || !SCHEMES.includes(url.protocol) || !text.includes("//"))
-    throw refused(`${text} is none of /folder, file:///folder, s3://bucket/folder and hdfs://host/folder`);
-  if (url.protocol === "file:" && url.host !== "") throw refused(`${text} names a machine: write file:///folder`);
-  if (url.protocol === "s3:" && url.host === "") throw refused(`${text} names no bucket`);
+    throw refused(`${text} is not a valid destination: use /path, file:///path, s3://bucket/path or hdfs://host/path`);
+  if (url.protocol === "file:" && url.host !== "") throw refused(`${text} includes a host name: use file:///path`);
+  if (url.protocol === "s3:" && url.host === "") throw refused(`${text} has no bucket name`);
   const names = url.pathname.split("/").filter((name) => name !== "");
   const whole = `${url.protocol}//${url.host}${names.map((name) => `/${encodeURIComponent(nameOf(name, text))}`).join("")}`;
-  if (whole.length > MAX_LENGTH) throw refused(`the URL of the destination has more than ${MAX_LENGTH} characters`);
+  if (whole.length > MAX_LENGTH) throw refused(`the destination URL is longer than ${MAX_LENGTH} characters`);
   return whole;
 }
 
@@ -35,17 +35,17 @@ function nameOf(encoded: string, text: string): string {
   try {
     name = decodeURIComponent(encoded);
   } catch {
-    throw refused(`${text} has a % that stands for nothing: write %25`);
+    throw refused(`${text} has an invalid % escape: write a literal % as %25`);
   }
-  if (/[/\\\p{Cc}]/u.test(name)) throw refused(`${text} has a slash or a control character in the name of a folder`);
+  if (/[/\\\p{Cc}]/u.test(name)) throw refused(`${text} has a slash or a control character in a directory name`);
   return name;
 }
 
-/** Both are as `destinationUrl` gives them. */
+/** All URLs must be canonical; see `destinationUrl`. */
 export function requireAllowedDestination(destination: string, allowed: readonly string[]): void {
   if (allowed.some((root) => `${destination}/`.startsWith(`${root}/`))) return;
   throw refused(
-    `${destination} lies outside of the places that the SyncTool may write to: ${allowed.join(", ")}. Add it to destinations in synctool.properties`,
+    `${destination} is outside the SyncTool's allowed destinations: ${allowed.join(", ")}. Add it to destinations in synctool.properties`,
   );
 }
 

@@ -1,63 +1,63 @@
 import type { CopyBorder } from "./copies.ts";
 
-/* Exports: tables of Parquet files that follow the cluster. docs/export.md is the manual. */
+/* The JSON messages of exports, which keep Delta Lake tables up to date with the cluster. See docs/export.md. */
 
-/** The gRPC name of the service of a collector. Its requests are JSON in an `OperateRequest`. */
+/** The gRPC service name of a collector. Its requests are JSON in an `OperateRequest`. */
 export const COLLECTOR_SERVICE = "ringtide.v1.Collector";
 
-/** By their numbers. */
+/** Indexed by mode number. */
 export const EXPORT_MODES = ["FULL", "INCREMENTAL_BY_TIMESTAMP", "FULL_AND_CONTINUOUS"] as const;
 export type ExportMode = (typeof EXPORT_MODES)[number];
 
-/** Two paths take the same series when this is the same. */
+/** Normalizes a path, so that paths with the same scope select the same series. */
 export function exportScope(path: string): string {
   return path.replace(/(?:\.\*\*)+$/, "");
 }
 
-/** What a user asks of a cluster about exports. Beside each command stands the type of its answer. */
+/** The export requests that a cluster accepts. Each comment starts with the response type. */
 export type ExportCommand =
-  /** `CreatedExport`. `from` is a number of ticks or a date, and `destination` a whole URL. */
+  /** `CreatedExport`. `from` is a number of ticks or a date, and `destination` is a complete URL. */
   | ({ readonly do: "createExport" } & Pick<ExportOrder, "path" | "mode" | "from" | "destination">)
-  /** `ExportOrder`: ends a task. Its tables stay. `refusal`: why the SyncTool has not taken it. */
+  /** `ExportOrder`: ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. */
   | ({ readonly do: "deleteExport"; readonly refusal?: string } & NamedExport)
-  /** `ExportOrder`: failed subtasks go on, and what was lost is not shown any more. */
+  /** `ExportOrder`: resumes failed subtasks, and clears the reported losses. */
   | ({ readonly do: "retryExport" } & NamedExport)
   /** `ExportsReport` */
   | { readonly do: "exports" }
   /** `ExportHistory` */
   | { readonly do: "exportHistory" }
-  /** `ExportPlan`: a SyncTool says how far it is. Collectors serve who shows `token`. */
+  /** `ExportPlan`: a SyncTool reports its progress. Collectors then serve callers that present `token`. */
   | { readonly do: "exportTurn"; readonly token: string; readonly tool: ToolProgress }
-  /** `Changed`: a task of the mode FULL has everything. `isEmpty` is that of its `TaskProgress`. */
+  /** `Changed`: completes a task of mode FULL. `isEmpty` comes from its `TaskProgress`. */
   | { readonly do: "finishExport"; readonly id: number; readonly isEmpty?: boolean }
-  /** `Changed`: a task gets a new feed in the place of `feed`, and so all rows again. */
+  /** `Changed`: replaces the task's `feed` with a new one, so that it reads all rows again. */
   | { readonly do: "renewExport"; readonly id: number; readonly feed: number };
 
 interface NamedExport {
   readonly path: string;
-  /** Needed when the path has several. */
+  /** Required if the path has several tasks. */
   readonly destination?: string;
 }
 
 export interface ExportOrder {
   readonly path: string;
   readonly mode: ExportMode;
-  /** The first time that is exported, in ticks. Missing: all. */
+  /** The earliest time to export, in ticks. Absent to export all rows. */
   readonly from?: string;
   readonly destination: string;
-  /** The task has the rights of this user. */
+  /** The task runs with this user's privileges. */
   readonly user: string;
   readonly createdMs: number;
 }
 
-/** What all nodes remember of a task. */
+/** A task, as all nodes store it. */
 export interface ExportTask extends ExportOrder {
-  /** A random number above 0. */
+  /** A random positive number. */
   readonly id: number;
   readonly feed: number;
-  /** `exact`: it goes on where a deleted task was. `compared`: its tables were there before its feed. */
+  /** `exact`: the task resumes where a deleted task stopped. `compared`: its tables predate its feed. */
   readonly start: "new" | "exact" | "compared";
-  /** Rises with each `retry`. */
+  /** Incremented by each `retry`. */
   readonly retries: number;
 }
 
@@ -69,12 +69,12 @@ export interface EndedExport extends ExportOrder {
 
 export interface CreatedExport {
   readonly task: ExportTask;
-  /** Says that no series matches the path, or that this could not be checked. */
+  /** A warning that no series matches the path, or that this could not be checked. */
   readonly note?: string;
 }
 
 export interface ExportHistory {
-  /** The newest first. */
+  /** Newest first. */
   readonly tasks: readonly EndedExport[];
 }
 
@@ -84,25 +84,25 @@ export type SubtaskState = "INIT" | "RUNNING" | "REASSIGNING" | "SUCCESS" | "FAI
 export interface SubtaskProgress {
   readonly group: string;
   readonly state: SubtaskState;
-  /** Rows that the tables have got from the group. 0 also while no SyncTool has read the tables. */
+  /** Rows exported from the group. Also 0 until a SyncTool has read the tables. */
   readonly rows: number;
-  /** Of the range that is under way. */
+  /** The progress within the current range. */
   readonly doneBytes?: number;
   readonly totalBytes?: number;
-  /** The one that was asked last. */
+  /** The collector that was contacted last. */
   readonly collector?: string;
-  /** How long ago the tables had everything. Missing: not known yet. */
+  /** How long ago the tables were last up to date. Absent if not known yet. */
   readonly lagSeconds?: number;
-  /** Why it does not go on, and for how long that has been so. */
+  /** Why the subtask is stalled, and for how long. */
   readonly reason?: string;
   readonly waitingSeconds?: number;
 }
 
 export interface TableProgress {
   readonly url: string;
-  /** Number of its last commit. */
+  /** The number of the last commit. */
   readonly version: number;
-  /** Columns that are not named as their measurement. */
+  /** Columns whose names differ from their measurements. */
   readonly renamed: readonly { readonly measurement: string; readonly column: string }[];
   /** Rows with times outside the years 1 to 9999. */
   readonly rowsLeftOut: number;
@@ -110,57 +110,57 @@ export interface TableProgress {
 
 export interface TaskProgress {
   readonly id: number;
-  /** Whether the destination can be used. Missing: not known yet. */
+  /** Whether the destination is usable. Absent if not known yet. */
   readonly isAccepted?: boolean;
   /** All groups have been read, and none had rows for the task. */
   readonly isEmpty?: true;
-  /** What a person has to change. */
+  /** An error that needs operator action. */
   readonly failure?: { readonly code: string; readonly text: string };
   readonly subtasks: readonly SubtaskProgress[];
   readonly tables: readonly TableProgress[];
 }
 
-/** What a SyncTool tells of itself. */
+/** The status that a SyncTool reports. */
 export interface ToolProgress {
-  /** A random number, another one at each start. */
+  /** A random number that changes with each start. */
   readonly id: number;
   /** As `host:port`. */
   readonly address: string;
   readonly startedMs: number;
   readonly role: "active" | "standby" | "stopped";
-  /** Stands before a destination that is only a path: `file://`, or the default file system of Hadoop. */
+  /** The prefix for a destination that is a bare path: `file://`, or Hadoop's default file system. */
   readonly defaultStore: string;
-  /** Tasks may write there and below. */
+  /** Tasks may write at or below these URLs. */
   readonly destinations: readonly string[];
   readonly tasks: readonly TaskProgress[];
 }
 
-/** The slots [first, after the last]. */
+/** Half-open ranges of slots. */
 export type Slots = readonly (readonly [from: number, to: number])[];
 
 export interface ExportGroup {
   readonly group: number;
   readonly epoch: number;
   readonly slots: Slots;
-  /** Those beside its replicas, the one beside the leader last. */
+  /** The collectors on the nodes with a replica, with the leader's last. */
   readonly collectors: readonly { readonly node: number; readonly endpoint: string }[];
 }
 
-/** What a SyncTool has to do. */
+/** The work that the cluster assigns to a SyncTool. */
 export interface ExportPlan {
-  /** False: another one works. */
+  /** False if another SyncTool is active. */
   readonly isActive: boolean;
   readonly clusterUuid: string;
   readonly precision: "ms" | "us" | "ns";
   /** The time on which a majority of the nodes agrees. */
   readonly nowMs: number;
-  /** False while clocks differ, or have leapt: nothing may be removed for its age. */
+  /** False while clocks disagree or have jumped. Nothing may be removed based on its age then. */
   readonly isTimeSure: boolean;
   /** The client ports of the nodes. */
   readonly nodes: readonly string[];
   readonly storageGroups: readonly string[];
   readonly groups: readonly ExportGroup[];
-  /** `denied`: the right that the creator lacks by now. */
+  /** `denied` is set if the task's creator has lost a required privilege. */
   readonly tasks: readonly (ExportTask & { readonly denied?: string })[];
 }
 
@@ -168,11 +168,11 @@ export interface TaskReport extends ExportTask, Omit<TaskProgress, "id" | "isAcc
   readonly isAccepted?: boolean;
   readonly state: SubtaskState;
   readonly failedSubtasks: number;
-  /** Of the subtask that is furthest behind. */
+  /** The largest lag of any subtask. */
   readonly lagSeconds?: number;
-  /** Points of these times expired before they were exported. */
+  /** The time range of points that expired before they were exported. */
   readonly lost?: { readonly from: string; readonly to: string };
-  /** There were too many deletions to keep them all for the tables. */
+  /** True if deletion records were dropped before the tables got them, because there were too many. */
   readonly missesDeletions: boolean;
 }
 
@@ -182,7 +182,7 @@ export interface ExportsReport {
   readonly collectors: readonly { readonly endpoint: string; readonly nodes: readonly number[] }[];
 }
 
-/** What all calls of a collector have. */
+/** The fields common to all collector calls. */
 export interface CollectorCall {
   readonly token: string;
   readonly task: number;
@@ -192,21 +192,21 @@ export interface CollectorCall {
   readonly group: number;
 }
 
-/** The call `Next`. Its answer is a `CopyNext`. */
+/** The request of `Next`, which returns a `CopyNext`. */
 export interface NextCall extends CollectorCall {
   readonly finished?: CopyBorder;
   readonly note?: string;
 }
 
-/** The call `Rows`. Its answer is a stream of packs with a portion of a range: that of some slots. */
+/** The request of `Rows`, which streams a slot batch: the changes of a range in some slots, as packs. */
 export interface RowsCall extends CollectorCall {
   readonly end: CopyBorder;
   readonly epoch: number;
-  /** The first range of a feed has no deletions: it has all rows. */
+  /** True for the first range of a feed, which has all rows and no deletions. */
   readonly isFirst: boolean;
   readonly fromSlot: number;
-  /** The portion ends with the slot in which it gets so large. */
+  /** The slot batch ends with the slot in which it reaches this size. */
   readonly maxBytes: number;
-  /** For each table that there is, by its storage group: the slots of which it has this range. */
+  /** For each existing table, by storage group: the slots for which it already has this range. */
   readonly has: readonly (readonly [storageGroup: string, slots: Slots])[];
 }

@@ -1,19 +1,19 @@
 /**
- * `verify`: reads every byte again. `partial`: also waits until what is damaged is mended. `full`: a node gets its replicas
- * anew from the others.
+ * `verify` rereads every byte. `partial` also waits until the damage is repaired. `full` replaces a node's replicas
+ * with copies from the other nodes.
  */
 export type JobKind = "verify" | "partial" | "full";
 
 export interface JobOrder {
   readonly kind: JobKind;
-  /** Only this group, or only groups that have devices of the storage group. */
+  /** Restricts the job to this group, or to the groups with devices in the storage group. */
   readonly group?: string;
   readonly storageGroup?: string;
-  /** Only the replicas of this node. `full` needs it. */
+  /** Restricts the job to this node's replicas. Required for `full`. */
   readonly node?: number;
-  /** This node's replicas are good, wherever there is no majority. */
+  /** The node whose replicas are treated as correct where there is no majority. */
   readonly from?: number;
-  /** The most that each node reads or receives in a second. */
+  /** The rate limit for reading or receiving, per node. */
   readonly bytesPerSecond?: number;
 }
 
@@ -21,45 +21,45 @@ export interface JobPlan {
   readonly kind: JobKind;
   readonly nodes: readonly {
     readonly node: number;
-    /** False: it does not answer, or is too old. */
+    /** False if the node does not respond or its release is too old. */
     readonly isPresent: boolean;
-    /** What it has to read, or to receive. */
+    /** The bytes that it must read or receive. */
     readonly bytes: number;
   }[];
-  /** An estimate for all nodes together, which work side by side. */
+  /** The estimated total duration. The nodes work concurrently. */
   readonly ms: number;
-  /** Groups whose replicas differ without a majority. They stay so, unless the order has `from`. */
+  /** Groups whose replicas differ without a majority. They are left unchanged unless the order has `from`. */
   readonly contested: readonly string[];
 }
 
 export interface JobReport {
-  /** `none`: nobody has ordered one, as far as the nodes remember. */
+  /** `none`: the nodes have no record of a job. */
   readonly state: "none" | "runs" | "done" | "stopped";
   readonly kind?: JobKind;
-  /** When it began. */
+  /** The start time. */
   readonly since?: string;
   readonly nodes: readonly {
     readonly node: number;
-    /** `unknown`: it does not answer, is too old, or was away. It goes on when it is back. */
+    /** `unknown`: the node does not respond, runs too old a release, or was down. It continues when it returns. */
     readonly state: "runs" | "done" | "stopped" | "unknown";
     readonly doneBytes: number;
     readonly leftBytes: number;
     readonly bytesPerSecond: number;
     readonly msLeft: number;
-    /** Why it stands still. */
+    /** Why the node is stalled. */
     readonly waitsFor?: string;
   }[];
-  /** What was damaged when the job came to it. */
+  /** The damage that the job found. */
   readonly damages: readonly {
     readonly node: number;
     /** A data file, the key-value store, or the log. */
     readonly what: "file" | "store" | "log";
     /** The group of a data file. */
     readonly group?: string;
-    /** The name of a data file; else what is wrong, and where. */
+    /** The name of a data file, or otherwise a description of the damage and its location. */
     readonly text: string;
     readonly isMended: boolean;
-    /** Why a data file cannot be mended. */
+    /** Why a data file cannot be repaired. */
     readonly trouble?: string;
   }[];
 }

@@ -2,78 +2,77 @@ import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
 
-/** What an operator can ask of a cluster. `operate` sends it. Beside each command stands the type of its answer. */
+/** The operator requests, sent with `operate`. Each comment starts with the response type. */
 export type OperatorCommand =
   | ExportCommand
   /** `GroupsReport`: the data groups, with their slots, replicas and sizes. */
   | { readonly do: "groups" }
-  /** `MovesReport`: the groups that move to other nodes, and how far they are. */
+  /** `MovesReport`: the groups that are moving to other nodes, and their progress. */
   | { readonly do: "moves" }
-  /** `Changed`: no more replicas begin to move, or they do again. */
+  /** `Changed`: stops or resumes starting new replica moves. */
   | { readonly do: "pause"; readonly isPaused: boolean }
-  /** `CancelReport`: replicas go back to where they were. No more begin to move until moves are resumed. */
+  /** `CancelReport`: reverts the moves in progress. No new ones start until moves are resumed. */
   | { readonly do: "cancel" }
-  /** `RemovalReport`: removes a node, named by its id, or by its host and meta port. Its replicas move away first. */
-  | ({ readonly do: "remove" /** Only says what would happen. */; readonly isTrial?: boolean } & NamedNode)
-  /** `Changed`: ends a removal that is under way. */
+  /** `RemovalReport`: moves a node's replicas away, then removes the node. `isTrial` makes it a dry run. */
+  | ({ readonly do: "remove"; readonly isTrial?: boolean } & NamedNode)
+  /** `Changed`: cancels a removal in progress. */
   | { readonly do: "keep"; readonly node: number }
   /** `ReplicasReport`: changes the number of replicas of each slot. */
   | { readonly do: "replicas"; readonly replicas: number }
   /** `HoldersReport`: the nodes that have the data of a path, or of a storage group. */
   | { readonly do: "holders"; readonly path: string }
   /**
-   * `PartitionsReport`: where a device is in each time partition. The times are in ticks of the cluster's precision, or
-   * dates. Default: the present.
+   * `PartitionsReport`: the location of a device in each time partition. The times are dates or ticks in the cluster's
+   * precision, and default to now.
    */
   | { readonly do: "partitions"; readonly path: string; readonly from?: string; readonly to?: string }
-  /** `LogsReport`: the Raft logs of the node that is asked. */
+  /** `LogsReport`: the Raft logs of the responding node. */
   | { readonly do: "logs" }
-  /** `DrainReport`: the node that is asked hands its leaderships to others, until `undrain` or its next start. */
+  /** `DrainReport`: the responding node transfers all its leaderships, until `undrain` or a restart. */
   | { readonly do: "drain" }
-  /** `DrainReport`: the node that is asked takes leaderships again. */
+  /** `DrainReport`: the responding node accepts leaderships again. */
   | { readonly do: "undrain" }
   /**
-   * `LossReport`: what no replica has any more of a damaged data file. With a `lossId`, the cluster goes on without that. While
-   * the nodes still work, the same command again gets the answer. `losesOthers`: also if another node may have the rows.
+   * `LossReport`: the rows of a damaged data file that no replica has. With a `lossId`, the cluster accepts the loss
+   * and continues without them. Repeat the command until `isDone`. `losesOthers` proceeds even if another node may have
+   * the rows.
    */
   | { readonly do: "acceptLoss"; readonly file: string; readonly lossId?: string; readonly losesOthers: boolean }
-  /** `Changed`: makes a node the preferred leader of a data group. The leader of the meta group can hand over that one. */
+  /** `Changed`: makes a node the preferred leader of a data group, or transfers the meta group's leadership to it. */
   | { readonly do: "lead"; readonly group: string; readonly node: number }
-  /**
-   * `ForceReport`: groups that have lost their majority go on with what is left. `isTrial`: only says what that would mean.
-   */
+  /** `ForceReport`: groups without a majority continue with their surviving replicas. `isTrial` makes it a dry run. */
   | { readonly do: "forceQuorum"; readonly isTrial: boolean }
-  /** `ConfigReport`: the configuration of the node that is asked. */
+  /** `ConfigReport`: the configuration of the responding node. */
   | { readonly do: "config" }
-  /** `SyncReport`: copies of the cluster's rows elsewhere, and the clusters that send their rows here. */
+  /** `SyncReport`: this cluster's sync targets, and the clusters that sync to it. */
   | { readonly do: "sync" }
-  /** `Changed`: a copy gets no new rows, or does again. */
+  /** `Changed`: pauses or resumes a sync target. */
   | { readonly do: "pauseSync"; readonly name: string; readonly isPaused: boolean }
-  /** `AcknowledgedSync`: what a copy will never get is not shown any more. `name` may be its `id`. */
+  /** `AcknowledgedSync`: clears the reported losses of a sync target. `name` may also be its `id`. */
   | { readonly do: "acknowledgeSync"; readonly name: string }
-  /** `ForgottenSync`: gives up a copy, or forgets a cluster that sends no more. `name` may be its `id`. */
+  /** `ForgottenSync`: removes a sync target or a source cluster. `name` may also be its `id`. */
   | { readonly do: "forgetSync"; readonly name: string }
-  /** `DoctorReport`: what is wrong with the cluster, and what to do. */
+  /** `DoctorReport`: the cluster's problems, with advice. */
   | { readonly do: "doctor" }
   /**
-   * `VerifyReport`: whether the replicas agree. `storageGroup`: only groups that have devices of it. `isAdvanced`: compares all
-   * that they have at one position of their log.
+   * `VerifyReport`: whether the replicas agree. `storageGroup` restricts the check to the groups with devices in it.
+   * `isAdvanced` compares their entire contents at one log index.
    */
   | { readonly do: "verify"; readonly storageGroup?: string; readonly isAdvanced?: boolean }
-  /** `JobPlan`: how much a job would do. */
+  /** `JobPlan`: estimates a job without starting it. */
   | ({ readonly do: "planJob" } & JobOrder)
-  /** `JobReport`: begins a job that verifies or repairs replicas. It goes on when nobody asks for it any more. */
+  /** `JobReport`: starts a job that verifies or repairs replicas. It continues after the caller disconnects. */
   | ({ readonly do: "beginJob" } & JobOrder)
-  /** `JobReport`: how far the last job is. */
+  /** `JobReport`: the progress of the last job. */
   | { readonly do: "job" }
-  /** `JobReport`: ends the job that runs. */
+  /** `JobReport`: stops the running job. */
   | { readonly do: "stopJob" };
 
 /** A member of the cluster, by its id or by its address. */
 export type NamedNode = { readonly node: number } | { readonly host: string; readonly metaPort: number };
 
 export interface Changed {
-  /** False when it was so already. */
+  /** False if the cluster was already in the requested state. */
   readonly changed: boolean;
 }
 
@@ -82,30 +81,30 @@ export interface GroupsReport {
     readonly group: string;
     /** The nodes that have a replica. */
     readonly members: readonly number[];
-    /** 0: there is none at the moment. */
+    /** 0 if there is currently none. */
     readonly leader: number;
     readonly slots: number;
     /** The preferred leader. */
     readonly home: number;
-    /** Size of its data files, one replica. */
+    /** The size of one replica's data files. */
     readonly bytes: number;
-    /** The nodes that are to have the replicas. Missing while the group does not move. */
+    /** The nodes that the replicas are moving to. Absent unless the group is moving. */
     readonly wanted?: readonly number[];
   }[];
 }
 
-/** Replicas of a group that go from some nodes to others. */
+/** A move of a group's replicas from one set of nodes to another. */
 export interface PlannedMove {
   readonly group: string;
   readonly from: readonly number[];
   readonly to: readonly number[];
-  /** What has to be copied. */
+  /** The bytes to copy. */
   readonly bytes: number;
 }
 
 /**
- * `down`: the node does not answer. `stopped`: the replica has stopped. `waits`: it has nothing yet. `files`: it receives
- * data files. `log`: it catches up by the log. `ready`: it has everything.
+ * `down`: the node does not respond. `stopped`: the replica has stopped. `waits`: it has no data yet. `files`: it is
+ * receiving data files. `log`: it is catching up from the log. `ready`: it has caught up.
  */
 export type NewReplicaState = "down" | "stopped" | "waits" | "files" | "log" | "ready";
 
@@ -121,9 +120,9 @@ export interface NewReplica {
 export interface MovesReport {
   readonly isPaused: boolean;
   readonly moves: readonly (PlannedMove & { readonly replicas: readonly NewReplica[]; readonly msLeft: number })[];
-  /** They begin when others are done: a few groups move at a time. */
+  /** Moves that start when others finish, since only a few groups move at a time. */
   readonly waiting: readonly PlannedMove[];
-  /** Groups that are to split first, so that their replicas can be spread evenly. */
+  /** Groups that must split first, so that their replicas can be spread evenly. */
   readonly splitting: readonly string[];
   /** Nodes that are being removed. */
   readonly leaving: readonly number[];
@@ -133,7 +132,7 @@ export interface MovesReport {
 }
 
 export interface CancelReport {
-  /** The groups whose replicas go back. */
+  /** The groups whose moves are reverted. */
   readonly cancelled: readonly string[];
 }
 
@@ -143,7 +142,7 @@ export interface RemovalReport extends Changed {
   readonly bytes: number;
   /** An estimate. */
   readonly ms: number;
-  /** The node leaves only when moves are resumed. */
+  /** If true, the removal waits until moves are resumed. */
   readonly isPaused: boolean;
 }
 
@@ -154,9 +153,9 @@ export interface ReplicasReport extends Changed {
 }
 
 export interface HoldersReport {
-  /** The storage group of the path. Missing when there is none. */
+  /** The storage group of the path, if it has one. */
   readonly storageGroup?: string;
-  /** The device whose data it is. Missing when the path has many devices: they are spread over all groups. */
+  /** The device of the path. Absent if the path covers many devices, which are spread over all groups. */
   readonly device?: string;
   readonly slot?: number;
   readonly groups: readonly {
@@ -169,7 +168,7 @@ export interface HoldersReport {
 
 export interface PartitionsReport {
   readonly device: string;
-  /** `from` and `to` are dates; `to` is the beginning of the next partition. */
+  /** `from` and `to` are dates; `to` is the start of the next partition. */
   readonly partitions: readonly {
     readonly from: string;
     readonly to: string;
@@ -181,7 +180,7 @@ export interface PartitionsReport {
 
 export interface LogsReport {
   readonly node: number;
-  /** Size of the log of all groups. */
+  /** The size of the log that all groups share. */
   readonly logBytes: number;
   readonly groups: readonly {
     readonly group: string;
@@ -201,31 +200,31 @@ export interface LogsReport {
     readonly voters: readonly number[];
     readonly learners: readonly number[];
     readonly isQuiet: boolean;
-    /** What the leader knows of the others. Empty at a follower. */
+    /** The leader's view of its followers. Empty on a follower. */
     readonly followers: readonly { readonly node: number; readonly matchIndex: number; readonly state: string }[];
   }[];
 }
 
 export interface DrainReport {
   readonly node: number;
-  /** Groups that the node leads still, because no other node can. */
+  /** Groups that the node still leads, because no other node can. */
   readonly leads: readonly string[];
 }
 
 export interface ForceReport {
-  /** The nodes that do not answer. */
+  /** The nodes that do not respond. */
   readonly silent: readonly number[];
   /** The groups that have lost their majority. */
   readonly groups: readonly {
     readonly group: string;
-    /** The node that has the most of the group. */
+    /** The node with the most up-to-date replica. */
     readonly node: number;
-    /** The last entry that it has. */
+    /** The last log index of that replica. */
     readonly lastIndex: number;
-    /** The voters that do not answer, or have lost entries. */
+    /** The voters that do not respond or have lost entries. */
     readonly lost: readonly number[];
   }[];
-  /** Clusters that send their rows here, if there are such groups. Missing when the node is older than 0.3. */
+  /** The clusters that sync to this one, if `groups` is not empty. Absent in releases before 0.3. */
   readonly senders?: readonly string[];
 }
 
@@ -233,7 +232,7 @@ export interface ConfigReport {
   readonly node: number;
   readonly settings: readonly {
     readonly key: string;
-    /** Null: a secret that is set. */
+    /** Null for a secret that is set. */
     readonly value: string | null;
     readonly source: "default" | "file" | "flag";
     /** File and line. Empty for a default or a flag. */
@@ -243,10 +242,10 @@ export interface ConfigReport {
 
 export interface SyncReport {
   readonly copies: readonly CopyReport[];
-  /** What keeps programs beside the nodes from sending. */
+  /** The errors that keep sync clients from sending. */
   readonly troubles: readonly {
     readonly node: number;
-    /** As the program names the other cluster: by its address. */
+    /** The sync client's name for the target, derived from its address. */
     readonly centre: string;
     readonly code: string;
     readonly text: string;
@@ -255,11 +254,11 @@ export interface SyncReport {
 }
 
 /**
- * `complete`: the copy has all rows. `sends`: a program brings it the others. `waits`: no program has asked for them lately.
+ * `complete`: the target has all rows. `sends`: a client is sending the rest. `waits`: no client has asked recently.
  */
 export type CopyState = "paused" | "complete" | "sends" | "waits";
 
-/** A copy of the cluster's rows elsewhere. */
+/** The status of a sync target. */
 export interface CopyReport {
   /** The same in all data groups. */
   readonly id: string;
@@ -267,23 +266,23 @@ export interface CopyReport {
   readonly settings: CopySettings;
   readonly state: CopyState;
   readonly bytesBehind: number;
-  /** The copy had everything so long ago, or later. Missing while it lacks all rows of a group. */
+  /** An upper bound on the time since the target was up to date. Absent while it has no rows of some group. */
   readonly secondsBehind?: number;
-  /** When a program last asked what the copy lacks. Missing: not since the groups have their leaders. */
+  /** The time since a client last asked for changes. Absent if none has since the groups elected their leaders. */
   readonly secondsSilent?: number;
-  /** Rows of some group have waited so long, and no program has asked for them. Missing while there are none. */
+  /** How long rows of some group have waited without a client asking for them. Absent if there are none. */
   readonly secondsWaiting?: number;
-  /** Points of these times expired before the copy had them. Dates. */
+  /** The time range, as dates, of points that expired before the target got them. */
   readonly lost?: { readonly from: string; readonly to: string };
-  /** There were too many deletions to keep them all for the copy. */
+  /** True if deletion records were dropped before the target got them, because there were too many. */
   readonly missesDeletions: boolean;
-  /** Series of which the copy did not take something. */
+  /** Series that the target rejected in whole or in part. */
   readonly refused: { readonly count: number; readonly newest: readonly CopyRefusal[] };
-  /** Series with a property that both clusters have set differently. Missing: none. */
+  /** Series with a property that the two clusters have set to different values, if any. */
   readonly conflicts?: CopyNotices;
-  /** Series in which a deletion has left rows at the other cluster. Missing: none. */
+  /** Series in which a deletion left rows on the target, if any. */
   readonly heldBack?: CopyNotices;
-  /** Groups of which nothing is known, because their leader does not answer. */
+  /** Groups whose status is unknown, because their leader does not respond. */
   readonly silentGroups: readonly string[];
 }
 
@@ -293,16 +292,16 @@ export interface SourceReport {
   readonly clusterName: string;
   readonly clusterUuid: string;
   readonly targetPath: string;
-  /** Missing: not since the nodes have started. */
+  /** The time since the last contact. Absent if there has been none since the nodes started. */
   readonly secondsSilent?: number;
   readonly bytesPerSecond: number;
 }
 
-/** What a copy will never get, as it was shown before. */
+/** The losses of a sync target that were reported until they were acknowledged. */
 export interface AcknowledgedSync extends Pick<CopyReport, "name" | "lost" | "missesDeletions"> {}
 
 export interface ForgottenSync {
-  /** A copy of this cluster's rows, or a cluster that sends rows here. */
+  /** Whether a sync target (`copy`) or a source cluster was removed. */
   readonly was: "copy" | "source";
   readonly name: string;
 }
@@ -313,26 +312,26 @@ export interface DoctorReport {
 
 export interface LossReport {
   readonly file: string;
-  /** False while the nodes still work. Then nothing else is known. */
+  /** False while the nodes are still working. The other fields are not known until then. */
   readonly isDone: boolean;
-  /** Stands for just these losses, to accept them. */
+  /** Identifies exactly these losses, for accepting them. */
   readonly lossId: string;
   /** After a split, several groups may have devices in one file. */
   readonly groups: readonly {
     readonly group: string;
-    /** In the file, and what is whole of them. */
+    /** The number of points in the file, and how many of them are intact. */
     readonly points: number;
     readonly wholePoints: number;
     readonly losses: readonly LostRows[];
-    /** Losses that are not listed. */
+    /** The number of losses that are not listed. */
     readonly others: number;
   }[];
 }
 
-/** Rows of a device that no replica has any more. */
+/** Rows of a device that are lost on all replicas. */
 export interface LostRows {
   readonly device: string;
-  /** Missing when all is lost that the file had of the device. Nobody knows then how much that is. */
+  /** Absent if all of the device's data in the file is lost, in which case the amount is unknown. */
   readonly rows?: {
     readonly measurements: readonly string[];
     /** Dates, both inclusive. */
@@ -340,7 +339,7 @@ export interface LostRows {
     readonly to: string;
     readonly points: number;
   };
-  /** Values that were replaced by the lost ones may show again. */
+  /** True if older values that the lost rows had overwritten may reappear. */
   readonly showsOlder: boolean;
 }
 
@@ -348,13 +347,13 @@ export interface VerifyReport {
   readonly groups: readonly {
     readonly group: string;
     readonly replicas: readonly VerifiedReplica[];
-    /** Log index at which all that the replicas have was compared. Missing: it was not asked for, or not possible. */
+    /** The log index at which the entire contents were compared. Absent if that was not requested or not possible. */
     readonly comparedAt?: number;
-    /** Missing: none is known. */
+    /** Absent if no difference is known. */
     readonly difference?: {
       /** The first log index at which replicas are known to differ. */
       readonly since: number;
-      /** Without one, nobody can say who is right, and nothing is changed. */
+      /** Without a majority, the correct state is unknown, and nothing is changed. */
       readonly hasMajority: boolean;
     };
   }[];
@@ -362,23 +361,23 @@ export interface VerifyReport {
 
 export interface VerifiedReplica {
   readonly node: number;
-  /** Version of the node's program. Missing when it does not answer. */
+  /** The node's release. Absent if it does not respond. */
   readonly release?: string;
   /**
-   * How its state compares with that of the majority; without a majority, with any other. `unknown`: it is not there, or they
-   * have no checkpoint in common.
+   * How the replica compares with the majority or, without a majority, with any other replica. `unknown`: it is
+   * unavailable, or they have no checkpoint in common.
    */
   readonly state: "agrees" | "differs" | "unknown";
-  /** It has differed twice within a day, and is not mended until a person orders that. */
+  /** The replica has differed twice within a day, and is not repaired until an operator requests it. */
   readonly staysOut?: true;
-  /** Missing when it does not differ, or was not compared at one log index. */
+  /** Absent if the replica does not differ, or was not compared at one log index. */
   readonly differsIn?: readonly ("files" | "schema" | "deletions" | "records")[];
   readonly files: number;
   readonly bytes: number;
   readonly problems: readonly {
     /**
-     * `damaged`: missing, cut or with a wrong checksum; it is fetched again. `differing`: half of the replicas or more have
-     * another file of this name. `orphaned`: it belongs to no replica.
+     * `damaged`: the file is missing, truncated or has a wrong checksum, and is fetched again. `differing`: at least
+     * half of the replicas have a different file with this name. `orphaned`: it belongs to no replica.
      */
     readonly kind: "damaged" | "differing" | "orphaned";
     readonly file: string;

@@ -2,8 +2,8 @@ import { RingtideError } from "@ringtide/common";
 import protobuf from "protobufjs/minimal.js";
 
 /**
- * Reads 64-bit fields as JavaScript numbers. A varint above 2^53 − 1 is refused, so no integer is changed silently.
- * Unknown fields of a newer version are dropped.
+ * Reads 64-bit fields as JavaScript numbers. Rejects a varint above 2^53 − 1, so that no integer is silently rounded.
+ * Drops unknown fields from newer versions.
  */
 export class WireReader extends protobuf.Reader {
   constructor(bytes: Uint8Array) {
@@ -11,13 +11,13 @@ export class WireReader extends protobuf.Reader {
     this.discardUnknown = true;
   }
 
-  // The base class declares a Long as result. Without Long in `util` (below) it returns a number too, but loses the
-  // bits above 2^53.
+  // The base class declares that it returns a Long. Without Long in `util` (see below) it returns a number too, but
+  // loses the bits above 2^53.
   override uint64(): never {
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 8; i++) {
-      if (this.pos >= this.len) throw new RangeError(`integer cut off at byte ${this.pos}`);
+      if (this.pos >= this.len) throw new RangeError(`integer truncated at byte ${this.pos}`);
       const byte = this.buf[this.pos++] as number;
       value += (byte & 127) * scale;
       if (byte < 128) {
@@ -31,11 +31,11 @@ export class WireReader extends protobuf.Reader {
 }
 
 /**
- * Writes 64-bit fields from JavaScript numbers. Anything but a safe integer ≥ 0 is VALUE_OUT_OF_RANGE. A writer may
- * serve many messages, one after the other.
+ * Writes 64-bit fields from JavaScript numbers, and throws VALUE_OUT_OF_RANGE for anything but a safe integer ≥ 0. A
+ * writer can be reused for many messages, one at a time.
  */
 export class WireWriter extends protobuf.BufferWriter {
-  /** Makes it ready for the next message, also after an error. */
+  /** Resets the writer for the next message, even after an error. */
   clear(): void {
     this.pos = 0;
     this.states = null;
@@ -43,14 +43,14 @@ export class WireWriter extends protobuf.BufferWriter {
 
   override uint64(value: unknown): this {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
-      throw new RingtideError("VALUE_OUT_OF_RANGE", `${String(value)} is no integer in [0, 2^53)`);
+      throw new RingtideError("VALUE_OUT_OF_RANGE", `${String(value)} is not an integer in [0, 2^53)`);
     super.uint64(value as number);
     return this;
   }
 
-  /** Takes the bytes also in parts. */
+  /** Also accepts the bytes as a list of parts. */
   override bytes(value: string | Uint8Array | readonly Uint8Array[]): this {
-    // Not `instanceof Uint8Array`: bytes of another JavaScript context, such as a test runner's, are none.
+    // `instanceof Uint8Array` would be false for arrays from another JavaScript context, such as a test runner's.
     if (!Array.isArray(value)) {
       super.bytes(value as string | Uint8Array);
       return this;
@@ -63,8 +63,8 @@ export class WireWriter extends protobuf.BufferWriter {
 }
 
 /**
- * The generated code imports this instead of protobufjs: our reader and writer, and no Long, so that defaults are
- * numbers.
+ * The generated code imports this instead of protobufjs. It has our reader and writer, and no Long, so that defaults
+ * are numbers.
  * @public
  */
 export default { Reader: WireReader, Writer: WireWriter, util: { ...protobuf.util, Long: undefined }, roots: {} };

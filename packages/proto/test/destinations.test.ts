@@ -8,7 +8,7 @@ it.each([
   ["s3://bucket//a/./b/", "s3://bucket/a/b"],
   ["s3://bucket/a/../b", "s3://bucket/b"],
   ["hdfs://name:8020/my lake", "hdfs://name:8020/my%20lake"],
-])("has one form of %s", (given, url) => {
+])("normalizes %s", (given, url) => {
   expect([destinationUrl(given), destinationUrl(url)]).toEqual([url, url]);
 });
 
@@ -34,9 +34,9 @@ it("puts a bare path into the default store", () => {
   ]);
 });
 
-it("allows a place and what is below it, and not its neighbours", () => {
+it("allows a destination and the paths below it, but not its siblings", () => {
   const allowed = ["file:///lake", "s3://bucket"];
   for (const place of ["file:///lake", "file:///lake/a", "s3://bucket/a"]) requireAllowedDestination(place, allowed);
   for (const place of ["file:///lake2", "file://", "s3://bucket2"])
-    expect(() => requireAllowedDestination(place, allowed)).toThrow("outside of the places");
+    expect(() => requireAllowedDestination(place, allowed)).toThrow("outside the SyncTool's allowed destinations");
 });

@@ -57,7 +57,7 @@ describe("messages", () => {
     );
   });
 
-  it("have defaults for missing fields, and say which member of a oneof is set", () => {
+  it("have defaults for missing fields, and report which member of a oneof is set", () => {
     const opened = decodeMessage(OpenSessionRequest, encodeMessage(OpenSessionRequest, {}), "request");
     expect([opened.session, opened.clientName, opened.protocolMax]).toEqual([0, "", 0]);
     expect(decodeMessage(RaftMessage, new Uint8Array(), "message").type).toBe(0);
@@ -90,14 +90,14 @@ describe("messages", () => {
     });
   });
 
-  it("take the items of a list of bytes in parts", () => {
+  it("accept the items of a repeated bytes field in parts", () => {
     const [a, b, c] = [Uint8Array.of(1, 2), Uint8Array.of(), new Uint8Array(300).fill(7)];
     const inParts = encodeMessage(RaftMessage, { records: [[a, b, c], [], a] });
     const whole = encodeMessage(RaftMessage, { records: [Uint8Array.of(...a, ...c), b, a] });
     expect(inParts).toEqual(whole);
   });
 
-  it("take bytes that were made in another JavaScript context", () => {
+  it("accept bytes from another JavaScript context", () => {
     const block = runInNewContext("Uint8Array.of(1, 2, 3)") as Uint8Array;
     const message = decodeMessage(InsertRequest, encodeMessage(InsertRequest, { blocks: [{ block }] }), "request");
     expect(Array.from(message.blocks[0]?.block ?? [])).toEqual([1, 2, 3]);
@@ -127,7 +127,7 @@ describe("messages", () => {
       }),
     );
     expect(codeOf(() => decodeMessage(InsertRequest, good.subarray(0, good.length - 1), "insert request"))).toContain(
-      "FRAME_MALFORMED insert request is no InsertRequest",
+      "FRAME_MALFORMED insert request is not a valid InsertRequest",
     );
     const badText = Uint8Array.of(10, 1, 0xff);
     expect(codeOf(() => decodeMessage(OpenSessionRequest, badText, "request"))).toContain("FRAME_MALFORMED");

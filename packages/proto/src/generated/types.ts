@@ -2,15 +2,15 @@
 import { type MessageType, messageType } from "../codec.ts";
 import { ringtide } from "./messages.js";
 
-/** An address on the door that the caller came through. */
+/** A node's address for the same kind of port that the caller connected to. */
 export interface NodeAddress {
   readonly nodeId: number;
-  /** `host:port`, an IPv6 host in brackets. */
+  /** `host:port`, with an IPv6 host in brackets. */
   readonly address: string;
 }
 export const NodeAddress: MessageType<NodeAddress> = messageType("NodeAddress", ringtide.v1["NodeAddress"] as never);
 
-/** How devices are spread over slots. A client that does not know the name sends tablets unsplit. */
+/** How devices are mapped to slots. A client that does not recognize the name sends tablets unsplit. */
 export interface SlotStrategy {
   readonly name: string;
   readonly slotCount: number;
@@ -19,9 +19,9 @@ export interface SlotStrategy {
 export const SlotStrategy: MessageType<SlotStrategy> = messageType("SlotStrategy", ringtide.v1["SlotStrategy"] as never);
 
 export interface OpenSessionRequest {
-  /** Shown in the lists and logs of the node. */
+  /** Shown in the node's listings and logs. */
   readonly clientName: string;
-  /** Time zone of timestamps in SQL without one, "" = the node's. */
+  /** The time zone for SQL timestamps that have none. Empty for the node's zone. */
   readonly zone: string;
   readonly user: string;
   readonly password: string;
@@ -38,17 +38,17 @@ export interface OpenSessionResponse {
   readonly slotStrategy: SlotStrategy | null;
   /** "ms", "us" or "ns". */
   readonly precision: string;
-  /** Largest sum of the block bytes of one insert. */
+  /** The maximum total size of the blocks in one insert. */
   readonly maxWriteBytes: number;
-  /** An Insert stream may have this many requests unanswered, and this many bytes of them. */
+  /** The maximum number and total size of unacknowledged requests on an Insert stream. */
   readonly insertWindowRequests: number;
   readonly insertWindowBytes: number;
   readonly serverVersion: string;
-  /** The protocol version chosen, within what the client offered. */
+  /** The protocol version chosen from the client's range. */
   readonly protocol: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
-  /** Single rows may come as `plain_rows` of InsertRequest. */
+  /** True if single rows may be sent as `plain_rows` in an InsertRequest. */
   readonly takesPlainRows: boolean;
 }
 export const OpenSessionResponse: MessageType<OpenSessionResponse> = messageType("OpenSessionResponse", ringtide.v1["OpenSessionResponse"] as never);
@@ -64,33 +64,33 @@ export const CloseSessionResponse: MessageType<CloseSessionResponse> = messageTy
 
 export interface ExecuteRequest {
   readonly session: number;
-  /** Ascending from 1 within the session, shared with Insert: a write repeated under the same number takes effect once. 0 for a statement that only reads. */
+  /** Ascends from 1 within the session, and is shared with Insert. A write that is retried with the same number takes effect once. 0 for a read-only statement. */
   readonly sequence: number;
-  /** Every sequence up to and including this one has been answered. */
+  /** The client has received the responses up to and including this sequence number. */
   readonly acknowledged: number;
   /** The same (session, sequence) may have been sent before. */
   readonly retry: boolean;
-  /** Minted by the client, unique within the session: what Cancel names. */
+  /** Chosen by the client and unique within the session. Cancel refers to it. */
   readonly statementId: number;
   readonly sql: string;
-  /** 0 = the node's default. */
+  /** 0 for the node's default. */
   readonly timeoutMs: number;
   /** "strong", "mid", "weak", or "" for the node's default. */
   readonly consistency: string;
-  /** The newest encoder whose blocks the client can read; 0 = 1. */
+  /** The newest encoder version whose blocks the client can read. 0 means 1. */
   readonly encoderVersion: number;
-  /** The client knows STRING, BLOB, DATE and TIMESTAMP. Others get TEXT, TEXT (`0xcafe`), INT32 and INT64 for them. */
+  /** The client supports STRING, BLOB, DATE and TIMESTAMP. Other clients get TEXT, TEXT (`0xcafe`), INT32 and INT64. */
   readonly knowsLaterTypes: boolean;
-  /** The client takes the answer to SELECT LAST as names and points: see LastNames. It also knows the later types. */
+  /** The client accepts a SELECT LAST result as names and points (see LastNames). Implies `knows_later_types`. */
   readonly takesLastPoints: boolean;
-  /** The digest of the names that it has for this statement, or "". */
+  /** The digest of the names that the client has cached for this statement, or "". */
   readonly lastNamesDigest: string;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
 export interface ColumnHeader {
   readonly name: string;
-  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, STRING, BLOB, DATE or TIMESTAMP. Blocks have STRING as TEXT, DATE as INT32 (20261231) and TIMESTAMP as INT64. */
+  /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, STRING, BLOB, DATE or TIMESTAMP. Blocks store STRING as TEXT, DATE as INT32 (20261231) and TIMESTAMP as INT64. */
   readonly type: string;
 }
 export const ColumnHeader: MessageType<ColumnHeader> = messageType("ColumnHeader", ringtide.v1["ColumnHeader"] as never);
@@ -98,33 +98,33 @@ export const ColumnHeader: MessageType<ColumnHeader> = messageType("ColumnHeader
 export interface ExecuteHeader {
   readonly columns: readonly ColumnHeader[];
   readonly hasTime: boolean;
-  /** Rows come with descending time. */
+  /** True if the rows are in descending time order. */
   readonly descending: boolean;
-  /** What the statement was: "select", "insert", "create timeseries", ... */
+  /** The statement type: "select", "insert", "create timeseries", ... */
   readonly operation: string;
-  /** Remarks for people. */
+  /** Notes to show to the user. */
   readonly notes: readonly string[];
-  /** If it is set, one batch follows that has only points: a block without times, with the times as INT64, the values as DOUBLE, and, if there is a NaN among these, a TEXT with the values of those rows. A BOOLEAN is 0 or 1, a DATE 20261231. */
+  /** If set, one batch with only the points follows. It is a block without times, whose columns are the times as INT64, the values as DOUBLE and, if any of these is NaN, a TEXT column with the values of those rows. A BOOLEAN is 0 or 1, and a DATE is a number such as 20261231. */
   readonly lastNames: LastNames | null;
-  /** Set in each answer with rows. Nodes up to 0.3.0 leave it out. */
+  /** Set in every result with rows, except by releases up to 0.3.0. */
   readonly fallback: Fallback | null;
 }
 export const ExecuteHeader: MessageType<ExecuteHeader> = messageType("ExecuteHeader", ringtide.v1["ExecuteHeader"] as never);
 
-/** How far a read at `mid` fell back to replicas that no leader confirmed. Of two nodes' answers to one statement, the one with fewer groups is newer; with equal groups, the one with the greater `applied`. */
+/** How far a read at `mid` fell back to replicas that no leader confirmed. Of two nodes' results for one statement, the one with fewer groups is newer. If the counts are equal, the one with the greater `applied` is. */
 export interface Fallback {
-  /** The groups that fell back. 0: none. */
+  /** The number of groups that fell back. */
   readonly groups: number;
   /** The sum of the log indexes that their replicas had applied. */
   readonly applied: number;
 }
 export const Fallback: MessageType<Fallback> = messageType("Fallback", ringtide.v1["Fallback"] as never);
 
-/** The series of an answer to SELECT LAST, a row for each. */
+/** The series in a SELECT LAST result, one row each. */
 export interface LastNames {
-  /** Made of the names alone: any node says the same for the same names. */
+  /** Computed from the names alone, so it is the same on every node. */
   readonly digest: string;
-  /** Path and type as TEXT. Empty when the request has named this digest. */
+  /** The path and type as TEXT columns. Empty if the request already had this digest. */
   readonly block: Uint8Array;
 }
 export const LastNames: MessageType<LastNames> = messageType("LastNames", ringtide.v1["LastNames"] as never);
@@ -132,40 +132,40 @@ export const LastNames: MessageType<LastNames> = messageType("LastNames", ringti
 export interface ExecuteDone {
   readonly rows: number;
   readonly affected: number;
-  /** Who answered a read: "leader", "local", ... */
+  /** Which replica served a read: "leader", "local", ... */
   readonly served: string;
-  /** Where the next statement like this is answered without a hop. */
+  /** The node that can serve similar statements without forwarding. */
   readonly redirect: NodeAddress | null;
-  /** Written rows that were already older than their TTL. Queries do not return them. */
+  /** The number of written rows that were already past their TTL. Queries do not return them. */
   readonly expired: number;
 }
 export const ExecuteDone: MessageType<ExecuteDone> = messageType("ExecuteDone", ringtide.v1["ExecuteDone"] as never);
 
 export interface ExecuteResponse {
   readonly header: ExecuteHeader | null;
-  /** One block: the columns of the header, with ascending times. Rows in another order come in a block without times, whose first column (INT64) is the times. More than 4,096 columns come in several such messages, each with the next columns of the same rows. */
+  /** One block with the header's columns, in ascending time order. Rows in any other order use a block without times, whose first column (INT64) holds the times. More than 4,096 columns are split across consecutive messages for the same rows. */
   readonly batch: Uint8Array | null;
   readonly done: ExecuteDone | null;
-  /** Which of them is set. */
+  /** The member of the oneof that is set. */
   readonly part: "header" | "batch" | "done" | undefined;
 }
 export const ExecuteResponse: MessageType<ExecuteResponse> = messageType("ExecuteResponse", ringtide.v1["ExecuteResponse"] as never);
 
-/** Rows of one device, encoded. */
+/** Encoded rows of one device. */
 export interface DeviceBlock {
   readonly device: string;
-  /** Name of each column of the block, in its order. */
+  /** The name of each column of the block, in order. */
   readonly measurements: readonly string[];
   readonly block: Uint8Array;
-  /** By column, for series that the block creates: STRING, DATE, TIMESTAMP, or empty. May be left out. */
+  /** Optional. The logical type per column, for series that the block creates: STRING, DATE, TIMESTAMP or empty. */
   readonly meanings: readonly string[];
 }
 export const DeviceBlock: MessageType<DeviceBlock> = messageType("DeviceBlock", ringtide.v1["DeviceBlock"] as never);
 
-/** Rows of one device as they are, for clients that cannot encode blocks: the node does it. */
+/** Unencoded rows of one device, for clients that cannot encode blocks. The node encodes them. */
 export interface RawTablet {
   readonly device: string;
-  /** Signed 64 bits a row, little-endian, in any order. Of rows with one time the later one counts, column by column. */
+  /** One signed little-endian 64-bit integer per row, in any order. For duplicate times, the later row wins per column. */
   readonly times: Uint8Array;
   readonly columns: readonly RawColumn[];
 }
@@ -175,11 +175,11 @@ export interface RawColumn {
   readonly name: string;
   /** BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT or BLOB. */
   readonly type: string;
-  /** One value a row, little-endian, as wide as the type (BOOLEAN: a byte, 0 or 1); anything where a row has none. Empty for TEXT and BLOB. */
+  /** One little-endian value per row, as wide as the type (BOOLEAN: one byte, 0 or 1). The bytes of a missing value are ignored. Empty for TEXT and BLOB. */
   readonly values: Uint8Array;
-  /** TEXT (in UTF-8) and BLOB only: one a row. */
+  /** One value per row, only for TEXT (in UTF-8) and BLOB. */
   readonly texts: readonly Uint8Array[];
-  /** One bit a row, beginning with the lowest of the first byte; 1: it has a value. Empty: all have. */
+  /** One bit per row, least significant first, set if the row has a value. Empty if all rows have one. */
   readonly present: Uint8Array;
   /** As in DeviceBlock. */
   readonly meaning: string;
@@ -195,7 +195,7 @@ export interface InsertRequest {
   readonly raw: readonly RawTablet[];
   /** Devices that the insert creates are aligned. */
   readonly aligned: boolean;
-  /** Single rows as plain values (docs/internals/file-format.md), in place of `blocks` and `raw`. */
+  /** Unencoded single rows (docs/internals/file-format.md), instead of `blocks` and `raw`. */
   readonly plainRows: Uint8Array;
 }
 export const InsertRequest: MessageType<InsertRequest> = messageType("InsertRequest", ringtide.v1["InsertRequest"] as never);
@@ -206,7 +206,7 @@ export interface InsertRequests {
 export const InsertRequests: MessageType<InsertRequests> = messageType("InsertRequests", ringtide.v1["InsertRequests"] as never);
 
 export interface WireError {
-  /** A stable name of the error table. */
+  /** A stable name from the error table. */
   readonly code: string;
   readonly message: string;
   readonly detailsJson: string;
@@ -215,13 +215,13 @@ export const WireError: MessageType<WireError> = messageType("WireError", ringti
 
 export interface InsertResponse {
   readonly sequence: number;
-  /** Absent: acknowledged. */
+  /** Absent on success. */
   readonly error: WireError | null;
   /** Rows written. */
   readonly affected: number;
-  /** The leader of these devices on the door that the caller came through, when it is another node. */
+  /** The leader for these devices, if it is another node. */
   readonly redirect: NodeAddress | null;
-  /** Of `affected`, the rows that were already older than their TTL. Queries do not return them. */
+  /** How many of the `affected` rows were already past their TTL. Queries do not return them. */
   readonly expired: number;
 }
 export const InsertResponse: MessageType<InsertResponse> = messageType("InsertResponse", ringtide.v1["InsertResponse"] as never);
@@ -264,7 +264,7 @@ export interface BackupReadRequest {
 export const BackupReadRequest: MessageType<BackupReadRequest> = messageType("BackupReadRequest", ringtide.v1["BackupReadRequest"] as never);
 
 export interface BackupBytes {
-  /** 1 MiB, and less only at the end of the file. */
+  /** 1 MiB, or less at the end of the file. */
   readonly bytes: Uint8Array;
 }
 export const BackupBytes: MessageType<BackupBytes> = messageType("BackupBytes", ringtide.v1["BackupBytes"] as never);
@@ -275,27 +275,27 @@ export interface JsonResponse {
 export const JsonResponse: MessageType<JsonResponse> = messageType("JsonResponse", ringtide.v1["JsonResponse"] as never);
 
 export interface SyncSumsRequest {
-  /** The caller needs to read all that is below this path, and `path` lies there. */
+  /** The caller needs read privileges on this path, which must contain `path`. */
   readonly targetPath: string;
-  /** A device as it is here, or a pattern of devices. */
+  /** A device or device pattern, as named in the responding cluster. */
   readonly path: string;
 }
 export const SyncSumsRequest: MessageType<SyncSumsRequest> = messageType("SyncSumsRequest", ringtide.v1["SyncSumsRequest"] as never);
 
-/** What one series has of one day. Where clusters have the same points, all but the last digits of `sum` are the same. */
+/** The aggregates of one series for one day. Clusters with the same points agree on all but the last digits of `sum`. */
 export interface SyncSums {
   readonly series: string;
   /** Days since 1970 in UTC. */
   readonly day: number;
   readonly count: number;
-  /** Numbers as they are written, texts of more than 64 bytes by size and checksum. */
+  /** Numbers are given as text. Texts longer than 64 bytes are represented by their size and checksum. */
   readonly first: string;
   readonly last: string;
-  /** Empty for types that have none. */
+  /** Empty for non-numeric types. */
   readonly sum: string;
-  /** Size of the number that is farthest from 0: says how exact `sum` is. Empty without a sum. */
+  /** The largest absolute value, which bounds the rounding error of `sum`. Empty if there is no sum. */
   readonly largest: string;
-  /** Time of the first point, in ticks. Empty from release 0.3.0. */
+  /** The time of the first point, in ticks. Release 0.3.0 leaves it empty. */
   readonly firstTime: string;
 }
 export const SyncSums: MessageType<SyncSums> = messageType("SyncSums", ringtide.v1["SyncSums"] as never);
@@ -326,7 +326,7 @@ export const RaftMessageType = {
   SNAPSHOT: 8,
 } as const;
 
-/** One message of the consensus core (packages/raft/src/types.ts); which fields matter depends on the type. */
+/** One message of the consensus core (packages/raft/src/types.ts). The type determines which fields are used. */
 export interface RaftMessage {
   readonly type: number;
   readonly group: number;
@@ -344,74 +344,74 @@ export interface RaftMessage {
   readonly preVote: boolean;
   readonly transfer: boolean;
   readonly granted: boolean;
-  /** heartbeat: number of the round of heartbeats; echoed by the response */
+  /** heartbeat: the number of the heartbeat round, echoed by the response */
   readonly readContext: number;
-  /** append: log records as they stand in the sender's log, CRC32C included */
+  /** append: log records as stored in the sender's log, including the CRC32C */
   readonly records: readonly Uint8Array[];
   readonly voters: readonly number[];
   readonly votersOutgoing: readonly number[];
   readonly learners: readonly number[];
-  /** heartbeat: the leader goes quiet, and who has all of its log committed and applied does too */
+  /** heartbeat: the leader becomes quiescent, as does each follower that has committed and applied its entire log */
   readonly quiesce: boolean;
 }
 export const RaftMessage: MessageType<RaftMessage> = messageType("RaftMessage", ringtide.v1["RaftMessage"] as never);
 
-/** Proof of life: a leader whose disk or main loop hangs must not be taken for alive. */
+/** Includes a liveness report, so that a leader whose disk or event loop hangs is not considered alive. */
 export interface BeatBatch {
   readonly messages: readonly RaftMessage[];
   readonly oldestPendingSyncMs: number;
   readonly longestTurnMs: number;
-  /** 0: there is room; 1: less free space than disk_low_water_bytes; 2: less than disk_reserve_bytes */
+  /** 0: enough free space; 1: less than disk_low_water_bytes; 2: less than disk_reserve_bytes */
   readonly diskLevel: number;
-  /** the newest encoder of blocks that the node knows; 0: 1 */
+  /** The newest block encoder version that the node supports. 0 means 1. */
   readonly encoderVersion: number;
-  /** the newest version of the cluster that the node knows; 0: 1 */
+  /** The newest cluster version that the node supports. 0 means 1. */
   readonly clusterVersion: number;
-  /** what the sender's wall clock shows, ms since 1970; 0: not said */
+  /** The sender's wall clock, in ms since 1970, or 0 if not sent. */
   readonly wallMs: number;
-  /** the node hands its leaderships to others, and takes none */
+  /** The node is transferring its leaderships, and accepts no new ones. */
   readonly drains: boolean;
-  /** the sender's age, which rises with every start and every hour; 0: not said */
+  /** The sender's generation, which increases with every start and every hour, or 0 if not sent. */
   readonly age: number;
-  /** the highest age that the sender has heard of the receiver; 0: none */
+  /** The highest generation of the receiver that the sender has seen, or 0. */
   readonly heardAge: number;
-  /** the node that the sender means: another one may have its address by now; 0: not said */
+  /** The intended receiver, since another node may now have its address, or 0 if not sent. */
   readonly receiver: number;
-  /** the sender's replicas that should neither lead nor answer while others can */
+  /** The sender's replicas that should neither lead nor serve reads while others can. */
   readonly unfitReasons: readonly UnfitReplica[];
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 
 export interface UnfitReplica {
   readonly group: number;
-  /** sum of the unfit reasons */
+  /** The sum of the unfit reason flags. */
   readonly unfitReasons: number;
 }
 export const UnfitReplica: MessageType<UnfitReplica> = messageType("UnfitReplica", ringtide.v1["UnfitReplica"] as never);
 
-/** What two nodes tell each other when they meet, before and after the cluster formed. */
+/** The handshake between two nodes, both before and after the cluster has formed. */
 export interface HelloMessage {
   readonly nodeUuid: string;
   readonly clusterName: string;
   readonly agreement: Readonly<Record<string, string>>;
   readonly protocolMin: number;
   readonly protocolMax: number;
-  /** empty: not formed */
+  /** Empty if the cluster has not formed. */
   readonly clusterUuid: string;
-  /** the formation record (JSON), for a node that it names */
+  /** The formation record (JSON), sent to a node that it lists. */
   readonly formation: string;
-  /** in an answer: the highest age that the callee has heard of the caller; 0: none */
+  /** In a response: the highest generation of the caller that the callee has seen, or 0. */
   readonly heardAge: number;
-  /** in a question: the caller's age; 0: not said */
+  /** In a request: the caller's generation, or 0 if not sent. */
   readonly age: number;
 }
 export const HelloMessage: MessageType<HelloMessage> = messageType("HelloMessage", ringtide.v1["HelloMessage"] as never);
 
 export interface JoinRequest {
   readonly hello: HelloMessage | null;
-  /** NodeAddresses as JSON, with the node's location if it has one */
+  /** NodeAddresses as JSON, with the node's location if it has one. */
   readonly addresses: string;
-  /** the node takes the place of the member that has these addresses, whose data directory is gone */
+  /** The node replaces the member with these addresses, whose data directory is lost. */
   readonly replace: boolean;
 }
 export const JoinRequest: MessageType<JoinRequest> = messageType("JoinRequest", ringtide.v1["JoinRequest"] as never);
@@ -429,21 +429,21 @@ export interface ForwardRequest {
   readonly kind: number;
   readonly session: number;
   readonly sequence: number;
-  /** the writer may name series by their aliases */
+  /** The writer may refer to series by their aliases. */
   readonly aliasesCount: boolean;
 }
 export const ForwardRequest: MessageType<ForwardRequest> = messageType("ForwardRequest", ringtide.v1["ForwardRequest"] as never);
 
 export interface ForwardResponse {
   readonly id: number;
-  /** empty: applied */
+  /** Empty if the write was applied. */
   readonly errorCode: string;
   readonly errorMessage: string;
   readonly errorDetails: string;
   readonly affected: number;
-  /** log index at which it was applied */
+  /** The log index at which it was applied. */
   readonly index: number;
-  /** the places of the plain inserts that were left out */
+  /** The indexes of the single-row inserts that were declined. */
   readonly declined: readonly number[];
 }
 export const ForwardResponse: MessageType<ForwardResponse> = messageType("ForwardResponse", ringtide.v1["ForwardResponse"] as never);
@@ -451,11 +451,11 @@ export const ForwardResponse: MessageType<ForwardResponse> = messageType("Forwar
 export interface ReadRequest {
   readonly group: number;
   readonly fragment: Uint8Array;
-  /** 0: run the fragment on what this replica has. Else have a majority confirm within this time that this node leads the group, and run it on all that was committed by then; the first message of the answer is then empty and says that this was done. */
+  /** With 0, the fragment runs on this replica's current state. Otherwise the node confirms its leadership with a majority within this time, and runs the fragment on everything committed by then. An empty first response message signals the confirmation. */
   readonly confirmWithinMs: number;
   /** The epoch of the group for which the query was planned: the log index of its last split, or 0. */
   readonly epoch: number;
-  /** The term of the caller's replica after the query began, or 0. It counts like that replica's answer to a heartbeat. */
+  /** The term of the caller's replica after the query began, or 0. It counts as that replica's heartbeat response. */
   readonly confirmedTerm: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
@@ -467,27 +467,27 @@ export interface ForceRequest {
 }
 export const ForceRequest: MessageType<ForceRequest> = messageType("ForceRequest", ringtide.v1["ForceRequest"] as never);
 
-/** To the meta leader, which has a majority confirm within this time that it leads. */
+/** Sent to the meta leader, which confirms its leadership with a majority within this time. */
 export interface ReadIndexRequest {
   readonly withinMs: number;
 }
 export const ReadIndexRequest: MessageType<ReadIndexRequest> = messageType("ReadIndexRequest", ringtide.v1["ReadIndexRequest"] as never);
 
 export interface ReadIndexResponse {
-  /** A member that has applied the meta log up to here knows all that was acknowledged before the request. */
+  /** A member that has applied the meta log up to this index has every change acknowledged before the request. */
   readonly index: number;
 }
 export const ReadIndexResponse: MessageType<ReadIndexResponse> = messageType("ReadIndexResponse", ringtide.v1["ReadIndexResponse"] as never);
 
-/** Answer: the manifest of a snapshot that the callee keeps for a while, as JSON (packages/engine SnapshotManifest). */
+/** The response is the manifest of a snapshot that the callee keeps for a while, as JSON (the engine's SnapshotManifest). */
 export interface OpenSnapshotRequest {
   readonly group: number;
-  /** Checkpoint of the caller's replica: an earlier snapshot is of no use to it. */
+  /** The checkpoint of the caller's replica. An earlier snapshot would be useless to it. */
   readonly fromIndex: number;
 }
 export const OpenSnapshotRequest: MessageType<OpenSnapshotRequest> = messageType("OpenSnapshotRequest", ringtide.v1["OpenSnapshotRequest"] as never);
 
-/** DISK_NOT_FOUND when the callee has let go of it. */
+/** Fails with DISK_NOT_FOUND if the callee has released the snapshot. */
 export interface HoldSnapshotRequest {
   readonly group: number;
   readonly snapshotIndex: number;
@@ -496,20 +496,20 @@ export const HoldSnapshotRequest: MessageType<HoldSnapshotRequest> = messageType
 
 export interface FilePartRequest {
   readonly group: number;
-  /** 0: a data file of the live replica */
+  /** 0 for a data file of the live replica. */
   readonly snapshotIndex: number;
   readonly name: string;
   readonly offset: number;
-  /** 0: up to the end. Else only so many bytes, as they are: the copy may be damaged, and the caller checks them. */
+  /** 0 reads to the end. Otherwise this many bytes are sent unchecked: the file may be damaged, and the caller checks them. */
   readonly length: number;
 }
 export const FilePartRequest: MessageType<FilePartRequest> = messageType("FilePartRequest", ringtide.v1["FilePartRequest"] as never);
 
-/** Answer: XXH64 of each block of a data file of the live replica, 8 bytes each (little-endian), as the disk has them. */
+/** The response is the XXH64 of each block of a live data file as it is on disk, 8 little-endian bytes each. */
 export interface BlockDigestsRequest {
   readonly group: number;
   readonly name: string;
-  /** Every block has this size but the last. */
+  /** The size of every block but the last. */
   readonly blockBytes: number;
 }
 export const BlockDigestsRequest: MessageType<BlockDigestsRequest> = messageType("BlockDigestsRequest", ringtide.v1["BlockDigestsRequest"] as never);
@@ -519,7 +519,7 @@ export interface StatesRequest {
 }
 export const StatesRequest: MessageType<StatesRequest> = messageType("StatesRequest", ringtide.v1["StatesRequest"] as never);
 
-/** Groups of which the node has no running replica are missing. */
+/** Omits the groups of which the node has no running replica. */
 export interface StatesResponse {
   readonly groups: readonly GroupStates[];
 }
@@ -531,12 +531,12 @@ export interface GroupStates {
   readonly indexes: readonly number[];
   /** The digest of each, 8 bytes. */
   readonly digests: Uint8Array;
-  /** The replica gave a snapshot that no majority could compare. Others may agree with it because they are its copies. */
+  /** The replica sent a snapshot that no majority could verify. Others may agree with it only because they copied it. */
   readonly gaveUncompared: boolean;
 }
 export const GroupStates: MessageType<GroupStates> = messageType("GroupStates", ringtide.v1["GroupStates"] as never);
 
-/** A cluster whose rows the sender passes on, and the path below which they are there. */
+/** A cluster whose rows the source relays, and the path below which the source stores them. */
 export interface SyncSource {
   readonly clusterUuid: string;
   readonly path: string;
@@ -550,72 +550,72 @@ export interface SyncGreeting {
   readonly clusterName: string;
   /** "ms", "us" or "ns". */
   readonly precision: string;
-  /** The feed that the sender's groups have for this cluster. 0: none yet, the sender only asks who answers. */
+  /** The source's change feed for this target. With 0, the client only asks for the target's identity. */
   readonly feed: number;
-  /** Below this path the rows arrive. "root": with the paths that they have. */
+  /** The path below which the rows are stored. "root" keeps their paths unchanged. */
   readonly targetPath: string;
   readonly passesOn: readonly SyncSource[];
-  /** Of the sender, with the paths that they get here. Missing ones are created. */
+  /** The source's storage groups, with their target paths. Missing ones are created. */
   readonly storageGroups: readonly string[];
   readonly version: string;
-  /** The cluster that the feed is for. Another one answers as if there were no feed. "": any. */
+  /** The cluster that the feed belongs to, or "" for any. Another cluster responds as if `feed` were 0. */
   readonly centreUuid: string;
 }
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
 
 export interface SyncWelcome {
-  /** From 2 on, chunks may have guarded deletions, and series with their changes. */
+  /** From version 2, chunks may contain guarded deletions, and series with their property changes. */
   readonly protocol: number;
   readonly clusterUuid: string;
   readonly clusterName: string;
   readonly serverVersion: string;
-  /** Largest chunk, as sent and when decompressed. */
+  /** The maximum chunk size, both compressed and decompressed. */
   readonly maxChunkBytes: number;
-  /** A stream may have this many bytes of chunks unanswered, or one chunk, until an answer says otherwise. */
+  /** The limit on unacknowledged chunk bytes per stream, until a response changes it. One chunk is always allowed. */
   readonly windowBytes: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
 }
 export const SyncWelcome: MessageType<SyncWelcome> = messageType("SyncWelcome", ringtide.v1["SyncWelcome"] as never);
 
-/** A place of a group's log at which a memtable was closed. Index 0: none. */
+/** A feed position: a point in a group's log at which a memtable was flushed. Index 0 means none. */
 export interface SyncBorder {
   readonly index: number;
   readonly name: number;
 }
 export const SyncBorder: MessageType<SyncBorder> = messageType("SyncBorder", ringtide.v1["SyncBorder"] as never);
 
-/** A split of a group of the sender. */
+/** A split of a source group. */
 export interface SyncSplit {
   readonly group: number;
-  /** Its index in the log of that group. */
+  /** The index of the split in that group's log. */
   readonly epoch: number;
-  /** The groups that it has made. They go on from where that group was. */
+  /** The groups that the split created. They continue from that group's position. */
   readonly parts: readonly number[];
 }
 export const SyncSplit: MessageType<SyncSplit> = messageType("SyncSplit", ringtide.v1["SyncSplit"] as never);
 
-/** What happened in a group of the sender between two borders. */
+/** A change range: the changes in a source group between two feed positions. */
 export interface SyncRange {
   readonly group: number;
   readonly done: SyncBorder | null;
   readonly end: SyncBorder | null;
-  /** A random number, another one whenever the rows of the range may come in other blocks. */
+  /** A random number that changes whenever the range's rows may be divided into different blocks. */
   readonly cut: number;
-  /** As in the greeting. Nothing of the range may lie outside of this path. */
+  /** The same values as in the greeting. All items of the range must be below `target_path`. */
   readonly feed: number;
   readonly targetPath: string;
-  /** All of this group until its files were linked, and of those from which it has split off. What was read from one of them before the split is refused once this range has begun. */
+  /** All splits of this group until its files were linked, and those of its ancestors. Once this range has started, data that was read from one of these groups before its split is rejected. */
   readonly splits: readonly SyncSplit[];
-  /** The newest protocol that the sender speaks. 0: release 0.3.0, which does not limit its deletions to the rows that it had. */
+  /** The newest protocol that the client supports. 0 means release 0.3.0, which does not limit deletions to visible rows. */
   readonly protocol: number;
 }
 export const SyncRange: MessageType<SyncRange> = messageType("SyncRange", ringtide.v1["SyncRange"] as never);
 
 export interface SyncChunk {
-  /** Items of the range in order of their places, as the storage engine encodes them, compressed or not. */
+  /** Items of the range in position order, in the storage engine's encoding, optionally compressed. */
   readonly items: Uint8Array;
-  /** Size of the items when decompressed with zstd. 0: they are not compressed. */
+  /** The size of the items after zstd decompression, or 0 if they are not compressed. */
   readonly decompressedBytes: number;
   /** CRC-32C of `items`. */
   readonly checksum: number;
@@ -623,23 +623,23 @@ export interface SyncChunk {
 export const SyncChunk: MessageType<SyncChunk> = messageType("SyncChunk", ringtide.v1["SyncChunk"] as never);
 
 export interface SyncPart {
-  /** Ascending on a stream. */
+  /** Ascends within a stream. */
   readonly sequence: number;
   readonly range: SyncRange | null;
   readonly chunk: SyncChunk | null;
-  /** Which of them is set. */
+  /** The member of the oneof that is set. */
   readonly content: "range" | "chunk" | undefined;
 }
 export const SyncPart: MessageType<SyncPart> = messageType("SyncPart", ringtide.v1["SyncPart"] as never);
 
-/** A series of which something was left out. */
+/** A series that was rejected in whole or in part. */
 export interface SyncRefused {
   readonly path: string;
   readonly reason: string;
 }
 export const SyncRefused: MessageType<SyncRefused> = messageType("SyncRefused", ringtide.v1["SyncRefused"] as never);
 
-/** Series in which this cluster has not simply followed the sender. */
+/** Series for which the target did not apply the source's change as it was sent. */
 export interface SyncNotices {
   readonly count: number;
   /** The first 100 of them. */
@@ -649,18 +649,18 @@ export const SyncNotices: MessageType<SyncNotices> = messageType("SyncNotices", 
 
 export interface SyncAnswer {
   readonly sequence: number;
-  /** Absent: all groups have it on the disks of a majority. */
+  /** Absent if a majority of each group has the part on disk. */
   readonly error: WireError | null;
-  /** Rows that were new here. */
+  /** The number of rows that were new on the target. */
   readonly affected: number;
   readonly refused: readonly SyncRefused[];
-  /** Series with a property that both clusters have set differently. */
+  /** Series with a property that the two clusters have set to different values. */
   readonly conflicts: SyncNotices | null;
-  /** Series that keep rows in the time range of a deletion, because the sender did not have those rows. */
+  /** Series that keep rows in a deletion's time range, because the source did not have those rows. */
   readonly heldBack: SyncNotices | null;
-  /** As in the welcome, from now on. It gets smaller when many clusters send at once. */
+  /** Replaces the window from SyncWelcome. It shrinks when many clusters send concurrently. */
   readonly windowBytes: number;
-  /** Of `affected`, the rows that were already older than their TTL here. */
+  /** How many of the `affected` rows were already past the target's TTL. */
   readonly expired: number;
 }
 export const SyncAnswer: MessageType<SyncAnswer> = messageType("SyncAnswer", ringtide.v1["SyncAnswer"] as never);
