@@ -1,26 +1,26 @@
 import type { Extent } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 
-/** The devices that wait for the usual feed, each with the log index up to which the centre has everything of it. */
+/** The devices that wait for the main feed, each with the log index up to which the target has all of its changes. */
 export type Waiting = ReadonlyMap<string, number>;
 
-/** More new devices are not compared: each takes some memory. */
+/** The maximum number of changed devices to compare, which bounds memory. */
 const MAX_DEVICES = 200_000;
 
 interface Choice {
-  /** What is new. */
+  /** The changes that could be sent ahead. */
   readonly news: AsyncIterable<Extent>;
-  /** What the usual feed has not sent yet. It may name more than that. */
+  /** The changes that the main feed has not sent yet, or a superset of them. */
   readonly backlog: AsyncIterable<Extent>;
   readonly before: Waiting;
-  /** The log index behind which `news` begins. */
+  /** The log index after which `news` starts. */
   readonly since: number;
 }
 
 /**
- * Chooses the devices that have to wait, because the centre would otherwise get something older of them behind something
- * newer: all whose news are not later than everything in the backlog, and all of which something was deleted. Who waits once
- * goes on waiting. Undefined when there are too many devices to compare.
+ * Chooses the devices that must wait for the main feed, so that the target never gets an older change after a newer
+ * one. A device waits if it has a deletion, or if its new rows are not later than its entire backlog. Once it waits, it
+ * keeps waiting. Returns undefined if there are too many devices to compare.
  */
 export async function chooseWaiting({ news, backlog, before, since }: Choice): Promise<Waiting | undefined> {
   const waiting = new Map(before);
@@ -29,7 +29,7 @@ export async function chooseWaiting({ news, backlog, before, since }: Choice): P
     if (waiting.has(device)) continue;
     const first = firstTimes.get(device);
     if (from === MIN_TIME) {
-      // Links that were made later may lack rows that it deletes, and that are still on their way.
+      // A deletion. Files linked after it may be missing the rows that it deletes, which may still be in flight.
       waiting.set(device, since);
       firstTimes.delete(device);
     } else if (first === undefined || from < first) firstTimes.set(device, from);

@@ -7,29 +7,29 @@ import { isSent } from "./paths.ts";
 import { RangeTransfer, type TransferParts } from "./range-transfer.ts";
 import { SyncLog } from "./sync-log.ts";
 
-/** The list of waiting devices shares the note of a feed with refused series. */
+/** The list of waiting devices shares the feed's note with the rejected series. */
 const MAX_WAITING_BYTES = 32 * 1024;
 
-/** Parts of a split group may need its feed so long. Afterwards they send some rows once more. */
+/** How long the parts of a split group can use its ahead feed. After that, they send some rows twice. */
 const LONGEST_INHERITED_MS = 24 * 3_600_000;
 
-/** A range of the usual feed. */
+/** A range of the main feed. */
 interface Joined {
   readonly next: CopyNext;
-  /** Up to which log index the centre has everything of a device. Missing: nothing of the range was sent ahead. */
+  /** Returns the log index up to which the target has a device's changes. Absent if nothing was sent ahead. */
   readonly sentUpTo?: (device: string) => number;
 }
 
-/** A feed that sends ahead, as its group knows it. */
+/** An ahead feed and its progress file. */
 interface Known {
   readonly feed: CopyFeed;
   readonly log: SyncLog;
 }
 
 /**
- * Sends the newest rows of a group ahead, over a feed of its own, while the usual one is busy with a long range. The second
- * feed begins where that range ends. The next range of the usual feed leaves out what went ahead, and then the second
- * feed is over. Without it, that range has everything: so the second feed may be given up at any time.
+ * Sends a group's newest rows over a second feed, the ahead feed, while the main feed is busy with a long range. The
+ * ahead feed starts where that range ends. The main feed's next range skips what was sent ahead, and the ahead feed
+ * then ends. It can be dropped at any time, because that range then contains everything.
  */
 export class Ahead {
   readonly #parts: TransferParts;
@@ -40,7 +40,7 @@ export class Ahead {
     this.#group = group;
   }
 
-  /** Sends what is newer than the range of the usual feed, as far as it may come first. */
+  /** Sends the changes after the main feed's current range, for the devices that may overtake it. */
   async send(): Promise<void> {
     const { node, feed: usual, settings } = this.#parts;
     const backlog = await node.next({ feed: usual.id, group: this.#group, everyMs: settings.periodMs });
@@ -48,13 +48,13 @@ export class Ahead {
     if (backlog.state !== "range" || backlog.end === undefined || isPaused(feeds, usual)) return;
     const found = await this.#find(feeds, backlog);
     const known = await this.#open(found ?? (await this.#begin(backlog.end)));
-    // The first range may have been chosen before, and then there is something newer.
+    // The first range may be left over from an earlier call, in which case a newer one follows.
     for (let ranges = 0; ranges < 2; ranges++) {
       const next = await this.#next(known, found === undefined ? backlog.end : undefined);
       if (next.state !== "range" || next.end === undefined) return;
       const noted = aheadIn(next.note);
       if (!isSame(noted?.from ?? next.done, backlog.end)) {
-        // Without a note, nothing was sent ahead yet. Else the usual feed is sending what has waited.
+        // Without a note, nothing has been sent ahead yet. With one, the main feed is sending the devices that waited.
         if (noted === undefined) await this.#leave(known.feed, backlog);
         return;
       }
@@ -66,8 +66,8 @@ export class Ahead {
   }
 
   /**
-   * Call it before the usual feed sends the range `usual`. Finishes what was being sent ahead of it. Undefined: the group has
-   * moved to other nodes, and this one cannot say what went ahead.
+   * Finishes sending ahead, before the main feed sends the range `usual`. Returns undefined if the group has moved to
+   * other nodes, so that this node cannot tell what was sent ahead.
    */
   async join(usual: CopyNext, feeds: readonly CopyFeed[]): Promise<Joined | undefined> {
     const { done, end } = usual;
@@ -84,13 +84,13 @@ export class Ahead {
         return { next: usual };
       }
       if (next.state === "elsewhere")
-        throw new RingtideError("OVERLOADED", "a sender beside another node is still sending the newest rows ahead");
+        throw new RingtideError("OVERLOADED", "another node's sync client is still sending the newest rows");
       if (!isSame(noted.end, next.end))
         return { next: await this.#withRefusals(usual, next), sentUpTo: sentUpTo(noted, next.done) };
       try {
         await this.#sendRange(known, next);
       } catch (error) {
-        // The centre does not know what went ahead any more. So the usual range has everything.
+        // The target no longer knows what was sent ahead, so the main feed must send the entire range.
         if (!hasCode(error, "SOURCE_MISMATCH")) throw error;
         if (this.#isOwn(feed)) await this.#end(feed);
         return { next: usual };
@@ -98,20 +98,20 @@ export class Ahead {
     }
   }
 
-  /** What was refused of rows that went ahead is shown with the usual feed from now on. */
+  /** Copies the ahead feed's rejected series to the main feed's note, which reports them from now on. */
   async #withRefusals(usual: CopyNext, ahead: CopyNext): Promise<CopyNext> {
     const { node, feed } = this.#parts;
     const note = new GroupNote(usual.note);
     return note.refuseAllOf(ahead.note) ? node.next({ ...this.#request(feed), note: note.textAt() }) : usual;
   }
 
-  /** Call it when the usual feed has everything. */
+  /** Releases the ahead feed once the main feed has caught up. */
   async rest(usual: CopyNext, feeds: readonly CopyFeed[]): Promise<void> {
     const feed = feeds.find((one) => this.#isOwn(one));
     if (feed !== undefined) await this.#leave(feed, usual);
   }
 
-  /** The feed that sends ahead of the range `usual`. A part of a split group goes on with the one that its group had. */
+  /** Finds the group's ahead feed. A part of a split group inherits the one of its parent. */
   async #find(feeds: readonly CopyFeed[], { splits, done, end }: CopyNext): Promise<CopyFeed | undefined> {
     const own = feeds.find((one) => this.#isOwn(one));
     if (own !== undefined) return own;
@@ -132,7 +132,7 @@ export class Ahead {
     return `${this.#parts.feed.id}-ahead-${group}-`;
   }
 
-  /** The group does not need the feed any more. Ends it, unless parts that have split off since still do. */
+  /** Releases the feed for this group, and ends it unless parts that have since split off still need it. */
   async #leave(feed: CopyFeed, { splits }: CopyNext): Promise<void> {
     if (!this.#isOwn(feed)) await this.#parts.ports.disk.removeDir(this.#directory);
     else if (!(await this.#isNeeded(feed, this.#group, splits))) await this.#end(feed);
@@ -143,7 +143,7 @@ export class Ahead {
     if (ports.clock.wallMs() - Date.parse(feed.settings.since ?? "") > LONGEST_INHERITED_MS) return false;
     for (const part of splits.flatMap((split) => (split.group === group ? split.parts : []))) {
       const next = await this.#look(usual, part);
-      // The part has moved to other nodes, and a sender there goes on with it.
+      // The part has moved to other nodes, whose sync client continues with it.
       if (next.state === "elsewhere") return true;
       const from = aheadIn((await this.#look(feed, part)).note)?.from;
       if (from !== undefined && next.state === "range" && (next.done?.index ?? 0) <= from.index) return true;
@@ -156,7 +156,7 @@ export class Ahead {
     return this.#parts.node.next({ feed: id, group, everyMs: 0 });
   }
 
-  /** Its name tells it from earlier ones, which a sender with old news may still want to end. */
+  /** The name differs from those of earlier ahead feeds, which a client with stale state may still try to end. */
   #begin(from: CopyBorder): Promise<CopyFeed> {
     const { node, feed } = this.#parts;
     return node.begin(`${this.#prefixOf(this.#group)}${from.name}`, { kind: "ahead", of: String(feed.id) });
@@ -167,7 +167,7 @@ export class Ahead {
     await this.#parts.ports.disk.removeDir(this.#directory);
   }
 
-  /** Of the links, beside those of the usual feed. */
+  /** The name of the directory for the hard links, next to that of the main feed. */
   get #centre(): string {
     return `${this.#parts.settings.centre}.ahead`;
   }
@@ -182,7 +182,7 @@ export class Ahead {
     return { feed, log };
   }
 
-  /** `from`: where a new feed begins. */
+  /** `from` is the position at which a new feed starts. */
   async #next({ feed, log }: Known, from?: CopyBorder): Promise<CopyNext> {
     const { node } = this.#parts;
     const own = log.of(this.#group);
@@ -190,7 +190,7 @@ export class Ahead {
     try {
       return await node.next({ ...this.#request(feed), ...(finished && { finished }) });
     } catch (error) {
-      // It has gone on since it began.
+      // The feed has advanced past that position.
       if (!hasCode(error, "BORDER_UNKNOWN")) throw error;
       log.note(this.#group, undefined);
       return node.next(this.#request(feed));
@@ -201,7 +201,7 @@ export class Ahead {
     return { feed: feed.id, group: this.#group, everyMs: this.#parts.settings.periodMs };
   }
 
-  /** Notes which devices wait, before anything of the range is sent. Undefined: nothing of it may be sent. */
+  /** Records the waiting devices before any of the range is sent. Returns undefined if none of it may be sent. */
   async #choose(
     { feed }: Known,
     from: CopyBorder,
@@ -220,12 +220,12 @@ export class Ahead {
     });
     const ahead = waiting && { from, end, waiting: Object.fromEntries(waiting) };
     if (ahead === undefined || utf8Bytes(JSON.stringify(ahead)).length > MAX_WAITING_BYTES) {
-      ports.logger.info("the newest rows wait for older ones: too many devices have late rows or deletions", {
+      ports.logger.info("the newest rows must wait for the backlog: too many devices have late rows or deletions", {
         group: this.#group,
       });
       return undefined;
     }
-    // A sender beside another node may have chosen meanwhile.
+    // Another node's sync client may have made the choice in the meantime.
     const now = await node.next(this.#request(feed));
     if (now.state !== "range" || !isSame(now.end, end) || now.note !== next.note) return undefined;
     const told = await node.next({ ...this.#request(feed), note: new GroupNote(next.note, ahead).textAt() });
@@ -240,7 +240,7 @@ export class Ahead {
     return RangeReader.open({ disk, clock, directory, slotStrategy, encoderVersion, group: this.#group });
   }
 
-  /** To the centre, the range is one of another group of the usual feed. */
+  /** The target sees this range as belonging to an extra group of the main feed. */
   async #sendRange({ feed, log }: Known, next: CopyNext): Promise<boolean> {
     const { settings, feed: usual, tally } = this.#parts;
     const waiting = waitingIn(aheadIn(next.note));
@@ -251,7 +251,7 @@ export class Ahead {
       selection: { takes: (device) => !waiting.has(device), partOf: (item) => item },
       onProgress: () => undefined,
     };
-    if (next.end === undefined) throw new RingtideError("INTERNAL", "a range that is sent ahead has an end");
+    if (next.end === undefined) throw new RingtideError("INTERNAL", "a range of the ahead feed has no end position");
     const isWhole = await new RangeTransfer(parts, this.#group, next.end, next).run();
     if (isWhole) tally.rangesAhead++;
     return isWhole;

@@ -11,7 +11,7 @@ import {
 
 const BACKOFF = { firstPauseMs: 1000, longestPauseMs: 60_000 };
 
-/** What does not get better by trying again: a person has to change something. */
+/** Errors that need operator action, so that retrying does not help. */
 const FOR_PEOPLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "UNAUTHENTICATED",
   "NO_PERMISSION",
@@ -30,13 +30,13 @@ export function isForPeople({ code }: RingtideError): boolean {
   return FOR_PEOPLE.has(code);
 }
 
-/** True when a later round may succeed although nobody changes anything. A repeat does no harm, whatever the outcome was. */
+/** Returns true if a later round may succeed without operator action. A retry is safe whatever the outcome was. */
 export function mayPassByItself(error: RingtideError): boolean {
   const { code, spec } = error;
   return !isForPeople(error) && (spec.retryable || !spec.outcomeKnown || code === "HOST_UNRESOLVED");
 }
 
-/** Refusals of parts that are about the source or the state of the centre. */
+/** Errors that concern the entire source or the state of the target, not the part that was sent. */
 const ABOUT_ALL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "DISK_FULL",
   "READ_ONLY",
@@ -44,7 +44,7 @@ const ABOUT_ALL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "SOURCE_SPLIT",
   "UNAUTHENTICATED",
 ]);
-/** A part that was refused for what it has is sent once more, because it may have changed on the way. */
+/** A part that was rejected for its contents is sent once more, because it may have been corrupted in transit. */
 const ATTEMPTS_OF_REFUSED = 2;
 
 export interface AttemptsOptions {
@@ -52,11 +52,11 @@ export interface AttemptsOptions {
   readonly random: Random;
   readonly maxFailures: number;
   readonly signal: AbortSignal;
-  /** Told of each failure after which there is another attempt. */
+  /** Called for each failure that will be retried. */
   readonly onFailure: (error: RingtideError) => void;
 }
 
-/** Counts the failures in a row of a round, and waits longer after each. */
+/** Counts the consecutive failures of a round, and backs off after each. */
 export class Attempts {
   readonly #options: AttemptsOptions;
   #failures = 0;
@@ -66,23 +66,23 @@ export class Attempts {
     this.#options = options;
   }
 
-  /** The centre has refused a part of a range with this error. */
+  /** Records that the target rejected a part of a range with this error. */
   refused(error: RingtideError): void {
     const { code, spec } = error;
     if (!spec.retryable && spec.outcomeKnown && !ABOUT_ALL.has(code)) this.#refusals.add(error);
   }
 
-  /** True when the error is about a part that was sent: the centre may take others. */
+  /** Returns true if the error concerns only one part, so that the target may accept others. */
   isOfPart(error: RingtideError): boolean {
     return this.#refusals.has(error);
   }
 
-  /** Something was achieved: the next failure is a first one. */
+  /** Resets the failure count after progress. */
   succeeded(): void {
     this.#failures = 0;
   }
 
-  /** Resolves when it is time for another attempt. Throws the error when there is none. */
+  /** Waits until the next attempt is due. Rethrows the error if it is not to be retried. */
   async failed(thrown: unknown): Promise<void> {
     await sleep(this.#options.clock, this.#pauseAfter(thrown), this.#options.signal);
   }
@@ -95,14 +95,13 @@ export class Attempts {
     this.#failures++;
     const most = this.isOfPart(error) ? Math.min(ATTEMPTS_OF_REFUSED, maxFailures) : maxFailures;
     if (isForPeople(error) || this.#failures >= most) throw error;
-    // Half of the pause is random: after a restart of the centre, a thousand senders come back.
+    // Half of the pause is random, because a thousand clients may reconnect after the target restarts.
     const longestMs = Math.min(BACKOFF.firstPauseMs * 2 ** (this.#failures - 1), BACKOFF.longestPauseMs);
     const pauseMs = longestMs / 2 + randomBelow(random, longestMs / 2 + 1);
     onFailure(error);
     return pauseMs;
   }
 
-  /** Repeats the work until it succeeds. */
   run<T>(work: () => Promise<T>): Promise<T> {
     const { clock, signal } = this.#options;
     return retry(work, { clock, signal, ...BACKOFF, onFailure: (error) => this.#pauseAfter(error) });

@@ -3,15 +3,15 @@ import type { CopyRefusal } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
 
 interface RuleParts extends Pick<SenderSettings, "sendsDeletions"> {
-  /** The protocol that both ends speak. A centre with a node of release 0.3.0 speaks 1. */
+  /** The negotiated protocol. It is 1 while any target node runs release 0.3.0. */
   readonly protocol: number;
-  /** True for a range that is sent ahead of older ones. */
+  /** True for a range of the ahead feed. */
   readonly isAhead: boolean;
   readonly reader: Pick<RangeReader, "seriesWithRows">;
   readonly holdBack: (series: readonly CopyRefusal[]) => void;
 }
 
-/** Adapts the deletions and series of a range to `sync_deletes` and to what the centre understands. */
+/** Adapts the deletions and series of a range to `sync_deletes` and to the target's protocol. */
 export class ChangeRules {
   readonly #parts: RuleParts;
   #withRows: Promise<ReadonlySet<number>> | undefined;
@@ -20,12 +20,12 @@ export class ChangeRules {
     this.#parts = parts;
   }
 
-  /** Undefined: the item is not sent. */
+  /** Returns the item to send, or undefined to skip it. */
   apply(item: ImportItem): ImportItem | undefined | Promise<ImportItem | undefined> {
     if (item.kind === "deletion") return this.#deletion(item);
     if (item.kind !== "series") return item;
     if (this.#parts.protocol < 2) return this.#seriesForRelease3(item);
-    // The centre merges a change with the properties that came before it. So they travel in order, with the usual feed.
+    // The target merges each change with the previous properties, so only the main feed sends them, in order.
     return this.#parts.isAhead ? { ...item, ...NO_PROPERTIES, change: { before: {} } } : item;
   }
 
@@ -35,13 +35,13 @@ export class ChangeRules {
     if (sendsDeletions === "all") return { ...item, isGuarded: false };
     if (item.isGuarded !== true || protocol >= 2) return item;
     const reason = item.dropsSeries
-      ? "the series stays, because a 0.3.0 centre cannot check whether it has other rows"
-      : "a 0.3.0 centre cannot tell whether it keeps other rows in the deleted time range";
+      ? "the series is kept, because a 0.3.0 target cannot check whether it has other rows"
+      : "a 0.3.0 target cannot check whether it has other rows in the deleted time range";
     if (item.from < item.to) holdBack(item.measurements.map((name) => ({ path: `${item.device}.${name}`, reason })));
     return undefined;
   }
 
-  /** Such a centre replaces all properties of a series that is sent. So a new one is left out if its rows create the same. */
+  /** A 0.3.0 target replaces all properties of a series, so skip a new one if its rows would create the same. */
   async #seriesForRelease3({ change, ...item }: SeriesItem): Promise<ImportItem | undefined> {
     const { type, encoding, compression, alias, tags, attributes, settings, isAligned } = item;
     const usual = shownFormat({ type });

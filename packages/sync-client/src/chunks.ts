@@ -10,35 +10,35 @@ import {
 } from "@ringtide/engine";
 import { MAX_INSERT_DECODED_BYTES, openBlock } from "@ringtide/tsfile";
 
-/** Items of a range, as they travel. */
+/** A batch of a range's items, encoded for sending. */
 export interface Chunk {
   readonly items: Uint8Array;
-  /** 0: the items are not compressed. */
+  /** 0 if the items are not compressed. */
   readonly decompressedBytes: number;
   readonly checksum: number;
   readonly hasRows: boolean;
-  /** Of the last item. */
+  /** The position of the last item. */
   readonly place: RangePlace;
 }
 
 export interface ChunkOptions {
   readonly compression: Compression;
-  /** A chunk ends with the item that brings it to this size. Asked for each chunk. */
+  /** A chunk ends with the item that makes it reach this size. Called for each chunk. */
   readonly wantedBytes: () => number;
-  /** What the centre takes. Larger items are divided. */
+  /** The target's limit. Larger items are divided. */
   readonly maxBytes: number;
-  /** Told of what is too large and cannot be divided. */
+  /** Called for an item that is too large and cannot be divided. */
   readonly leaveOut: (item: ImportItem) => void;
 }
 
-/** Blocks of constant signals grow a thousandfold, and the centre decodes a chunk as a whole. */
+/** Blocks of constant values expand 1,000x when decoded, and the target decodes an entire chunk at a time. */
 const MAX_DECODED_BYTES = 64 * 1024 * 1024;
-/** A compressed chunk has to be smaller by a tenth: taking it apart is work for the centre. */
+/** Compression must save 10% to be worth the target's work of decompressing. */
 const WORTH_SHARE = 0.9;
-/** Encoded columns seldom get smaller. After a chunk that did not, so many others are not tried. */
+/** Encoded columns rarely compress. After a chunk that did not, this many are sent without trying. */
 const CHUNKS_BETWEEN_TRIES = 7;
 
-/** Joins items to chunks. Each has items of one kind, because an entry of the centre's log has. */
+/** Batches items into chunks. A chunk has items of one type, like an entry in the target's log. */
 export async function* chunksOf(
   items: AsyncIterable<ImportItem> | Iterable<ImportItem>,
   options: ChunkOptions,
@@ -87,7 +87,7 @@ function* partsOf(
   }
 }
 
-/** Early versions have written blocks that are larger, when decoded, than a cluster takes today. */
+/** Early versions wrote blocks whose decoded size exceeds today's limit. */
 function isWide(item: ImportItem): boolean {
   if (item.kind !== "rows") return false;
   const { rows, decodedBytes } = openBlock(item.block);

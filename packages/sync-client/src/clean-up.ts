@@ -1,6 +1,6 @@
 import type { Logger } from "@ringtide/common";
 
-/** Removes what the work has needed, also when that fails. An error of the work comes first. */
+/** Runs `work` and then `cleanUp`, even if `work` fails. If both fail, throws the error of `work`. */
 export async function cleaningUp<T>(
   logger: Logger,
   work: () => Promise<T>,
@@ -11,7 +11,7 @@ export async function cleaningUp<T>(
     result = await work();
   } catch (error) {
     await cleanUp().catch((left: unknown) => {
-      logger.debug("what a failed attempt has needed stays until the next one", { reason: String(left) });
+      logger.debug("cleanup after a failed attempt failed; leaving it to the next attempt", { reason: String(left) });
     });
     throw error;
   }

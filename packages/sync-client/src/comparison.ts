@@ -1,7 +1,7 @@
 import { splitSeries } from "@ringtide/common";
 import type { SyncSums } from "@ringtide/proto";
 
-/** What one end has of a day. */
+/** One cluster's aggregates of a series for one day. */
 export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest"> &
   Partial<Pick<SyncSums, "firstTime">>;
 
@@ -11,7 +11,7 @@ export interface DeviceSums {
   readonly days: readonly DaySum[];
 }
 
-/** A day of a series that both ends should have, and do not. */
+/** A day on which a series differs between the source (`here`) and the target (`there`). */
 export interface Difference {
   readonly series: string;
   /** Days since 1970 in UTC. */
@@ -20,7 +20,7 @@ export interface Difference {
   readonly there: DaySum | undefined;
 }
 
-/** Groups sums by device: those of one device follow one another. */
+/** Groups sums by device. The sums of a device must be consecutive. */
 export async function* byDevice(sums: AsyncIterable<DaySum>): AsyncGenerator<DeviceSums> {
   let device = "";
   let days: DaySum[] = [];
@@ -37,8 +37,8 @@ export async function* byDevice(sums: AsyncIterable<DaySum>): AsyncGenerator<Dev
 }
 
 /**
- * What differs in the series that this cluster has of a device. `keepsOlder`: the centre may have rows from before the first one of
- * a series here.
+ * Compares the series that the source has of a device. With `keepsOlder`, the target may also have rows from before a
+ * series' first row on the source.
  */
 export function differences(
   here: readonly DaySum[],
@@ -63,7 +63,7 @@ export function differences(
   return found;
 }
 
-/** The centre's rows from before the first row that each series has here. */
+/** Counts the target's rows that precede the first source row of their series. */
 export function olderRows(here: readonly DaySum[], there: readonly DaySum[]): number {
   const firstDays = firstDaysOf(here);
   const own = new Map(here.map((sum) => [keyOf(sum), sum]));
@@ -83,8 +83,8 @@ function firstDaysOf(sums: readonly DaySum[]): ReadonlyMap<string, number> {
 }
 
 /**
- * What still differs, although this cluster was asked before and after the centre. A day that was written to in between is fine
- * if the centre has a number of rows in between.
+ * Returns the differences that concurrent writes cannot explain. The source was read `before` and `after` the target. A
+ * day that grew in between matches if the target's row count is between the two counts.
  */
 export function unexplained(
   before: readonly DaySum[],
@@ -109,20 +109,20 @@ function areEqual(a: DaySum, b: DaySum): boolean {
   return a.count === b.count && isSameValue(a.first, b.first) && isSameValue(a.last, b.last) && isSameSum(a, b);
 }
 
-/** Release 0.3.0 does not say the first time. */
+/** Release 0.3.0 does not send `firstTime`. */
 function lacksOldRows(own: DaySum, other: DaySum): boolean {
   const beginsEarlier = !own.firstTime || !other.firstTime || BigInt(other.firstTime) < BigInt(own.firstTime);
   return own.count < other.count && beginsEarlier && isSameValue(own.last, other.last);
 }
 
-/** A FLOAT that has become a DOUBLE at the centre shows more digits there. */
+/** A FLOAT that the target widened to DOUBLE prints with more digits there. */
 function isSameValue(here: string, there: string): boolean {
   return here === there || (here !== "" && there !== "" && Math.fround(Number(here)) === Number(there));
 }
 
 /**
- * The sum of floating point numbers depends on the order in which they were added. Each addition may be off by half a unit in
- * the last place of what has been added so far, which is never more than `count` times the largest value.
+ * A floating-point sum depends on the order of addition. Each addition may be off by half a unit in the last place of
+ * the running sum, which is at most `count` times the largest value.
  */
 function isSameSum(a: DaySum, b: DaySum): boolean {
   if (a.sum === b.sum) return true;

@@ -1,7 +1,7 @@
-/** Reasons may name another address each time. */
+/** Bounds the set of logged reasons, since each may name a different address. */
 const MAX_SAID = 20;
 
-/** Whether a sender sends, for its log: each state and each reason is said once, however many attempts and rounds it lasts. */
+/** Tracks the client's state in order to log each state and reason once, however many attempts and rounds it lasts. */
 export class Condition {
   #state: "sends" | "paused" | "fails" = "sends";
   readonly #said = new Set(["sends"]);

@@ -22,16 +22,16 @@ import type { Attempts } from "./attempts.ts";
 import type { Chunk } from "./chunks.ts";
 import { LinkRate, type SentAt } from "./link-rate.ts";
 
-/** What an unanswered part of a range is, and when it was sent. */
+/** A part that has been sent and not yet acknowledged. */
 interface UnderWay {
-  /** Undefined: the part names the range. */
+  /** Undefined for the part that announces the range. */
   readonly chunk: Chunk | undefined;
   readonly bytes: number;
   readonly sequence: number;
   readonly at: SentAt;
 }
 
-/** A stream to the centre, and what that takes. */
+/** A stream to the target, with the target's limits. */
 export interface Connected {
   readonly stream: MessageStream;
   readonly maxChunkBytes: number;
@@ -43,25 +43,25 @@ export interface DeliveryOptions {
   readonly clock: Clock;
   readonly attempts: Attempts;
   readonly signal: AbortSignal;
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly maxBytesPerSecond: number;
-  /** Opens a stream. `elsewhere`: at another node than the last one, which has failed. */
+  /** Opens a stream. With `elsewhere`, prefers another node than the last one, which failed. */
   readonly connect: (elsewhere: boolean) => Promise<Connected>;
 }
 
-/** Told of each chunk that the centre has, on the disks of a majority. */
+/** Called for each chunk that a majority of the target's replicas has on disk. */
 export type OnDelivered = (chunk: Chunk, answer: SyncAnswer) => void;
 
-/** How often it is looked whether anything moves. */
+/** The interval for checking that the stream makes progress. */
 const LOOK_MS = 5000;
-/** The centre may take so long for an answer, beside the time that the link needs. */
+/** How long the target may take to respond, in addition to the transfer time. */
 const STALL_TIMEOUT_MS = 60_000;
-/** Slower links are not expected. */
+/** The rate assumed until one has been measured. */
 const SLOWEST_BYTES_PER_SECOND = 1000;
 
 /**
- * Sends the parts of ranges in order, over one stream after the other. What was not answered when a stream ended is sent
- * again on the next one. What was answered never is.
+ * Sends the parts of ranges in order, reconnecting when a stream breaks. Unacknowledged parts are resent on the next
+ * stream; acknowledged parts never are.
  */
 export class Delivery {
   readonly #options: DeliveryOptions;
@@ -70,20 +70,20 @@ export class Delivery {
   #range: Init<SyncRange> | undefined;
   #onDelivered: OnDelivered = () => undefined;
   #stream: MessageStream | undefined;
-  /** Largest chunk that the centre takes. Known once there was a stream. */
+  /** The target's maximum chunk size. Set when the first stream opens. */
   maxChunkBytes = 0;
-  /** The protocol that both ends speak. Known once there was a stream. */
+  /** The negotiated protocol. Set when the first stream opens. */
   protocol = 0;
   #sequence = 0;
   #underWay: readonly UnderWay[] = [];
   #underWayBytes = 0;
-  /** Chunks that no stream has taken yet, or whose stream has ended. */
+  /** Chunks that have not been sent yet, or must be resent. */
   #waiting: readonly Chunk[] = [];
   #change: Deferred<void> = deferred();
   #problem: RingtideError | undefined;
-  /** All that went over the link, with repeats. */
+  /** Includes retries. */
   sentBytes = 0;
-  /** The last attempt to send something has failed. */
+  /** True if the last attempt to send failed. */
   isBroken = false;
 
   constructor(options: DeliveryOptions) {
@@ -102,31 +102,31 @@ export class Delivery {
   }
 
   /**
-   * The following chunks belong to this range. Call it when nothing is under way. Resolves when there is a stream. Fails with
-   * SOURCE_SPLIT when the range was read too early: then it has to be read again.
+   * Starts a range, to which the following chunks belong. No chunk may be in flight. Resolves when a stream is open.
+   * Fails with SOURCE_SPLIT if the range was read before a split and must be read again.
    */
   async begin(range: Init<SyncRange>, onDelivered: OnDelivered): Promise<void> {
-    assert(this.#isIdle && this.#waiting.length === 0, "no chunk of another range is under way");
+    assert(this.#isIdle && this.#waiting.length === 0, "no chunk of another range is in flight");
     this.#range = range;
     this.#onDelivered = onDelivered;
     if (this.#stream !== undefined) this.#write(undefined);
     await this.#until(() => this.#stream !== undefined);
   }
 
-  /** Resolves when there is room for the next chunk. Without effect when the range was given up with `close`. */
+  /** Resolves when the window has space for the next chunk. Does nothing if `close` has abandoned the range. */
   async send(chunk: Chunk): Promise<void> {
     if (this.#range === undefined) return;
     this.#waiting = [...this.#waiting, chunk];
     await this.#until(() => this.#waiting.length === 0);
   }
 
-  /** Resolves when the centre has everything, or when the range was given up with `close`. */
+  /** Resolves when the target has acknowledged everything, or `close` has abandoned the range. */
   async settled(): Promise<void> {
     const isIdle = () => this.#underWay.length === 0 && this.#waiting.length === 0;
     await this.#until(() => this.#range === undefined || (this.#stream !== undefined && isIdle()));
   }
 
-  /** Ends the stream, and gives up the range with all that was not answered. */
+  /** Closes the stream, and abandons the range with its unacknowledged chunks. */
   close(): void {
     this.#stream?.close();
     this.#leave();
@@ -162,16 +162,15 @@ export class Delivery {
     this.#link.limitBytes = maxWindowBytes;
     this.#sequence = 0;
     stream.onMessage((message) => {
-      if (stream === this.#stream) this.#answered(decodeMessage(SyncAnswer, message, "answer of the centre"));
+      if (stream === this.#stream) this.#answered(decodeMessage(SyncAnswer, message, "response from the target"));
     });
     stream.onClose((error) => {
-      if (stream === this.#stream)
-        this.#fail(error ?? new RingtideError("NET_CLOSED", "the centre has ended the stream"));
+      if (stream === this.#stream) this.#fail(error ?? new RingtideError("NET_CLOSED", "the target closed the stream"));
     });
     if (this.#range !== undefined) this.#write(undefined);
   }
 
-  /** Forgets the stream. What it has not answered waits for the next one. */
+  /** Drops the stream, and requeues its unacknowledged chunks. */
   #leave(): void {
     this.#stream = undefined;
     this.#problem = undefined;
@@ -190,7 +189,7 @@ export class Delivery {
     }
   }
 
-  /** True while no chunk is under way. */
+  /** True while no chunk is in flight. */
   get #isIdle(): boolean {
     return this.#underWay.every(({ chunk }) => chunk === undefined);
   }
@@ -206,14 +205,14 @@ export class Delivery {
     this.#underWay = [...this.#underWay, { chunk, bytes: message.length, sequence, at }];
     this.#underWayBytes += message.length;
     this.sentBytes += message.length;
-    // The window bounds what is queued.
+    // The window bounds the stream's write queue.
     this.#stream?.write(message);
   }
 
   #answered(answer: SyncAnswer): void {
     const [part, ...others] = this.#underWay;
     if (part === undefined || answer.sequence !== part.sequence) {
-      this.#fail(new RingtideError("FRAME_MALFORMED", `the centre answers ${answer.sequence} out of turn`));
+      this.#fail(new RingtideError("FRAME_MALFORMED", `the target acknowledged part ${answer.sequence} out of order`));
     } else if (answer.error !== null) {
       const refusal = errorFromWire(answer.error);
       this.#options.attempts.refused(refusal);
@@ -242,7 +241,7 @@ export class Delivery {
     this.#change = deferred();
   }
 
-  /** Resolves when something was answered or the stream has ended. NET_TIMEOUT when nothing moves any more. */
+  /** Resolves when a response arrives or the stream closes. Throws NET_TIMEOUT if the stream stalls. */
   async #moved(): Promise<void> {
     const { clock, signal } = this.#options;
     const queuedBytes = () => this.#stream?.queuedBytes ?? 0;
@@ -265,7 +264,7 @@ export class Delivery {
       signal.throwIfAborted();
       if (queuedBytes() !== queued) [queued, sinceMs] = [queuedBytes(), clock.monotonicMs()];
       if (!hasChanged && clock.monotonicMs() - sinceMs > maxWaitMs)
-        throw new RingtideError("NET_TIMEOUT", "the centre takes nothing and does not answer");
+        throw new RingtideError("NET_TIMEOUT", "the target has stopped reading and does not respond");
     }
   }
 }

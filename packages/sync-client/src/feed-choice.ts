@@ -6,10 +6,10 @@ import type { SenderSettings } from "./settings.ts";
 type Goal = Pick<SenderSettings, "addresses" | "targetPath">;
 type TargetCluster = Pick<SyncWelcome, "clusterUuid" | "clusterName">;
 
-/** More feeds than a cluster may have. */
+/** Exceeds the maximum number of feeds per cluster. */
 const MAX_NAMES = 100;
 
-/** The feed that this cluster has for the centre. Begins one if there is none. */
+/** Returns this cluster's feed for the target, creating it if necessary. */
 export async function feedFor(
   node: OwnNode,
   { feeds }: CopySource,
@@ -22,19 +22,19 @@ export async function feedFor(
     if (targetPath === goal.targetPath) return known;
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `the rows for ${centre.clusterName} go to ${targetPath} so far, and target_path is ${goal.targetPath}. --from-start sends everything again, to the new path`,
+      `rows for ${centre.clusterName} have been synced to ${targetPath}, but target_path is now ${goal.targetPath}: use --from-start to send everything to the new path`,
     );
   }
   const other = feedsAt(feeds, goal.addresses)[0];
   if (other !== undefined)
     throw new RingtideError(
       "CLUSTER_MISMATCH",
-      `another cluster answers at the centre's address: ${centre.clusterName} (${centre.clusterUuid}) instead of ${other.settings.clusterName} (${other.settings.clusterUuid}). Correct server_ip, or send everything to the new one with --from-start`,
+      `another cluster responds at the target's address: ${centre.clusterName} (${centre.clusterUuid}) instead of ${other.settings.clusterName} (${other.settings.clusterUuid}). Correct server_ip, or send everything to the new one with --from-start`,
     );
   return beginFeed(node, feeds, centre, goal);
 }
 
-/** Ends the feeds that lead to the centre or to its address, and begins a new one: everything is sent again. */
+/** Ends the feeds for the target or its address, and creates a new one, so that everything is sent again. */
 export async function restartFromScratch(
   node: OwnNode,
   { feeds }: CopySource,
@@ -62,7 +62,7 @@ export function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[
   );
 }
 
-/** Names it after the centre. Senders beside other nodes may do the same now, and get the same feed. */
+/** Names the feed after the target. Other nodes' clients may do this concurrently, and get the same feed. */
 async function beginFeed(
   node: OwnNode,
   feeds: readonly CopyFeed[],
@@ -78,5 +78,5 @@ async function beginFeed(
     const feed = await node.begin(name, settings);
     if (feed.settings.clusterUuid === clusterUuid) return feed;
   }
-  throw new RingtideError("UNSUPPORTED", `there are more than ${MAX_NAMES} copies named ${clusterName}`);
+  throw new RingtideError("UNSUPPORTED", `there are more than ${MAX_NAMES} sync targets named ${clusterName}`);
 }

@@ -1,28 +1,28 @@
 import type { Clock } from "@ringtide/common";
 
-/** What the link had done when something was sent. */
+/** The delivery counters at the time a part was sent. */
 export interface SentAt {
   readonly deliveredBytes: number;
   readonly sinceMs: number;
 }
 
-/** Chunks that the rate is taken from. */
+/** The number of recent chunks from which the rate is estimated. */
 const SAMPLES = 8;
-/** What is under way takes the link about this long. */
+/** The window holds about this many seconds of data. */
 const WINDOW_SECONDS = 2;
 const FIRST_WINDOW_BYTES = 128 * 1024;
 const MAX_CHUNK_BYTES = 256 * 1024;
-/** On a slow link, chunks are smaller: when it breaks, what was on the way is lost. */
+/** Slow connections use smaller chunks, because the data in flight is lost when a connection breaks. */
 const MIN_CHUNK_BYTES = 16 * 1024;
 const CHUNKS_IN_WINDOW = 4;
 
-/** Learns from the answers how much the link carries, and so how much should be under way. */
+/** Estimates the connection's throughput from acknowledgments, and derives the window and chunk size from it. */
 export class LinkRate {
   readonly #clock: Clock;
   #deliveredBytes = 0;
   #deliveredMs: number;
   #samples: readonly number[] = [];
-  /** What the other side takes. */
+  /** The window that the target allows. */
   limitBytes = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -30,7 +30,7 @@ export class LinkRate {
     this.#deliveredMs = clock.monotonicMs();
   }
 
-  /** Call it when something is sent. `isAlone`: nothing else is under way. */
+  /** Records a send. `isAlone` is true if nothing else is in flight. */
   sent(isAlone: boolean): SentAt {
     if (isAlone) this.#deliveredMs = this.#clock.monotonicMs();
     return { deliveredBytes: this.#deliveredBytes, sinceMs: this.#deliveredMs };
@@ -43,12 +43,12 @@ export class LinkRate {
     this.#samples = [...this.#samples.slice(1 - SAMPLES), (this.#deliveredBytes - at.deliveredBytes) / seconds];
   }
 
-  /** 0: unknown. */
+  /** 0 until the first acknowledgment. */
   get bytesPerSecond(): number {
     return Math.max(0, ...this.#samples);
   }
 
-  /** How many bytes may be under way, beside at least one chunk. */
+  /** How many bytes may be in flight. One chunk is always allowed. */
   get windowBytes(): number {
     const bytes = this.#samples.length === 0 ? FIRST_WINDOW_BYTES : this.bytesPerSecond * WINDOW_SECONDS;
     return Math.min(bytes, this.limitBytes);

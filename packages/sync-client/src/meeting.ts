@@ -16,17 +16,17 @@ import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
 import { TargetCluster } from "./target-cluster.ts";
 
-/** In a greeting: the sender has no feed yet, and only asks who answers. */
+/** The feed id in a greeting that only asks for the target's identity. */
 const NO_FEED = 0;
 
-/** Brings both clusters together: whose rows go where, and which feed they have for it. */
+/** Performs the handshake with the local node and the target, and finds the feed that connects the two clusters. */
 export class Meeting {
   readonly #settings: SenderSettings;
   readonly #node: OwnNode;
   readonly #centre: TargetCluster;
   #beginsAnew: boolean;
   #feed = NO_FEED;
-  /** Those that the centre knows of. */
+  /** The storage groups that the target was last told about. */
   #storageGroups = "";
 
   constructor({ net }: SenderPorts, settings: SenderSettings, node: OwnNode) {
@@ -36,7 +36,7 @@ export class Meeting {
     this.#beginsAnew = settings.fromStart;
   }
 
-  /** Asks the own node what there is. Asks the centre who it is, unless that is known. */
+  /** Reads the local node's state and finds the feed. Contacts the target only if the feed is not known yet. */
   async begin(signal: AbortSignal): Promise<{ readonly source: CopySource; readonly feed: CopyFeed }> {
     const source = await this.#node.greet();
     const known = source.feeds.find(({ id }) => id === this.#feed);
@@ -49,20 +49,20 @@ export class Meeting {
     return { source, feed };
   }
 
-  /** Opens a stream to the centre. `elsewhere`: at another node than the last one, if there is one. */
+  /** Opens a stream to the target. With `elsewhere`, prefers another node than the last one. */
   async connect({ id, settings }: CopyFeed, elsewhere: boolean, signal: AbortSignal): Promise<Connected> {
     if (elsewhere) this.#centre.avoid();
     const source = await this.#node.greet();
     const welcome = await this.#greet(source, id, signal, settings.clusterUuid);
     if (welcome.clusterUuid !== settings.clusterUuid) {
       this.#feed = NO_FEED;
-      throw new RingtideError("NET_CLOSED", "another cluster answers at the centre's address now");
+      throw new RingtideError("NET_CLOSED", "another cluster now responds at the target's address");
     }
     const { maxChunkBytes, windowBytes: maxWindowBytes, protocol } = welcome;
     return { stream: this.#centre.open(), maxChunkBytes, maxWindowBytes, protocol };
   }
 
-  /** Sums of what the centre has of a path of this cluster, with the paths of this cluster. */
+  /** Yields the target's daily sums for a source path, with series paths translated back to the source's. */
   async *sums(path: string, signal: AbortSignal): AsyncGenerator<SyncSums> {
     const { targetPath } = this.#settings;
     await this.#greet(await this.#node.greet(), NO_FEED, signal);
@@ -71,18 +71,18 @@ export class Meeting {
       yield { ...{ day, count, first, last, sum, largest, firstTime }, series: pathHere(series, targetPath) };
   }
 
-  /** The UUID of the cluster that answers. It notes and creates nothing. */
+  /** Returns the UUID of the responding cluster, without changing anything there. */
   async centreUuid(source: CopySource, signal: AbortSignal): Promise<string> {
     return (await this.#greet(source, NO_FEED, signal)).clusterUuid;
   }
 
-  /** `centreUuid`: the cluster that the feed is for. Another one notes and creates nothing. */
+  /** `centreUuid` is the cluster that the feed belongs to. Any other cluster records and creates nothing. */
   #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
     const { clusterUuid, clusterName, precision, version } = source;
     const { targetPath } = this.#settings;
     const storageGroups = storageGroupsThere(source.storageGroups, this.#settings);
-    // Only those whose rows are sent. Of two clusters that send each other their own, each would else name what the other
-    // one has said, and more each time.
+    // List only the sources whose rows are actually relayed. Otherwise two clusters that sync to each other would echo
+    // each other's lists, which would grow with every greeting.
     const passesOn = source.sources.filter(({ path }) => {
       const there = pathThere(path, targetPath);
       return storageGroups.some((group) => isPrefixPath(group, there) || isPrefixPath(there, group));
@@ -98,7 +98,7 @@ export class Meeting {
     return this.#centre.greet(greeting, signal);
   }
 
-  /** True when a storage group was created since the centre was greeted: it has to be told. */
+  /** Returns true if the storage groups have changed since the last greeting, so that the target needs a new one. */
   hasNews({ storageGroups }: CopySource): boolean {
     return storageGroupsThere(storageGroups, this.#settings).join() !== this.#storageGroups;
   }

@@ -7,15 +7,15 @@ interface NewestFirstParts {
   readonly signal: AbortSignal;
   readonly periodMs: number;
   readonly groups: readonly number[];
-  /** Sends a group as usual, until the interruption ends that. */
+  /** Sends a group over the main feed until it is done or interrupted. */
   readonly sendGroup: (group: number, until: Interruption) => Promise<void>;
   readonly sendAhead: (group: number) => Promise<void>;
 }
 
-/** The usual feeds of all groups together get this share of a period before the newest rows go ahead. */
+/** The share of a period that all groups together get on the main feed before their newest rows are sent ahead. */
 const USUAL_SHARE = 1 / 4;
 
-/** When a round takes longer than a period, its long ranges wait once a period, and the newest rows of all groups pass. */
+/** Interrupts long ranges once per period, to send the newest rows of all groups first. */
 export class NewestFirst {
   readonly #parts: NewestFirstParts;
   #nextMs: number;
@@ -25,7 +25,7 @@ export class NewestFirst {
     this.#nextMs = parts.clock.monotonicMs() + parts.periodMs;
   }
 
-  /** For the range of a group. */
+  /** Returns the interruption for a group's range. */
   of(group: number): Interruption {
     const { clock } = this.#parts;
     return {
@@ -46,14 +46,18 @@ export class NewestFirst {
       } catch (error) {
         signal.throwIfAborted();
         const { code, message } = asRingtideError(error);
-        logger.info("the newest rows of a group wait for the next period", { group, code, reason: message });
+        logger.info("sending a group's newest rows failed; retrying in the next period", {
+          group,
+          code,
+          reason: message,
+        });
       }
     }
-    // However much is new, the backlog gets shorter.
+    // Reserve at least half a period for the backlog, so that it shrinks however many rows are new.
     this.#nextMs = Math.max(sinceMs + periodMs, clock.monotonicMs() + periodMs / 2);
   }
 
-  /** Most groups have little to send. That goes as usual. */
+  /** Tries the main feed first, since most groups have little to send. Returns true if the time ran out. */
   async #isLong(group: number): Promise<boolean> {
     const { clock, periodMs, groups, sendGroup } = this.#parts;
     const untilMs = clock.monotonicMs() + (periodMs * USUAL_SHARE) / groups.length;

@@ -6,11 +6,11 @@ import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
 import { type NotedSettings, SyncLog } from "./sync-log.ts";
 
-/** How rows were sent to a centre so far. */
+/** The settings with which rows have been sent to a target so far. */
 interface Noted {
-  /** As the cluster has noted it. Undefined: it does not send to this centre. */
+  /** The path that the cluster has recorded, or undefined if it does not sync to this target. */
   readonly targetPath: string | undefined;
-  /** Those of the last round beside this node. Undefined: unknown. */
+  /** The settings of the last round on this node, if known. */
   readonly lastRound: NotedSettings | undefined;
 }
 
@@ -29,7 +29,8 @@ async function targetPathOf(ports: SenderPorts, settings: SenderSettings, node: 
   const source = await node.greet();
   const [known] = feedsAt(source.feeds, settings.addresses);
   if (known !== undefined) return known.settings.targetPath ?? "root";
-  // The address may be that of another node of a known centre. A user may greet it only with a path that was granted.
+  // The address may be another node of a known target. Try each feed's path, because the target accepts a greeting only
+  // for a path on which the user has privileges.
   for (const feed of source.feeds) {
     const { kind, clusterUuid, targetPath = "root" } = feed.settings;
     if (kind !== "sync") continue;

@@ -2,28 +2,28 @@ import type { AheadNote, CopyBorder, CopyNote, CopyNotices, CopyRefusal } from "
 import type { NoticeKind } from "./report.ts";
 import type { Place } from "./sync-log.ts";
 
-/** A note may have 64 KiB, and a unit of text takes up to three bytes. */
+/** In UTF-16 code units. A note holds at most 64 KiB, and a unit takes up to 3 bytes. */
 const MAX_REFUSAL_UNITS = 20 * 1024;
-/** Beside a list of devices that wait. */
+/** The limit when the note also lists waiting devices. */
 const FEW_REFUSAL_UNITS = 8 * 1024;
-/** Of the JSON around a refusal. */
+/** The JSON overhead per rejected series. */
 const FRAME_UNITS = 25;
 const MAX_REASON_UNITS = 200;
 
-/** What the sender notes of a group beside its feed, and what senders beside other nodes have noted. */
+/** The note that is stored with a group's feed: progress and rejected series, shared by the clients of all nodes. */
 export class GroupNote {
   readonly #before: CopyNote;
-  /** By path, the newest last. */
+  /** Keyed by path, oldest first. */
   readonly #refused: Map<string, CopyRefusal>;
-  /** The paths of those that were noted before, and not refused since. */
+  /** The paths that were in the stored note and have not been rejected again since. */
   readonly #earlier: Set<string>;
   #moreRefused: number;
   readonly #ahead: AheadNote | undefined;
   readonly #notices: Partial<Record<NoticeKind, CopyNotices>>;
 
   /**
-   * `text`: what was noted last. What cannot be read counts as nothing: then more is sent again. `ahead` takes the place of
-   * what was noted of it.
+   * `text` is the stored note. An unreadable note counts as empty, which only causes more to be resent. `ahead`
+   * replaces the stored field of that name.
    */
   constructor(text: string, ahead?: AheadNote) {
     this.#before = read(text);
@@ -35,14 +35,14 @@ export class GroupNote {
     this.#notices = { ...(conflicts && { conflicts }), ...(heldBack && { heldBack }) };
   }
 
-  /** How far the range has come that ends at `end`. */
+  /** Returns the recorded progress of the range that ends at `end`. */
   placeIn(end: CopyBorder): Place | undefined {
     const { end: noted, place, cut } = this.#before;
     if (noted?.index !== end.index || noted.name !== end.name) return undefined;
     return { end, ...(cut !== undefined && { cut }), place };
   }
 
-  /** Forgets refusals, because the rows have arrived since. Returns false when there was none of them. */
+  /** Removes the rejections of series whose rows have since arrived. Returns whether it removed any. */
   forgive(isOver: (path: string) => boolean): boolean {
     const over = Array.from(this.#refused.keys()).filter(isOver);
     for (const path of over) {
@@ -52,12 +52,11 @@ export class GroupNote {
     return over.length > 0;
   }
 
-  /** True while it lists refusals that were noted before. */
   get hasEarlierRefusals(): boolean {
     return this.#earlier.size > 0;
   }
 
-  /** Forgets the earlier refusals that a newer note does not have: `--resend` has brought their rows. */
+  /** Removes the earlier rejections that a newer note no longer lists, because `--resend` has delivered their rows. */
   forgiveAsIn(text: string): void {
     const left = new Set(read(text).refused?.map(({ path }) => path));
     this.forgive((path) => this.#earlier.has(path) && !left.has(path));
@@ -81,14 +80,14 @@ export class GroupNote {
     this.#notices[kind] = { count: (this.#notices[kind]?.count ?? 0) + count, latest };
   }
 
-  /** Adds what another note has. Returns false when that changes nothing. */
+  /** Adds the rejections of another note. Returns whether any were new. */
   refuseAllOf(text: string): boolean {
     const news = (read(text).refused ?? []).filter(({ path }) => !this.#refused.has(path));
     for (const refusal of news) this.refuse(refusal);
     return news.length > 0;
   }
 
-  /** The text of the note, with the place that the range has reached. By default, the place stays. */
+  /** Serializes the note with the position that the range has reached, by default the stored one. */
   textAt(at: Partial<Place> | undefined = this.#before): string {
     const refused = Array.from(this.#refused.values());
     const note: CopyNote = {
@@ -101,7 +100,6 @@ export class GroupNote {
   }
 }
 
-/** What a feed that sends ahead has noted of that. */
 export function aheadIn(text: string): AheadNote | undefined {
   return read(text).ahead;
 }

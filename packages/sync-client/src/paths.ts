@@ -7,12 +7,12 @@ type PathSettings = Pick<SenderSettings, "targetPath" | "storageGroups">;
 
 const ROOT = "root";
 
-/** Gives what is sent the paths that it has at the centre, and leaves out what is not to be sent. */
+/** Maps items to their paths on the target, and filters out those that are not synced. */
 export class Paths {
   readonly #settings: PathSettings;
   readonly #refuse: (refusal: CopyRefusal) => void;
 
-  /** `refuse` is told of series whose paths are too long at the centre. */
+  /** `refuse` is called for series whose paths would be too long on the target. */
   constructor(settings: PathSettings, refuse: (refusal: CopyRefusal) => void) {
     this.#settings = settings;
     this.#refuse = refuse;
@@ -22,7 +22,7 @@ export class Paths {
     return isSent(device, this.#settings.storageGroups);
   }
 
-  /** The item as the centre gets it. Undefined: it does not travel. */
+  /** Returns the item with its target path, or undefined if none of it can be sent. */
   there(item: ImportItem): ImportItem | undefined {
     const device = pathThere(item.device, this.#settings.targetPath);
     const room = MAX_PATH_LENGTH - device.length - 1;
@@ -42,7 +42,7 @@ export class Paths {
   #refuseLong(path: string): void {
     this.#refuse({
       path,
-      reason: `its path would be longer than ${MAX_PATH_LENGTH} below ${this.#settings.targetPath}`,
+      reason: `its path would be longer than ${MAX_PATH_LENGTH} characters below ${this.#settings.targetPath}`,
     });
   }
 }
@@ -51,7 +51,7 @@ export function isSent(device: string, storageGroups: readonly string[]): boolea
   return storageGroups.length === 0 || storageGroups.some((path) => isPrefixPath(path, device));
 }
 
-/** The storage groups that the centre needs, with their paths there. */
+/** Returns the target paths of the storage groups that the target needs. */
 export function storageGroupsThere(
   all: readonly string[],
   { storageGroups, targetPath }: PathSettings,
@@ -61,12 +61,12 @@ export function storageGroupsThere(
   return all.filter(isNeeded).map((group) => pathThere(group, targetPath));
 }
 
-/** The path that a path of the centre has here. */
+/** Converts a target path to a source path. */
 export function pathHere(path: string, targetPath: string): string {
   return `${ROOT}${path.slice(targetPath.length)}`;
 }
 
-/** The path that a path of this cluster has at the centre. */
+/** Converts a source path to a target path. */
 export function pathThere(path: string, targetPath: string): string {
   return targetPath === ROOT ? path : `${targetPath}${path.slice(ROOT.length)}`;
 }

@@ -1,11 +1,11 @@
 import type { OwnNodePorts } from "@ringtide/client/internal";
 import type { Compression, Logger, Net, Random } from "@ringtide/common";
 
-/** What the sender uses of the machine. */
+/** The environment interfaces that the sync client uses. */
 export interface SenderPorts extends OwnNodePorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly compression: Compression;
-  /** To the cluster that gets the rows. */
+  /** The network for connections to the target cluster. */
   readonly net: Net;
 }

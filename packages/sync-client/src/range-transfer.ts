@@ -30,14 +30,14 @@ import type { NoticeKind, Tally } from "./report.ts";
 import type { SenderSettings } from "./settings.ts";
 import type { Place, SyncLog } from "./sync-log.ts";
 
-/** Interrupts a range between two chunks with rows. Nothing is under way then. */
+/** Interrupts a range between two chunks of rows, when nothing is in flight. */
 export interface Interruption {
   readonly isDue: () => boolean;
-  /** Returns false when the rest of the range has to wait for another call. */
+  /** Returns false if the rest of the range must wait for a later call. */
   readonly run: () => Promise<boolean>;
 }
 
-/** What the ranges of a round share. */
+/** The dependencies that all ranges of a round share. */
 export interface TransferParts {
   readonly ports: SenderPorts;
   readonly settings: SenderSettings;
@@ -48,29 +48,29 @@ export interface TransferParts {
   readonly attempts: Attempts;
   readonly delivery: Delivery;
   readonly tally: Tally;
-  /** Under these numbers the centre notes what it has. Default: those of the feed and the group. */
+  /** The ids under which the target records its progress. They default to the actual feed and group. */
   readonly sentAs?: Pick<SyncRange, "feed" | "group">;
-  /** Left out: all of each range is sent. */
+  /** Restricts what is sent. By default, the entire range is sent. */
   readonly selection?: Selection;
-  /** The centre has everything of a device up to this log index. Default: nothing of the range. */
+  /** Returns the log index up to which the target already has a device's changes. Defaults to 0. */
   readonly sentUpTo?: (device: string) => number;
   readonly interruption?: Interruption;
   readonly onProgress: (doneBytes: number, totalBytes: number) => void;
 }
 
-/** How often the node is told that the range is being sent. */
+/** How often the client renews its claim on the group at the local node. */
 const TELL_EVERY_MS = 10_000;
-/** Each time, it is also told how far that has come. To note this, the group closes a file. */
+/** Only every sixth renewal also stores the progress, because storing it makes the group flush a file. */
 const TELLS_A_NOTE = 6;
 
 const NOTICE_TEXTS: Readonly<Record<NoticeKind, string>> = {
-  conflicts: "edge and centre have set a property differently",
-  heldBack: "a deletion is limited to the rows that were visible at this edge",
+  conflicts: "property conflict: the source and target have different values",
+  heldBack: "deletion held back: it is limited to the rows that were visible on the source",
 };
-/** A round logs this many series of each kind, and counts the others. */
+/** A round logs at most this many series per notice type, and only counts the rest. */
 const MAX_LOGGED = 100;
 
-/** Sends one range of a group, from where it has come. */
+/** Sends one change range of a group, resuming from its recorded position. */
 export class RangeTransfer {
   readonly #parts: TransferParts;
   readonly #group: number;
@@ -79,23 +79,23 @@ export class RangeTransfer {
   readonly #note: GroupNote;
   readonly #paths: Paths;
   #hasNewRefusals = false;
-  /** A file of the last links that could not be read. */
+  /** A linked file that could not be read in the last attempt. */
   #damaged: string | undefined;
   #epoch: number;
   #splits: CopyNext["splits"];
-  /** The group has split since the links were made: they have rows that other groups send now, and may have sent newer. */
+  /** The group split after its files were linked. They contain rows that other groups now own, and may have updated. */
   #hasSplit = false;
   /**
-   * The node has removed the links, because room is short and the group has replaced their files. These take room as long as
-   * somebody reads them.
+   * The hard links must be created again. The node removes them when disk space is low and the group has replaced their
+   * files, whose space is freed only when no reader has them open.
    */
   #hasLostLinks = false;
-  /** What has passed this range had links in the same place. */
+  /** Other ranges were sent during an interruption, and may have reused the directory of the hard links. */
   #wasPassed = false;
-  /** A sender beside another node has sent the range meanwhile. */
+  /** Another node's sync client has taken over or finished the range. */
   #hasMovedOn = false;
   #isInterrupted = false;
-  /** The rest of the range waits for another call. */
+  /** The rest of the range waits for a later call. */
   #isCutShort = false;
 
   constructor(parts: TransferParts, group: number, end: CopyBorder, { done, note, epoch, splits }: CopyNext) {
@@ -109,7 +109,7 @@ export class RangeTransfer {
     this.#paths = new Paths(parts.settings, (refusal) => this.#refuse(refusal));
   }
 
-  /** Returns false when the range is not this sender's any more, or was interrupted for good. */
+  /** Returns false if another client took over the range, or an interruption postponed the rest of it. */
   async run(): Promise<boolean> {
     const { attempts, delivery, log, tally } = this.#parts;
     const ending = new AbortController();
@@ -147,7 +147,7 @@ export class RangeTransfer {
     }
   }
 
-  /** Returns true when the range has to be linked again for the rest. */
+  /** Returns true if the range must be linked again to send the rest. */
   async #send(): Promise<boolean> {
     const { ports, settings, node, source, feed, delivery, log, selection, onProgress } = this.#parts;
     const request = { feed: feed.id, group: this.#group, end: this.#end, centre: settings.centre };
@@ -163,12 +163,12 @@ export class RangeTransfer {
       ...{ disk, clock, directory, slotStrategy, encoderVersion },
       group: this.#group,
     });
-    // What went ahead is left out, so devices are divided otherwise.
+    // Skipping the rows that were sent ahead changes the block boundaries, so it needs a different `cut`.
     const cut = this.#parts.sentUpTo === undefined ? reader.cut : reader.cut + 1;
     const { targetPath } = settings;
     const { sentAs = { feed: feed.id, group: this.#group }, sentUpTo = () => 0 } = this.#parts;
     if (reader.epoch > this.#epoch) {
-      // The group has split since the node was asked.
+      // The group split after the node returned this range.
       await this.#tellNode(false);
       if (this.#hasMovedOn) return false;
       this.#hasSplit = this.#epoch !== reader.epoch;
@@ -188,18 +188,18 @@ export class RangeTransfer {
       onProgress(reader.doneBytes, reader.totalBytes);
       await log.save();
       if (chunk.hasRows) await this.#letOthersPass(begin);
-      // A device that was half taken would begin anew.
+      // Relink only between devices, because a partly sent device would restart from its first row.
       const isBetween = !chunk.hasRows || chunk.place.minor === WHOLE_DEVICE;
       this.#hasLostLinks = isBetween && (this.#wasPassed || (await disk.stat(directory)) === undefined);
       if (this.#hasMovedOn || this.#hasSplit || this.#hasLostLinks || this.#isCutShort) break;
     }
     await delivery.settled();
-    // The group may have moved away, and its links with it.
+    // The hard links may be gone because the group moved to other nodes.
     if (this.#hasLostLinks) await this.#tellNode(false);
     return !this.#hasMovedOn && (this.#hasSplit || (this.#hasLostLinks && !this.#isCutShort));
   }
 
-  /** What the centre has to know of splits before it takes anything that was read after the one at `epoch`. */
+  /** Returns the splits that the target must know before it accepts data that was read at `epoch`. */
   #splitsAs(group: number, epoch: number): readonly SyncSplit[] {
     const known = this.#splits.filter((split) => split.group !== this.#group || split.epoch <= epoch);
     return [{ group, epoch, parts: [] }, ...known.flatMap(bothNumbers)];
@@ -235,14 +235,14 @@ export class RangeTransfer {
     }
   }
 
-  /** How far the range has come, by the log of this sender, else by what another one has noted. */
+  /** Returns the range's progress from the local `sync.log`, or else from the feed's note. */
   #place(): Place | undefined {
     const own = this.#parts.log.of(this.#group);
     const isOfRange = own?.end.index === this.#end.index && own.end.name === this.#end.name;
     return isOfRange ? own : this.#note.placeIn(this.#end);
   }
 
-  /** Where to begin. A device that was half sent from other files begins anew. */
+  /** Returns the position to resume after. A partly sent device restarts if its block boundaries have changed. */
   #after(cut: number): RangePlace | undefined {
     const { place, cut: noted } = this.#place() ?? {};
     if (place === undefined || noted === cut || place.minor === WHOLE_DEVICE) return place;
@@ -262,7 +262,7 @@ export class RangeTransfer {
       if (answer[kind] !== null) this.#notice(kind, answer[kind].count, answer[kind].series.map(here));
   }
 
-  /** `named`: some or all of the `count` series. */
+  /** `named` lists some or all of the `count` series. */
   #notice(kind: NoticeKind, count: number, named: readonly CopyRefusal[]): void {
     const { tally, ports } = this.#parts;
     for (const series of named.slice(0, Math.max(0, MAX_LOGGED - tally[kind])))
@@ -274,7 +274,7 @@ export class RangeTransfer {
 
   #leaveOut({ device, measurements }: ImportItem): void {
     const { delivery, settings } = this.#parts;
-    const reason = `a value is larger than the ${delivery.maxChunkBytes} bytes that the centre takes at once (raft_log_buffer_size)`;
+    const reason = `a value exceeds the target's limit of ${delivery.maxChunkBytes} bytes (raft_log_buffer_size)`;
     for (const name of measurements) this.#refuse({ path: pathHere(`${device}.${name}`, settings.targetPath), reason });
   }
 
@@ -282,30 +282,32 @@ export class RangeTransfer {
     const { tally, ports } = this.#parts;
     this.#note.refuse(refusal);
     this.#hasNewRefusals = true;
-    if (tally.refuse(refusal)) ports.logger.warn("the centre does not take all of a series", { ...refusal });
+    if (tally.refuse(refusal)) ports.logger.warn("series rejected by the target, in whole or in part", { ...refusal });
   }
 
-  /** The range goes on later, behind what was refused. Nothing would name that again. */
+  /** Stores the rejections of an unfinished range. It resumes after them, so they would not be reported again. */
   async #keepRefusals(): Promise<void> {
     if (!this.#hasNewRefusals) return;
     try {
-      // The note of a later range must stay as it is.
+      // Check first that the range is still current, so as not to overwrite the note of a later one.
       await this.#tellNode(false);
       if (!this.#hasMovedOn) await this.#tellNode();
     } catch (error) {
-      this.#parts.ports.logger.warn("the node was not told what the centre has refused", { reason: String(error) });
+      this.#parts.ports.logger.warn("failed to report rejected series to the local node", { reason: String(error) });
     }
   }
 
-  /** Frees the room of files that the group has replaced. */
+  /** Removes the hard links, which frees the disk space of files that the group has replaced. */
   async #unlink(): Promise<void> {
     const { node, ports, settings } = this.#parts;
     await node.unlink(this.#group, settings.centre).catch((error: RingtideError) => {
-      ports.logger.debug("the links of a range fall later", { reason: error.message });
+      ports.logger.debug("failed to remove the hard links of a range; the node removes them later", {
+        reason: error.message,
+      });
     });
   }
 
-  /** Tells the node now and then that this sender has the range. */
+  /** Periodically renews this client's claim on the group. */
   async #keep(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#parts.ports;
     for (let told = 1; ; told++) {
@@ -315,7 +317,7 @@ export class RangeTransfer {
         return;
       }
       await this.#tellNode(told % TELLS_A_NOTE === 0).catch((error: RingtideError) => {
-        logger.debug("the node was not told how far the range is", { reason: error.message });
+        logger.debug("failed to report progress to the local node", { reason: error.message });
       });
     }
   }
@@ -333,12 +335,12 @@ export class RangeTransfer {
     if (epoch !== this.#epoch) this.#hasSplit = true;
     this.#epoch = epoch;
     this.#splits = splits;
-    // What waits for the link to come back could replace newer rows.
+    // Drop the chunks that wait for a reconnect, because they could overwrite newer rows.
     if ((this.#hasMovedOn || this.#hasSplit) && !this.#isInterrupted) this.#parts.delivery.close();
   }
 }
 
-/** The parts of a group make both numbers of it too old, and go on from where both were. */
+/** A split applies to both ids of a group, main and ahead: it makes both stale, and the parts continue from both. */
 function bothNumbers({ group, epoch, parts }: SyncSplit): readonly SyncSplit[] {
   return [
     { group, epoch, parts },

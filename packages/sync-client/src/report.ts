@@ -1,21 +1,21 @@
 import type { Clock } from "@ringtide/common";
 import type { CopyRefusal } from "@ringtide/proto";
 
-/** How far a round has come. */
+/** The progress of a round. */
 export interface Progress {
-  /** Groups that were looked at, of those of this node. */
+  /** How many of this node's groups have been processed. */
   readonly doneGroups: number;
   readonly totalGroups: number;
-  /** Of the data files of the range that is being sent. */
+  /** Bytes read from the data files of the current range. */
   readonly doneBytes: number;
   readonly totalBytes: number;
-  /** What goes over the link, which is less than what is read. 0: unknown. */
+  /** The network rate, which is lower than the read rate. 0 if unknown. */
   readonly bytesPerSecond: number;
-  /** Until the range has arrived. Undefined: unknown. */
+  /** The estimated time until the range is complete, if known. */
   readonly leftMs: number | undefined;
 }
 
-/** How long the rest of a range takes, if it goes on as since the first call. */
+/** Returns a function that estimates a range's remaining time from the average rate since its first call. */
 export function timeLeft(clock: Clock): (doneBytes: number, totalBytes: number) => number | undefined {
   let first: { readonly bytes: number; readonly ms: number } | undefined;
   return (doneBytes, totalBytes) => {
@@ -26,33 +26,33 @@ export function timeLeft(clock: Clock): (doneBytes: number, totalBytes: number) 
   };
 }
 
-/** What a round has done. */
+/** The result of a round. */
 export interface RoundReport {
-  /** Rows that were new at the centre. */
+  /** Rows that were new on the target. */
   readonly rows: number;
-  /** Of these, the rows that were already older than their TTL at the centre. Absent when none was. */
+  /** How many of `rows` were already past the target's TTL. Absent if 0. */
   readonly expired?: number;
-  /** All that went over the link. */
+  /** Includes retries. */
   readonly sentBytes: number;
   readonly ranges: number;
-  /** Of these, how many had the newest rows, and passed a long range. */
+  /** The ranges that were sent ahead of a backlog. */
   readonly rangesAhead: number;
-  /** Groups that senders beside other nodes send. */
+  /** Groups that other nodes' clients are sending. */
   readonly elsewhere: number;
-  /** Series of which something was left out. */
+  /** Series that were rejected in whole or in part. */
   readonly refused: number;
-  /** Series with a property that both clusters have set differently. Absent when there was none. */
+  /** Series with a property conflict. Absent if 0. */
   readonly conflicts?: number;
-  /** Series in which a deletion has left rows at the centre. Absent when there was none. */
+  /** Series in which a deletion left rows on the target. Absent if 0. */
   readonly heldBack?: number;
-  /** Nothing was sent, because somebody has paused the copy. */
+  /** True if nothing was sent because the sync target is paused. */
   readonly isPaused: boolean;
   readonly tookMs: number;
 }
 
 export type NoticeKind = "conflicts" | "heldBack";
 
-/** Collects what a round does. */
+/** Accumulates the counters of a round. */
 export class Tally {
   readonly #clock: Clock;
   readonly #sinceMs: number;
@@ -71,7 +71,7 @@ export class Tally {
     this.#sinceMs = clock.monotonicMs();
   }
 
-  /** Returns whether it is the first refusal of this series in the round. */
+  /** Returns true for the first rejection of this series in the round. */
   refuse({ path }: CopyRefusal): boolean {
     const isNew = !this.#refused.has(path);
     if (this.#refused.size < MAX_REFUSED) this.#refused.add(path);

@@ -7,20 +7,20 @@ import { RangeTransfer, type TransferParts } from "./range-transfer.ts";
 
 type ResendParts = TransferParts & { readonly selection: Selection };
 
-/** Rows that are written meanwhile are sent after the others. So often at most. */
+/** Rows written during one pass are sent in the next, up to this many passes. */
 const MAX_PASSES = 20;
 
 /**
- * Sends a selection of everything again, over a feed of its own: so each row counts once at the centre, and what it takes
- * does not depend on how far the usual copy is.
+ * Resends the selected series over a temporary feed, so that each row takes effect once on the target, regardless of
+ * the main feed's progress.
  *
- * A row that is sent again could undo a newer version or a deletion that the usual copy has brought meanwhile. That is in the
- * next range of this feed. So ranges are sent until one has nothing of the selection.
+ * A resent row could undo a newer version or a deletion that the main feed has delivered in the meantime. That change
+ * is in the temporary feed's next range, so ranges are sent until one contains nothing of the selection.
  */
 export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<void> {
   const { ports, node, source, settings, attempts, log } = parts;
   const name = `resend-${settings.centre}-${source.node}`;
-  // One that was killed may have left it.
+  // A killed client may have left this feed behind.
   await attempts.run(() => node.end(name));
   const feed = await attempts.run(() => node.begin(name, { kind: "export" }));
   log.use(feed.id);
@@ -36,7 +36,7 @@ export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<
 async function sendGroup(parts: ResendParts, feed: CopyFeed, group: GroupNumber): Promise<void> {
   const { ports, node, settings, tally, attempts, feed: usual } = parts;
   let finished: CopyBorder | undefined;
-  // The centre takes ranges only of feeds that it was greeted with. To it, these are of one more group of the usual copy.
+  // The target accepts only feeds that it was greeted with, so send these ranges as an extra group of the main feed.
   const alias = PASSING_GROUPS.first + randomBelow(ports.random, PASSING_GROUPS.count);
   const sentAs = { feed: usual.id, group: alias };
   for (let pass = 0; pass < MAX_PASSES; pass++) {
@@ -46,20 +46,20 @@ async function sendGroup(parts: ResendParts, feed: CopyFeed, group: GroupNumber)
     if (next.state !== "range" || next.end === undefined) return;
     const selection = pass === 0 ? withoutDeletions(parts.selection) : parts.selection;
     await new RangeTransfer({ ...parts, feed, sentAs, selection }, group, next.end, next).run();
-    // The first range may have ended earlier, if the group knew the feed from a loss.
+    // Do not stop after the first range: it may be an old one, if recording a loss has already created the feed.
     if (pass > 0 && tally.chunks === chunks) return;
     finished = next.end;
   }
 }
 
-/** The first range has the rows as they are at its end. Its deletions are kept for other feeds, and undo nothing of this one. */
+/** The first range has the rows as of its end. Its deletions were retained for other feeds, and do not apply here. */
 function withoutDeletions({ takes, partOf }: Selection): Selection {
   return { takes, partOf: (item) => (item.kind === "deletion" ? undefined : partOf(item)) };
 }
 
-/** The usual copy no longer lists what has arrived now. */
+/** Removes the series that have now arrived from the main feed's list of rejections. */
 async function forgive({ node, tally }: TransferParts, feed: number, group: number, path: PathPattern): Promise<void> {
-  // It only looks, because a sender beside another node may have the group.
+  // Do not claim the group, because another node's client may be sending it.
   const request = { feed, group, everyMs: 0 };
   const note = new GroupNote((await node.next(request)).note);
   const isOver = (series: string) => path.matchesPrefixOf(splitPath(series)) && !tally.hasRefused(series);

@@ -13,10 +13,10 @@ export interface RoundParts extends Omit<TransferParts, "onProgress"> {
   readonly onProgress: (progress: Progress) => void;
 }
 
-/** Below it, a second file for each round would cost more than it is worth. */
+/** With a shorter period, an immediate confirmation is not worth a second flushed file per round. */
 const SHORT_PERIOD_MS = 60_000;
 
-/** Sends what is new in each group of this node. */
+/** One round: sends the new changes of each group on this node. */
 export class Round {
   readonly #parts: RoundParts;
   readonly #newestFirst: NewestFirst;
@@ -34,8 +34,8 @@ export class Round {
   }
 
   /**
-   * Goes on with the other groups when the own node cannot serve one, or the centre does not take something of it. Throws an
-   * error that names those that wait.
+   * Skips a group that the local node cannot serve or whose data the target rejects, and continues with the others. At
+   * the end, throws an error that names the skipped groups.
    */
   async run(): Promise<void> {
     const { source, attempts, delivery, signal } = this.#parts;
@@ -49,7 +49,7 @@ export class Round {
         if (!attempts.isOfPart(error) && (delivery.isBroken || isForPeople(error))) throw error;
         waiting.set(group, error);
         attempts.succeeded();
-        // What is wrong with this group says nothing of the next one.
+        // This group's failure does not imply that the next one fails.
         delivery.isBroken = false;
       }
       this.#doneGroups++;
@@ -58,8 +58,8 @@ export class Round {
   }
 
   /**
-   * Sends the range that is under way. If that may have ended before this round, sends the next one too. To say that a range
-   * has arrived closes a file, and so begins the next range. With a short period, only the next round says so.
+   * Sends the pending range and, if that may have ended before this round, the next one too. Confirming a range flushes
+   * a file and starts the next range, so with a short period the confirmation waits for the next round.
    */
   async #sendGroup(group: number, interruption: Interruption): Promise<void> {
     await this.#sendRanges(group, interruption);
@@ -75,7 +75,7 @@ export class Round {
 
   async #sendRanges(group: number, interruption: Interruption): Promise<void> {
     const { attempts, source, tally } = this.#parts;
-    // Another copy may have closed the file of this range.
+    // If there are other feeds, one of them may have flushed the file that ends this range earlier.
     const isAlone = source.feeds.filter(({ settings }) => settings.kind !== "ahead").length === 1;
     for (let ranges = 0; ranges < 2; ranges++) {
       const finished = this.#finished(group);
@@ -100,7 +100,7 @@ export class Round {
     try {
       return await node.next({ ...request, finished });
     } catch (error) {
-      // A sender beside another node has gone on since.
+      // Another node's sync client has since advanced the feed.
       if (!hasCode(error, "BORDER_UNKNOWN")) throw error;
       log.note(group, undefined);
       return node.next(request);
@@ -109,7 +109,7 @@ export class Round {
 
   async #sendRange(group: number, end: CopyBorder, next: CopyNext, interruption: Interruption): Promise<boolean> {
     const { node, meeting, delivery, attempts } = this.#parts;
-    // With an old list of feeds, what went ahead would be sent again.
+    // With a stale list of feeds, the rows that were sent ahead would be sent again.
     const source = await attempts.run(() => node.greetSurely());
     if (meeting.hasNews(source)) delivery.close();
     const joined = await attempts.run(() => this.#aheadOf(group).join(next, source.feeds));
@@ -126,7 +126,7 @@ export class Round {
       const parts = { ...this.#parts, onProgress, interruption, ...(joined.sentUpTo && { sentUpTo: joined.sentUpTo }) };
       return await new RangeTransfer(parts, group, end, joined.next).run();
     } catch (error) {
-      // If a sender beside another node has gone on, the centre knows a later range.
+      // The target knows a later range if another node's sync client has advanced the feed.
       if (!hasCode(error, "SOURCE_MISMATCH")) throw error;
       const now = await attempts.run(() => this.#next(group));
       if (now.end?.name === end.name && now.done?.name === next.done?.name) throw error;
@@ -135,12 +135,12 @@ export class Round {
   }
 }
 
-/** The code is that of an error that somebody has to end, if there is one. */
+/** Combines the groups' errors, preferring the code of one that needs operator action. */
 function waitingError(waiting: ReadonlyMap<GroupNumber, RingtideError>): RingtideError {
   const names = Array.from(waiting.keys(), groupName).join(", ");
   const errors = Array.from(waiting.values()).sort((a, b) => Number(isForPeople(b)) - Number(isForPeople(a)));
   const reasons = [...new Set(errors.map(({ message }) => message))].join("; ");
   const { code, details } = errors[0] as RingtideError;
-  const wait = waiting.size === 1 ? "waits" : "wait";
-  return new RingtideError(code, `${names} ${wait}, and the others go on: ${reasons}`, { details });
+  const verb = waiting.size === 1 ? "is" : "are";
+  return new RingtideError(code, `${names} ${verb} stalled, other groups continue: ${reasons}`, { details });
 }

@@ -26,12 +26,12 @@ export interface SenderEvents {
 interface VerifyOptions {
   readonly sends: boolean;
   readonly waits?: number;
-  /** True where rows have a TTL here. */
+  /** Returns true if the device's rows have a TTL on the source. */
   readonly expires: (device: string) => boolean;
   readonly signal: AbortSignal;
 }
 
-/** Sends the rows of one node's groups to another cluster, in rounds. */
+/** The sync client: sends the rows of one node's groups to a target cluster, in rounds. */
 export class Sender {
   readonly #ports: SenderPorts;
   readonly #settings: SenderSettings;
@@ -40,7 +40,7 @@ export class Sender {
   readonly #node: OwnNode;
   readonly #meeting: Meeting;
   readonly #condition = new Condition();
-  /** The node may show what kept this sender, or an earlier one, from sending. */
+  /** True if the node may still be showing an error from this client or an earlier one. */
   #isShown = true;
 
   private constructor(ports: SenderPorts, settings: SenderSettings, events: SenderEvents, log: SyncLog) {
@@ -57,17 +57,17 @@ export class Sender {
     return new Sender(ports, settings, events, log);
   }
 
-  /** Sends what is new, again and again, until the signal aborts. */
+  /** Runs one round per period until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, random, logger } = this.#ports;
     const { periodMs } = this.#settings;
-    // The second round begins at a random moment of the period, so that senders that were started together spread out.
+    // Start the second round at a random time within the period, so that clients started together spread out.
     let everyMs = randomBelow(random, periodMs) + 1;
     while (!signal.aborted) {
       const sinceMs = clock.monotonicMs();
       try {
         const report = await this.round(signal);
-        if (!report.isPaused) this.#condition.sends(() => logger.info("rows are sent again"));
+        if (!report.isPaused) this.#condition.sends(() => logger.info("sync resumed"));
         if (this.#isShown) await this.#tellNode(undefined);
         this.#events.onRound?.(report);
       } catch (error) {
@@ -77,13 +77,13 @@ export class Sender {
       everyMs = periodMs;
       await sleep(clock, leftMs, signal).catch(() => undefined);
     }
-    // Who does not try any more does not fail.
+    // Clear the reported error on shutdown, so that nodetool stops showing it.
     if (this.#isShown) await this.#tellNode(undefined);
   }
 
   async #tell(error: RingtideError): Promise<void> {
-    this.#say(error, "the round has ended early, and the next one tries again");
-    // Each time: the node forgets it when it starts again.
+    this.#say(error, "sync round failed; retrying in the next round");
+    // Report it every time, because the node forgets it when it restarts.
     await this.#tellNode({ code: error.code, text: error.message });
   }
 
@@ -91,18 +91,18 @@ export class Sender {
     this.#condition.fails(`${code}: ${message}`, () => this.#ports.logger.error(what, { code, reason: message }));
   }
 
-  /** So that `nodetool sync` and `doctor` know. The node itself may be what is down. */
+  /** Sets or clears the error that `nodetool sync` and `doctor` show. The node itself may be down. */
   async #tellNode(trouble: { readonly code: string; readonly text: string } | undefined): Promise<void> {
     this.#isShown = true;
     try {
       await this.#node.tell(this.#settings.centre, trouble);
       this.#isShown = trouble !== undefined;
     } catch (error) {
-      this.#ports.logger.debug("the node was not told", { reason: String(error) });
+      this.#ports.logger.debug("failed to report the sync state to the local node", { reason: String(error) });
     }
   }
 
-  /** Sends what is new now. Throws what a person has to solve, and what went wrong too often in a row. */
+  /** Runs one round. Throws if an error needs operator action, or after too many consecutive failures. */
   round(signal: AbortSignal): Promise<RoundReport> {
     const onProgress = (progress: Progress) => this.#events.onProgress?.(progress);
     return this.#attempt(this.#meeting, this.#settings, this.#log, signal, (parts) =>
@@ -110,14 +110,14 @@ export class Sender {
     );
   }
 
-  /** Sends again what this node's groups have of a path. `rangeIn` gives the times, in the precision of the cluster. */
+  /** Resends this node's data for a path. `rangeIn` returns the time range in the cluster's precision. */
   async resend(
     path: PathPattern,
     rangeIn: (precision: CopySource["precision"]) => TimeRange,
     signal: AbortSignal,
   ): Promise<RoundReport> {
     const settings = { ...this.#settings, storageGroups: [] };
-    // The centre needs no other storage groups for this.
+    // The target needs no other storage groups for this.
     const greeted = { ...settings, storageGroups: [path.exactPrefix.join(".")] };
     const meeting = new Meeting(this.#ports, greeted, this.#node);
     const directory = `${settings.dataDirectory}/sync-client/${settings.centre}/resend`;
@@ -147,14 +147,14 @@ export class Sender {
     const tally = new Tally(clock);
     const attempts = new Attempts({
       ...{ clock, random, maxFailures, signal },
-      onFailure: (error) => this.#say(error, "an attempt has failed, and others follow"),
+      onFailure: (error) => this.#say(error, "sync attempt failed; retrying"),
     });
     let delivery: Delivery | undefined;
     const attempt = async () => {
       const { source, feed } = await attempts.run(() => meeting.begin(signal));
       log.use(feed.id, settings);
       if (feed.isPaused) {
-        this.#condition.isPaused(() => logger.info("nothing is sent while the copy is paused", { name: feed.name }));
+        this.#condition.isPaused(() => logger.info("the sync target is paused; nothing is sent", { name: feed.name }));
         return tally.report(0, true);
       }
       const connect = (elsewhere: boolean) => meeting.connect(feed, elsewhere, signal);
@@ -173,8 +173,8 @@ export class Sender {
   }
 
   /**
-   * Compares what both clusters have of a path. `sends`: this sender may send what is missing, because no other one runs here.
-   * Else it waits for `waits` periods.
+   * Compares a path on both clusters. If `sends` is true, no other client runs on this node, so this one sends the
+   * missing rows. Otherwise it waits for up to `waits` periods.
    */
   async verify(path: string, { sends, waits: periods = 2, expires, signal }: VerifyOptions): Promise<Verdict> {
     const { periodMs, storageGroups, sendsDeletions } = this.#settings;
@@ -189,7 +189,7 @@ export class Sender {
       here: (of) => this.#node.sums(of, signal),
       there: (of) => this.#meeting.sums(of, signal),
       isSent: (device) => isSent(device, storageGroups),
-      // Limited deletions leave the centre its older rows, also where no TTL explains them.
+      // With limited deletions, the target keeps its older rows even if there is no TTL.
       keepsOlder: (device) => sendsDeletions === true || expires(device),
       advance,
     });

@@ -1,28 +1,27 @@
 import type { Address } from "@ringtide/common";
 
-/** What a sender is told to do. */
 export interface SenderSettings {
-  /** Of the node whose rows are sent. */
+  /** The data directory of the local node. */
   readonly dataDirectory: string;
-  /** Names the directory below `sync-client` there: letters, digits, `.`, `-` and `_`. */
+  /** The target's directory name below `sync-client/`: letters, digits, `.`, `-` and `_`. */
   readonly centre: string;
-  /** Nodes of the cluster that gets the rows. Others of it are learned from them. */
+  /** Nodes of the target cluster. The client discovers the other nodes through them. */
   readonly addresses: readonly Address[];
-  /** Who sends. Asked before each connection, because a password may change. */
+  /** Called before each connection, because the password may change. */
   readonly credentials: () => { readonly user: string; readonly password: string } | undefined;
-  /** Below this path the rows arrive. `root`: with the paths that they have. */
+  /** The path below which the target stores the rows. `root` keeps their paths unchanged. */
   readonly targetPath: string;
-  /** Only what lies below these paths is sent. Empty: everything. */
+  /** Only data below these paths is sent. Empty means everything. */
   readonly storageGroups: readonly string[];
-  /** As `sync_deletes`. `true`: a deletion takes only rows that were visible here. `all`: its whole time range. */
+  /** `sync_deletes`. With `true`, a deletion removes only rows that were visible here; with `all`, its entire range. */
   readonly sendsDeletions: boolean | "all";
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly maxBytesPerSecond: number;
-  /** Chunks end at this size at the latest. Left out: the link alone decides. */
+  /** Caps the chunk size, which otherwise depends only on the connection's throughput. */
   readonly chunkBytes?: number;
-  /** So many failures in a row end a round. */
+  /** A round ends after this many consecutive failures. */
   readonly maxFailures: number;
   readonly periodMs: number;
-  /** Begins the copy anew: everything is sent again. */
+  /** Starts a new feed, so that everything is sent again. */
   readonly fromStart: boolean;
 }

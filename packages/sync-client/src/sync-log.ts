@@ -12,35 +12,34 @@ import type { RangePlace } from "@ringtide/engine";
 import type { CopyBorder } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
 
-/** How far a range has come. */
+/** The progress within a range. */
 export interface Place {
-  /** Where the range ends. */
   readonly end: CopyBorder;
-  /** As in `RangeReader`. */
+  /** Identifies the block boundaries; see `RangeReader`. */
   readonly cut?: number;
-  /** The centre has everything up to here. Missing: nothing yet. */
+  /** The target has everything up to this position. Absent if it has nothing yet. */
   readonly place?: RangePlace | undefined;
-  /** The centre has the whole range. */
+  /** The target has the entire range. */
   readonly isWhole?: boolean;
 }
 
-/** The settings of a sender that `--verify` has to know. */
+/** The client settings that `--verify` needs. */
 export type NotedSettings = Pick<SenderSettings, "storageGroups" | "sendsDeletions" | "periodMs">;
 
 interface StoredLog {
   readonly format: 1;
   readonly feed: number;
   readonly groups: Readonly<Record<string, Place>>;
-  /** Release 0.3.0 did not note them. */
+  /** Absent in files written by release 0.3.0. */
   readonly settings?: NotedSettings | undefined;
 }
 
-/** What arrives between two writes is sent again if the sender dies. */
+/** Chunks acknowledged since the last write are resent after a crash. */
 const WRITE_EVERY_MS = 1000;
 
 /**
- * The file `sync.log`: what of each group has arrived last. A sender that was killed goes on there. If the file is lost, more
- * is sent again, and has no effect.
+ * The file `sync.log`, which records each group's last acknowledged position so that a restarted client can resume.
+ * Losing the file only causes duplicates, which the target ignores.
  */
 export class SyncLog {
   readonly #disk: Disk;
@@ -50,7 +49,7 @@ export class SyncLog {
   #groups: ReadonlyMap<number, Place> = new Map();
   #writtenMs = Number.NEGATIVE_INFINITY;
   #isChanged = false;
-  /** Those of the last round. */
+  /** The settings of the last round. */
   settings: NotedSettings | undefined;
 
   private constructor(disk: Disk, clock: Clock, path: string) {
@@ -70,7 +69,7 @@ export class SyncLog {
         log.#groups = new Map(Object.entries(stored.groups).map(([group, place]) => [Number(group), place]));
       }
     } catch (error) {
-      ports.logger.warn("sync.log cannot be read: some rows are sent again, without effect", {
+      ports.logger.warn("cannot read sync.log; some rows will be resent, and the target ignores the duplicates", {
         path: log.#path,
         reason: asRingtideError(error).message,
       });
@@ -78,7 +77,7 @@ export class SyncLog {
     return log;
   }
 
-  /** What is noted belongs to one feed. */
+  /** Selects the feed, and discards the positions if they belong to another one. */
   use(feed: number, given?: NotedSettings): void {
     if (given !== undefined) {
       const settings = {
@@ -98,7 +97,7 @@ export class SyncLog {
     return this.#groups.get(group);
   }
 
-  /** `place` undefined: forgets the group. */
+  /** Records a group's position, or forgets the group if `place` is undefined. */
   note(group: number, place: Place | undefined): void {
     const groups = new Map(this.#groups);
     if (place === undefined) groups.delete(group);
@@ -107,7 +106,7 @@ export class SyncLog {
     this.#isChanged = true;
   }
 
-  /** Writes the file, if that is due. */
+  /** Writes the file if it has changed and a write is due. */
   async save({ isDue = this.#clock.monotonicMs() - this.#writtenMs >= WRITE_EVERY_MS } = {}): Promise<void> {
     if (!isDue || !this.#isChanged) return;
     this.#isChanged = false;
@@ -117,7 +116,7 @@ export class SyncLog {
     try {
       await this.#disk.replaceFile(this.#path, sealedJson(stored));
     } catch (error) {
-      // Rows are sent all the same: what has arrived may free the disk.
+      // Keep sending, because delivered rows may free disk space.
       if (!hasCode(error, "DISK_FULL")) throw error;
       this.#isChanged = true;
     }

@@ -24,12 +24,12 @@ import {
 import type { SenderSettings } from "./settings.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
-/** The answer may wait behind others on a slow link, and for a log-in. */
+/** A response may be queued behind others on a slow connection, and may wait for a login. */
 const ANSWER_TIMEOUT_MS = 60_000;
-/** Answers are short. Sums come one by one. */
+/** Responses are small, and sums arrive one per message. */
 const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 
-/** The cluster that gets the rows: one of its nodes at a time. */
+/** The connection to the target cluster, which uses one of its nodes at a time. */
 export class TargetCluster {
   readonly #net: Net;
   readonly #credentials: SenderSettings["credentials"];
@@ -44,7 +44,7 @@ export class TargetCluster {
     this.#addresses = addresses;
   }
 
-  /** Greets the nodes in turn, until one answers. The connection then is to that node. */
+  /** Greets the nodes one at a time, and stays connected to the first that responds. */
   async greet(greeting: Init<SyncGreeting>, signal: AbortSignal): Promise<SyncWelcome> {
     const request = encodeMessage(SyncGreeting, greeting);
     let problem: RingtideError | undefined;
@@ -52,17 +52,17 @@ export class TargetCluster {
       const connection = this.#connect(address);
       try {
         const answer = await connection.unary("Greet", request, { timeoutMs: ANSWER_TIMEOUT_MS, signal });
-        const welcome = decodeMessage(SyncWelcome, answer, "answer to a greeting");
+        const welcome = decodeMessage(SyncWelcome, answer, "response to a greeting");
         this.#learn(address, welcome);
         return welcome;
       } catch (error) {
         signal.throwIfAborted();
         problem = explained(asRingtideError(error), address);
-        // A refusal holds for the whole cluster.
+        // The other nodes would reject the client too.
         if (!mayDifferElsewhere(problem)) throw problem;
       }
     }
-    throw problem ?? new RingtideError("CONFIG_INVALID_VALUE", "no node of the centre is named");
+    throw problem ?? new RingtideError("CONFIG_INVALID_VALUE", "no address of the target cluster is configured");
   }
 
   #connect(address: Address): Connection {
@@ -77,7 +77,7 @@ export class TargetCluster {
     return this.#connection;
   }
 
-  /** The node that answered comes first from now on. Those that the user has named stay in the list. */
+  /** Moves the responding node to the front and adds its peers. The configured addresses always stay in the list. */
   #learn(at: Address, { nodes }: SyncWelcome): void {
     const known = new Map([at, ...this.#given].map((address) => [addressText(address), address]));
     for (const { address } of nodes) {
@@ -86,25 +86,26 @@ export class TargetCluster {
     this.#addresses = Array.from(known.values());
   }
 
-  /** The node does not do its part: the next greeting begins with another one. */
+  /** Disconnects from a failing node, so that the next greeting starts with another one. */
   avoid(): void {
     const [first, ...others] = this.#addresses;
     if (first !== undefined) this.#addresses = [...others, first];
     this.close();
   }
 
-  /** A stream to the node that was greeted last. */
+  /** Opens a stream to the node that was greeted last. */
   open(): MessageStream {
     return this.#current.duplex("Send");
   }
 
-  /** Sums of what is at and below a path, at the node that was greeted last. */
+  /** Requests the daily sums at and below a path from the node that was greeted last. */
   sums(request: Init<SyncSumsRequest>, signal: AbortSignal): AsyncIterable<SyncSums> {
     return askForSums(this.#current, request, signal);
   }
 
   get #current(): Connection {
-    if (this.#connection === undefined) throw new RingtideError("INTERNAL", "the centre was not greeted");
+    if (this.#connection === undefined)
+      throw new RingtideError("INTERNAL", "no connection to the target: greet it first");
     return this.#connection;
   }
 
@@ -114,18 +115,17 @@ export class TargetCluster {
   }
 }
 
-/** A port that is closed, lets others in, or is for something else is a common mistake. */
+/** Adds a hint for the common mistakes: a closed port, an allowlist without this machine, or the wrong port. */
 function explained(error: RingtideError, address: Address): RingtideError {
   const { code, message, details } = error;
   const told = (text: string) => new RingtideError(code, text, { cause: error });
   if (lacksMethod(error, "/Greet"))
-    return told(
-      `${addressText(address)} is no port for other clusters: server_port has to be the sync_server_port there`,
-    );
+    return told(`${addressText(address)} is not a sync port: set server_port to the target's sync_server_port`);
   if (code !== "NET_UNREACHABLE") return error;
-  if (details["errno"] === "ECONNREFUSED") return told(`${message}: is_sync_enable opens the sync_server_port there`);
+  if (details["errno"] === "ECONNREFUSED")
+    return told(`${message}: set is_sync_enable on the target to open its sync_server_port`);
   if (details["errno"] === "ECONNRESET" || details["closedByPeer"] === true)
-    return told(`${message}: ip_white_list there may lack this machine`);
+    return told(`${message}: the target's ip_white_list may not include this machine`);
   return error;
 }
 

@@ -12,27 +12,27 @@ import {
 type Sums = (path: string) => AsyncIterable<DaySum>;
 
 export interface VerificationParts {
-  /** Of this cluster, and of the centre with the paths of this cluster. */
+  /** The sums of the source and of the target, both with source paths. */
   readonly here: Sums;
   readonly there: Sums;
-  /** True for devices that are sent at all. */
+  /** Returns true for devices that are synced. */
   readonly isSent: (device: string) => boolean;
-  /** True where the centre may have older rows than this cluster. */
+  /** Returns true if the target may have older rows of the device than the source. */
   readonly keepsOlder: (device: string) => boolean;
-  /** Sends what is new, or waits until others have. Returns false when there is no point in another look. */
+  /** Sends new rows, or waits for other clients to. Returns false if the next comparison should be the last. */
   readonly advance: () => Promise<boolean>;
 }
 
 export interface Verdict {
   readonly devices: number;
   readonly differences: readonly Difference[];
-  /** Rows that only the centre has, from before the first row of their series here. They are no difference. */
+  /** Target rows that precede the first source row of their series. They do not count as a difference. */
   readonly olderRows: number;
-  /** More devices differ than were looked at again. */
+  /** True if too many devices differ to recheck them all. */
   readonly hasMore: boolean;
 }
 
-/** The two ends have devices in different orders. So many days may wait for the other end. */
+/** The two clusters list devices in different orders. At most this many days are buffered for the other side. */
 const MAX_WAITING_DAYS = 2_000_000;
 const MAX_SUSPECTS = 1000;
 
@@ -43,7 +43,7 @@ interface Suspects {
   readonly hasMore: boolean;
 }
 
-/** Compares what both clusters have of a path. Where they differ, rows may be on their way: that is looked at again. */
+/** Compares a path on both clusters. Devices that differ are rechecked, because their rows may still be in flight. */
 export async function verify(path: string, parts: VerificationParts): Promise<Verdict> {
   let found = await compare(path, parts);
   let goesOn = true;
@@ -82,7 +82,7 @@ async function compare(path: string, parts: VerificationParts): Promise<Suspects
 }
 
 async function daysOf(device: string, sums: Sums): Promise<readonly DaySum[]> {
-  // A path also names what lies below it.
+  // A path also matches the devices below it.
   const all = await Array.fromAsync(byDevice(sums(device)));
   return all.filter((found) => found.device === device).flatMap(({ days }) => days);
 }
@@ -93,7 +93,7 @@ interface Pair {
   readonly there: readonly DaySum[];
 }
 
-/** The devices that this cluster sends, each with what both ends have. Reads both ends at the same pace. */
+/** Yields each synced device with its sums from both clusters, reading the two at the same rate. */
 async function* pairsOf(path: string, { here, there, isSent }: VerificationParts): AsyncGenerator<Pair> {
   const ends = [byDevice(here(path)), byDevice(there(path))] as const;
   const waiting = [new Map<string, DeviceSums>(), new Map<string, DeviceSums>()] as const;
@@ -107,7 +107,7 @@ async function* pairsOf(path: string, { here, there, isSent }: VerificationParts
         const [own, others] = end === 0 ? waiting : [waiting[1], waiting[0]];
         const other = others.get(value.device);
         if (other === undefined) {
-          // In path order, the devices below a device stand between its series. So it may come up again.
+          // In path order, nested devices sort between a device's series, so the device may appear again.
           own.set(value.device, { ...value, days: own.get(value.device)?.days.concat(value.days) ?? value.days });
           waitingDays += value.days.length;
           if (waitingDays > MAX_WAITING_DAYS) throw tooMany(path);
@@ -128,6 +128,6 @@ async function* pairsOf(path: string, { here, there, isSent }: VerificationParts
 function tooMany(path: string): RingtideError {
   return new RingtideError(
     "QUERY_TOO_LARGE",
-    `${path} has too many series and days to compare at once: name a part of it`,
+    `${path} has too many series and days to compare in one run: verify a narrower path`,
   );
 }

@@ -17,18 +17,18 @@ async function waiting(news: readonly Extent[], backlog: readonly Extent[], befo
   return Object.fromEntries(chosen ?? []);
 }
 
-it("lets a device pass while all its news are later than what waits", async () => {
+it("sends a device ahead while all its new rows are later than its backlog", async () => {
   const backlog = [rows("late", 5, 20), rows("d", 1, 9), rows("late", 1, 3), series("new")];
   const news = [rows("d", 10, 12), rows("late", 30, 40), rows("late", 20, 21), rows("other", 1, 2), rows("new", 1, 2)];
   expect(await waiting(news, backlog)).toEqual({ late: 9 });
 });
 
-it("has a device wait of which something was deleted, and goes on with that", async () => {
+it("makes a device with a deletion wait, and keeps it waiting", async () => {
   expect(await waiting([deletion("d", 5), rows("d", 10, 12)], [])).toEqual({ d: 9 });
   expect(await waiting([rows("d", 10, 12), rows("e", 10, 12)], [deletion("d", 10), deletion("e", 9)])).toEqual({
     d: 9,
   });
-  // A series may have been made again with another type.
+  // A series may have been recreated with another type.
   expect(await waiting([series("d")], [{ device: "d", from: MIN_TIME, to: MAX_TIME }])).toEqual({ d: 9 });
   expect(await waiting([rows("d", 10, 12)], [], ["d", "e"])).toEqual({ d: 3, e: 3 });
 });

@@ -8,9 +8,9 @@ const start = useClusters();
 const { signal } = new AbortController();
 const ELSEWHERE = { state: "elsewhere", note: "", epoch: 0, splits: [] };
 
-/* What went ahead of a backlog, when its feed or its group goes away. */
+/* Tests what happens to rows that were sent ahead of a backlog when their feed ends or their group moves. */
 
-it("keeps what went ahead when the group moves away before the next range", async () => {
+it("remembers what was sent ahead when the group moves away before the next range", async () => {
   const world = await start();
   const { edge, centre } = world;
   const sender = await passBacklog(world, () => {
@@ -21,7 +21,7 @@ it("keeps what went ahead when the group moves away before the next range", asyn
   centre.group.apply({ kind: "deleteData", patterns: ["root.**"], from: 5000n, to: 5004n });
   const aheadFeed = edge.feeds.find(({ settings: { kind } }) => kind === "ahead");
   expect(aheadFeed).toBeDefined();
-  // The backlog arrives. Then the group moves away between the questions of the usual feed and of the other one.
+  // The backlog arrives. The group then moves between the requests for the main feed and for the ahead feed.
   let isAway = false;
   const usual = edge.feeds.find(({ settings: { kind } }) => kind === "sync");
   let first: number | undefined;
@@ -41,14 +41,14 @@ it("keeps what went ahead when the group moves away before the next range", asyn
   };
   for (let round = 0; round < 3; round++) await sender.round(signal);
   expect(isAway).toBe(true);
-  // A sender beside another node goes on.
+  // Another node's sync client continues.
   edge.intercept = () => undefined;
   for (let round = 0; round < 5; round++) await sender.round(signal);
   for (const device of DEVICES) expect([device, await newest(device)]).toEqual([device, 5]);
   sender.close();
 });
 
-it("loses no row of a device that is half sent when the other feed is given up", async () => {
+it("loses no row of a device that is partly sent when the ahead feed is dropped", async () => {
   const { edge, centre, settings } = await start();
   const [device = ""] = DEVICES;
   const first = await passBacklog({ edge, centre, settings }, () => {
@@ -57,7 +57,7 @@ it("loses no row of a device that is half sent when the other feed is given up",
   first.close();
   const ofUsual = () => edge.group.engine.feeds().find(({ id }) => id === edge.feeds[0]?.id);
   const backlog = ofUsual()?.end?.index;
-  // Later rows, in files of their own.
+  // Write later rows into separate files.
   for (let i = 0; i < 14; i++) {
     edge.group.write(device, 6000 + 600 * i, 600);
     await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });

@@ -16,11 +16,11 @@ async function rowsOf(group: Group, device: string) {
   return group.engine.schema.find(device, "s") !== undefined ? group.rows(device) : "no series";
 }
 
-it("brings the newest rows while most of a long backlog waits", async () => {
+it("sends the newest rows while most of a long backlog waits", async () => {
   const { edge, centre, settings } = await start();
   for (const device of DEVICES) edge.group.write(device, 0, 2000, Math.sin);
   const newest = DEVICES.at(-1) ?? "";
-  /** By number of the group, as the chunks came. */
+  /** The group number of each chunk, in arrival order. */
   const groups: number[] = [];
   let group = 0;
   centre.fault = ({ range, chunk }) => {
@@ -41,7 +41,7 @@ it("brings the newest rows while most of a long backlog waits", async () => {
 
 const TYPES = [DataType.DOUBLE, DataType.INT64];
 
-/** Newer rows mostly, but also late ones, deletions, and series that are made again with another type. */
+/** Writes mostly newer rows, but also late rows, deletions, and series that are recreated with another type. */
 function change(group: Group, random: SeededRandom, now: number): void {
   const device = DEVICES[random.below(DEVICES.length)] ?? "";
   const kind = random.below(100);
@@ -68,7 +68,7 @@ function change(group: Group, random: SeededRandom, now: number): void {
 }
 
 describe.each(seeds(amount(3, 50)))("rows that are sent ahead, seed %i", (seed) => {
-  it("leave the centre with what the edge has in the end", async () => {
+  it("leave the target equal to the source in the end", async () => {
     const { edge, centre, settings } = await start();
     const random = new SeededRandom(seed);
     let now = 1000;

@@ -5,9 +5,9 @@ import { mayPassByItself } from "../src/index.ts";
 it.each([
   ["NET_UNREACHABLE", true],
   ["NO_LEADER", true],
-  // Some groups of the centre have taken a chunk, and one has no leader.
+  // Some target groups have applied a chunk, and one has no leader.
   ["OUTCOME_UNKNOWN", true],
-  // The name server is at the other end of the link.
+  // The name server may be on the far side of the broken connection.
   ["HOST_UNRESOLVED", true],
   ["UNAUTHENTICATED", false],
   ["SOURCE_MISMATCH", false],

@@ -25,7 +25,7 @@ async function chunksFrom(items: readonly ImportItem[]) {
   return { chunks, sent, items: sent.flatMap(decodeItems), leftOut };
 }
 
-it("divides what is larger than the centre takes, and leaves out only single values", async () => {
+it("divides items that exceed the target's limit, and drops only oversized single values", async () => {
   const texts = Array.from({ length: ROWS }, (_, i) => `${i} `.padEnd(500, "abc"));
   const withHuge = texts.with(300, "x".repeat(2 * MAX_BYTES));
   const { chunks, sent, items, leftOut } = await chunksFrom([rowsItem(2 ** 28, texts), rowsItem(2 ** 29, withHuge)]);

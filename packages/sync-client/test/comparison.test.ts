@@ -15,7 +15,7 @@ it("finds days that are missing, have other counts or other values", () => {
   expect(daysOf(differences(here, [], false))).toEqual([1, 2, 3, 4, 5]);
 });
 
-it("takes sums for equal that differ by the order in which numbers were added", () => {
+it("treats sums as equal if they differ only by the order of addition", () => {
   // 1e16 and the rest cancel each other out, so the small numbers may be lost or not.
   const numbers = [1e16, 1, -1e16, 0.1, 1e16, 0.3, -1e16, 7];
   const sumOf = (all: readonly number[]) => String(all.reduce((sum, one) => sum + one, 0));
@@ -26,13 +26,13 @@ it("takes sums for equal that differ by the order in which numbers were added", 
   expect(differences([day(1, 8, { sum: "3.5" })], [day(1, 8, { sum: "3.500001" })], false)).toHaveLength(1);
 });
 
-it("takes a FLOAT for equal that is a DOUBLE at the centre", () => {
+it("treats a FLOAT as equal to its DOUBLE on the target", () => {
   const there = String(Math.fround(0.1));
   expect(differences([day(1, 1, { first: "0.1" })], [day(1, 1, { first: there })], false)).toEqual([]);
   expect(differences([day(1, 1, { first: "a" })], [day(1, 1, { first: "b" })], false)).toHaveLength(1);
 });
 
-it("lets the centre have older rows where rows have a time to live here", () => {
+it("allows older rows on the target if the source has a TTL", () => {
   const [here, there] = [
     [day(5, 2), day(6, 9)],
     [day(1, 9), day(5, 9), day(6, 9)],
@@ -42,7 +42,7 @@ it("lets the centre have older rows where rows have a time to live here", () => 
   expect(differences([day(5, 2)], [day(5, 1)], true)).toHaveLength(1);
 });
 
-it("explains what was written while both ends were asked", () => {
+it("tolerates rows written while the two clusters were being read", () => {
   const [before, after] = [
     [day(1, 2), day(2, 5)],
     [day(1, 2), day(2, 9)],

@@ -24,7 +24,7 @@ beforeAll(async () => {
   ({ edge, centre, top } = await Site.start("edge", "centre", "top"));
 });
 
-/** Runs each deletion in a storage group of its own. Returns the round's report, and the times that the centre keeps. */
+/** Runs each deletion in its own storage group. Returns the round's report, and the times that the target keeps. */
 async function deleteAfter(
   name: string,
   prepare: (group: string) => Promise<unknown>,
@@ -48,14 +48,14 @@ async function keepADay(group: string): Promise<void> {
 
 const each = <T>(value: T): T[] => DELETIONS.map(() => value);
 
-it("keeps the rows that a TTL hides at the edge, and says so", async () => {
+it("keeps the rows that a TTL hides on the source, and reports them", async () => {
   const { left, report } = await deleteAfter("ttl", keepADay);
   expect(left).toEqual(each(YEARS));
   expect(report.heldBack).toBe(DELETIONS.length);
   expect(edge.said).toContainEqual(expect.stringMatching(/root\.ttl3\.d\.s: the series stays with 3 rows/));
 });
 
-it("keeps the rows that expired at the edge, also after its TTL was removed", async () => {
+it("keeps the rows that expired on the source, also after its TTL was removed", async () => {
   await edge.write("root.gone.d.s", YEARS);
   await edge.send(centre);
   await edge.run(`SET TTL TO root.gone ${DAY}`, "FLUSH");
@@ -73,7 +73,7 @@ it.each([
   ["only new rows", "new", TODAY],
   ["a row of 1970 from an unset clock", "clock", [5000, ...TODAY]],
   ["old rows from a backup", "backup", [EPOCH_MS - 900 * DAY, EPOCH_MS - 500 * DAY, ...TODAY]],
-])("keeps the rows from before a reinstallation of an edge with %s", async (_, name, own) => {
+])("keeps the rows from before a reinstallation of a source with %s", async (_, name, own) => {
   const { left } = await deleteAfter(name, async (group) => {
     await centre.write(`${group}.d.s`, YEARS);
     await edge.write(`${group}.d.s`, own);
@@ -91,7 +91,7 @@ it("limits each series of a device to its own rows", async () => {
   expect([await centre.times("root.own.d.s"), await centre.times("root.own.d.t")]).toEqual([YEARS, undefined]);
 });
 
-it("deletes rows and series where the centre has nothing else", async () => {
+it("deletes rows and series where the target has nothing else", async () => {
   const { left, report } = await deleteAfter("same", (group) => edge.write(`${group}.d.s`, [...YEARS, ...TODAY]));
   expect(left).toEqual([[], [], [], undefined, undefined]);
   expect(report.heldBack).toBeUndefined();
@@ -102,7 +102,7 @@ it("deletes the whole time range with sync_deletes=all", async () => {
   expect(left).toEqual([[], [], [], undefined, undefined]);
 });
 
-it("limits a deletion again at each cluster that passes it on", async () => {
+it("limits a deletion again at each cluster that relays it", async () => {
   const chain = { storageGroups: ["root.chain"] };
   await edge.write("root.chain.d.s", [...YEARS, ...TODAY]);
   await edge.send(centre);
@@ -114,7 +114,7 @@ it("limits a deletion again at each cluster that passes it on", async () => {
   expect(await top.times("root.chain.d.s")).toEqual(YEARS);
 });
 
-it("verifies as equal what the rules keep, and finds other surplus rows", async () => {
+it("passes verification with held-back rows, but not with other surplus rows", async () => {
   const verify = (sendsDeletions: true | "all") =>
     edge.withSender(centre, { sendsDeletions }, (sender, signal) =>
       sender.verify("root.check", { sends: true, expires: () => false, signal }),
@@ -134,7 +134,7 @@ it("reports nothing as held back when a deletion and the rows written after it a
   await edge.send(centre);
   await edge.run("DELETE FROM root.replay.d.s");
   await edge.write("root.replay.d.s", TODAY);
-  // The centre applies the range, but the client ends before it has noted that.
+  // The target applies the range, but the client stops before it has recorded that.
   const heal = edge.cluster.node(0).machine.disk.device.fail({ operation: "write", path: "sync.log", times: 100 });
   await expect(edge.send(centre, { maxFailures: 1 })).rejects.toMatchObject({ code: "DISK_IO" });
   heal();
@@ -179,7 +179,7 @@ describe("when reading the series takes longer than the write timeout", () => {
     },
   );
 
-  it("the edge deletes a series with a long history, and the centre keeps all of its rows", async () => {
+  it("the source deletes a series with a long history, and the target keeps all of its rows", async () => {
     const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
     const times = await writeHistory(edge, "root.long.d.s");
     await edge.send(centre);
@@ -188,7 +188,7 @@ describe("when reading the series takes longer than the write timeout", () => {
     expect([await edge.times("root.long.d.s"), await centre.times("root.long.d.s")]).toEqual([undefined, times]);
   });
 
-  it("the centre keeps a series that it cannot check for remaining rows, and sync continues", async () => {
+  it("the target keeps a series that it cannot check for remaining rows, and sync continues", async () => {
     const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
     await writeHistory(centre, "root.long.d.s");
     // The check has to read all deleted rows to find that none is left.

@@ -10,10 +10,10 @@ const start = useClusters();
 const { signal } = new AbortController();
 const DEVICE = "root.sg.d";
 
-/** Values that do not get small, so that rows take several chunks. */
+/** Incompressible values, so that the rows need several chunks. */
 const noise = (random: SeededRandom) => () => random.below(2 ** 32) / 7;
 
-it("sends no chunk again that was answered, whatever breaks", async () => {
+it("never resends an acknowledged chunk, whatever breaks", async () => {
   const random = new SeededRandom(SEED);
   const { edge, centre, settings } = await start();
   const answered = new Set<number>();
@@ -37,7 +37,7 @@ it("sends no chunk again that was answered, whatever breaks", async () => {
   sender.close();
 });
 
-it("goes on after a restart where sync.log says, also within a device", async () => {
+it("resumes from sync.log after a restart, even within a device", async () => {
   const { edge, centre, settings } = await start();
   const random = new SeededRandom(1);
   for (let from = 0; from < 200_000; from += 50_000) edge.group.write(DEVICE, from, 50_000, noise(random));
@@ -55,7 +55,7 @@ it("goes on after a restart where sync.log says, also within a device", async ()
   second.close();
 });
 
-it("ends a round after so many failures in a row, and the next one goes on", async () => {
+it("ends a round after too many consecutive failures, and resumes in the next", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   let attempts = 0;
@@ -71,7 +71,7 @@ it("ends a round after so many failures in a row, and the next one goes on", asy
   sender.close();
 });
 
-it("goes on with the other groups when the centre does not take something of one, and names that one", async () => {
+it("continues with the other groups when the target rejects data of one, and reports that group", async () => {
   const { edge, centre, settings } = await start();
   const others = [GROUP + 1, GROUP + 2];
   for (const number of others) edge.groups.set(number, await Group.start(number));
@@ -92,19 +92,19 @@ it("goes on with the other groups when the centre does not take something of one
     write(round);
     await expect(sender.round(signal)).rejects.toMatchObject({
       code: "VALUE_OUT_OF_RANGE",
-      message: "data(1,1) waits, and the others go on: no such value",
+      message: "data(1,1) is stalled, other groups continue: no such value",
     });
     for (const number of [GROUP, GROUP + 2])
       expect(await centre.group.rows(`${DEVICE}${number}`)).toHaveLength(10 * (round + 1));
   }
-  // Something may have changed on the way, but not each time.
+  // A rejected part is retried once, in case it was corrupted in transit.
   expect(refusals).toBe(4);
   centre.fault = () => undefined;
   expect(await sender.round(signal)).toMatchObject({ rows: 20 });
   sender.close();
 });
 
-it("takes the next range when a sender beside another node has gone on", async () => {
+it("moves to the next range when another node's client has advanced the feed", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   const here = await Sender.open(portsOf(), settings);
@@ -139,7 +139,7 @@ it("sends from a full disk, where sync.log cannot be written", async () => {
   sender.close();
 });
 
-it("takes new links when the group splits while a range is sent", async () => {
+it("relinks the files when the group splits while a range is sent", async () => {
   const { edge, centre, settings } = await start();
   for (let device = 0; device < 100; device++) edge.group.write(`${DEVICE}${device}`, 0, 2000, Math.sin);
   edge.onLink = () => {
@@ -152,7 +152,7 @@ it("takes new links when the group splits while a range is sent", async () => {
   for (let device = 0; device < 100; device++) await expectSameRows(centre.group, edge.group, `${DEVICE}${device}`);
 });
 
-it("drops what waits for the link when the group splits meanwhile", async () => {
+it("drops queued chunks when the group splits during an outage", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
   let linksOfFirst = 0;
@@ -160,7 +160,7 @@ it("drops what waits for the link when the group splits meanwhile", async () => 
   centre.fault = ({ chunk }) => {
     if (chunk === null) return undefined;
     edge.epoch = 7;
-    // The link stays away until the node has told that the group has split.
+    // The connection stays down until the node has reported the split.
     if (edge.notes.length === 0) return "breaks before";
     linksOfFirst ||= links();
     return undefined;
@@ -172,7 +172,7 @@ it("drops what waits for the link when the group splits meanwhile", async () => 
   expect(await centre.group.rows(`${DEVICE}0`)).toHaveLength(2000);
 });
 
-it("reads a range again when the centre says that its group has split", async () => {
+it("reads a range again when the target reports that its group has split", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
   let refusals = 2;

@@ -9,7 +9,7 @@ const DEVICE = "root.sg.d";
 const ROWS = 4000;
 
 it.each(["the same", "other"])(
-  "loses no row of a half-taken last block when a new sender reads %s files",
+  "loses no row of a partly delivered last block when a new client reads %s files",
   async (which) => {
     const { edge, centre, settings } = await start();
     centre.maxChunkBytes = 8 * 1024;

@@ -9,7 +9,7 @@ const { signal } = new AbortController();
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.sg.d${i}`);
 const ELSEWHERE = { state: "elsewhere", note: "", epoch: 0, splits: [] };
 
-it("links a range again when the node has removed the links, and goes on where it was", async () => {
+it("relinks a range when the node has released its hard links, and resumes", async () => {
   const { edge, centre, settings } = await start();
   for (const device of DEVICES) edge.group.write(device, 0, 500, Math.sin);
   const links: string[] = [];
@@ -26,12 +26,12 @@ it("links a range again when the node has removed the links, and goes on where i
   await sender.round(signal);
   expect(links).toHaveLength(2);
   for (const device of DEVICES) expect(await centre.group.rows(device)).toHaveLength(500);
-  // The series and the rows of each device, once.
+  // One series chunk and one row chunk per device, without duplicates.
   expect(centre.chunks).toHaveLength(2 * DEVICES.length);
   sender.close();
 });
 
-it("gets through a device although links go now and then", async () => {
+it("completes a device even though the hard links are released repeatedly", async () => {
   const { edge, centre, settings } = await start();
   const device = "root.sg.d";
   for (let from = 0; from < 40_000; from += 4000) edge.group.write(device, from, 4000, Math.sin);
@@ -44,7 +44,7 @@ it("gets through a device although links go now and then", async () => {
   let expired = 0;
   edge.intercept = async (command) => {
     if (command.do !== "link" || links === 0) return undefined;
-    // Expired points go, which is why the links had to go.
+    // Delete expired points, which is why the node released the hard links.
     const to = BigInt(expired++);
     expect(edge.group.apply({ kind: "expireData", devices: [device], from: 0n, to, lackedBy: [] })).toMatchObject({
       ok: true,

@@ -15,7 +15,7 @@ beforeAll(async () => {
 const create = (series: string, rest = "") => `CREATE TIMESERIES root.p.${series} WITH DATATYPE=DOUBLE ${rest}`;
 const alter = (series: string, change: string) => `ALTER TIMESERIES root.p.${series} ${change}`;
 
-it("keeps what the centre has set when the first row arrives, and when other series change", async () => {
+it("keeps what the target has set when the first row arrives, and when other series change", async () => {
   await centre.run(create("a.s(speed)", ", LOSS=SDT, COMPDEV=2 TAGS(hall=7) ATTRIBUTES(owner=ann)"));
   const set = await centre.properties("root.p.a.s");
   await edge.run("INSERT INTO root.p.a(time, s, t) VALUES (1, 1, 1)");
@@ -29,7 +29,7 @@ it("keeps what the centre has set when the first row arrives, and when other ser
   expect(await centre.properties("root.p.a.s")).toEqual(set);
 });
 
-it("sends what the edge sets, changes, renames and removes, also through a cluster in between", async () => {
+it("sends what the source sets, changes, renames and removes, also through a relaying cluster", async () => {
   await edge.run(create("b.s(one)", "TAGS(a=1, b=1, c=1, mine=1) ATTRIBUTES(x=1, y=1)"));
   await edge.send(centre);
   await centre.run(alter("b.s", "UPSERT TAGS(hall=7, mine=2)"));
@@ -47,7 +47,7 @@ it("sends what the edge sets, changes, renames and removes, also through a clust
   expect(reports.map(({ conflicts }) => conflicts)).toEqual([undefined, undefined]);
 });
 
-it("keeps the centre's value where both have set one, and names the conflict", async () => {
+it("keeps the target's value where both have set one, and reports the conflict", async () => {
   await edge.run(create("c.s", "TAGS(a=1, b=1, c=1)"), create("c.t"));
   await edge.send(centre);
   await centre.run(alter("c.s", "UPSERT ALIAS=speed TAGS(a=centre, b=centre)"));
@@ -65,7 +65,7 @@ it("keeps the centre's value where both have set one, and names the conflict", a
   expect(said).toMatch(/root\.p\.c\.t: alias 'speed' is not set.* s\b/);
 });
 
-it("moves aliases between series of the edge, and names an alias that a new series takes", async () => {
+it("moves aliases between series of the source, and reports an alias that a new series takes over", async () => {
   await edge.run(create("d.s(x)"), create("d.t(y)"));
   await edge.send(centre);
   await edge.run(alter("d.s", "UPSERT ALIAS=z"), alter("d.t", "UPSERT ALIAS=x"), alter("d.s", "UPSERT ALIAS=y"));
@@ -81,7 +81,7 @@ it("moves aliases between series of the edge, and names an alias that a new seri
   expect(await centre.times("root.p.d.v")).toEqual([1]);
 });
 
-it("keeps a device aligned that the centre has created so", async () => {
+it("keeps a device aligned that the target created as aligned", async () => {
   await centre.run("CREATE ALIGNED TIMESERIES root.p.e(s DOUBLE)");
   await edge.write("root.p.e.s", [1]);
   await edge.send(centre);

@@ -18,7 +18,7 @@ async function open(settings: SenderSettings): Promise<Sender> {
   return sender;
 }
 
-/** Sends ten rows of `s` and `t`, and then `s` again. `meanwhile` is called when those rows are linked. */
+/** Sends ten rows of `s` and `t`, then resends `s`. `meanwhile` is called once those rows are linked. */
 async function resendWhile(
   { edge, settings }: Awaited<ReturnType<typeof start>>,
   range: TimeRange,
@@ -39,10 +39,10 @@ const timesOf = (rows: readonly (readonly [bigint, unknown])[]) => rows.map(([ti
 it.each([
   [true, [5, 6, 7, 8, 9]],
   [false, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
-])("deletes what was deleted while it was sent again, if deletions travel: %s", async (sendsDeletions, left) => {
+])("deletes what was deleted during a resend, if deletions are synced: %s", async (sendsDeletions, left) => {
   const { edge, centre, settings } = await start();
   await resendWhile({ edge, centre, settings: { ...settings, sendsDeletions } }, ALWAYS, () => {
-    // A sender beside another node brings it at once.
+    // Another node's sync client delivers it immediately.
     for (const { group } of sendsDeletions ? [edge, centre] : [edge])
       group.apply({ kind: "deleteData", patterns: [DEVICE], from: 0n, to: 4n });
   });
@@ -56,7 +56,7 @@ it("drops a series that was dropped meanwhile, and no other", async () => {
   expect(centre.group.engine.schema.ofDevice(DEVICE).map(({ measurement }) => measurement)).toEqual(["t"]);
 });
 
-it("deletes only within its times: it would not bring back what was written at others since", async () => {
+it("deletes only within its time range, since it would not resend later writes outside it", async () => {
   const clusters = await start();
   const { edge, centre } = clusters;
   await resendWhile(clusters, { from: 0n, to: 19n }, () => {
@@ -79,7 +79,7 @@ it("does not repeat deletions from before it began", async () => {
   expect(timesOf(await centre.group.rows(DEVICE))).toContain(20);
 });
 
-it("goes on behind a first range that has ended before it asked", async () => {
+it("continues after a first range that ended before its request", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write("root.sg.other", 0, 1);
   const sender = await open(settings);
@@ -87,7 +87,7 @@ it("goes on behind a first range that has ended before it asked", async () => {
   edge.intercept = async (command) => {
     if (command.do !== "next") return;
     edge.intercept = () => undefined;
-    // The group knows the feed from a loss, and another copy ends a range.
+    // Recording a loss creates the feed in the group, and another feed ends a range.
     edge.group.apply({ kind: "expireData", devices: ["root.sg.other"], from: 0n, to: 0n, lackedBy: [command.feed] });
     await edge.group.close({ border: 777, news: [], gone: [], flushedMs: 0 });
     edge.group.write(DEVICE, 0, 10);
@@ -102,7 +102,7 @@ function refusedIn(notes: readonly string[]): readonly string[] {
   return ((JSON.parse(notes.at(-1) ?? "{}") as CopyNote).refused ?? []).map(({ path }) => path);
 }
 
-/** A copy that has everything, and has noted two refusals. */
+/** Starts a sync target that is up to date and has two recorded rejections. */
 async function startWithRefusals() {
   const { edge, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
@@ -113,7 +113,7 @@ async function startWithRefusals() {
   return { edge, sender, feed };
 }
 
-it("takes what has arrived off the list of refusals, also while a sender beside another node has the group", async () => {
+it("clears the rejections of resent series, even while another node's client has the group", async () => {
   const { edge, sender, feed } = await startWithRefusals();
   edge.intercept = (command) =>
     command.do === "next" && command.feed === feed && command.everyMs > 0
@@ -123,9 +123,9 @@ it("takes what has arrived off the list of refusals, also while a sender beside 
   expect(refusedIn(edge.notes)).toEqual(["root.sg.other.s"]);
 });
 
-it("is not undone by a sender that is in the middle of a range", async () => {
+it("is not undone by a client that is in the middle of a range", async () => {
   const { edge, sender, feed } = await startWithRefusals();
-  // Its path is too long at the centre, so the sender writes its note.
+  // Its path is too long on the target, so the client writes its note.
   const long = "x".repeat(1000);
   edge.group.write("root.sg.d2", 0, 1, undefined, ["s", long]);
   edge.onLink = () => edge.note(feed, GROUP, JSON.stringify({ refused: REFUSED.slice(1) }));

@@ -21,7 +21,7 @@ async function sendOnce(settings: SenderSettings) {
   }
 }
 
-it("brings rows, updates and deletions to the centre, round by round", async () => {
+it("sends rows, updates and deletions to the target, round by round", async () => {
   const { edge, centre, settings } = await start();
   const sender = await Sender.open(portsOf(), { ...settings, periodMs: 10_000 });
   edge.group.write(DEVICE, 0, 1000);
@@ -39,7 +39,7 @@ it("brings rows, updates and deletions to the centre, round by round", async () 
   sender.close();
 });
 
-it("sends nothing over the link when there is nothing new", async () => {
+it("sends nothing when there is nothing new", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   const sender = await Sender.open(portsOf(), settings);
@@ -51,7 +51,7 @@ it("sends nothing over the link when there is nothing new", async () => {
   sender.close();
 });
 
-it("leaves nothing behind of a round that is over", async () => {
+it("leaves nothing behind after a round", async () => {
   const { edge, settings } = await start();
   const running = new AbortController();
   const sender = await Sender.open(portsOf(), settings);
@@ -63,7 +63,7 @@ it("leaves nothing behind of a round that is over", async () => {
   sender.close();
 });
 
-it("reads the key of its node again when that was restarted between two rounds", async () => {
+it("rereads its node's key when the node has restarted between two rounds", async () => {
   const { edge, settings } = await start();
   const ports = portsOf();
   const connect = vi.spyOn(ports.net, "connect");
@@ -76,14 +76,14 @@ it("reads the key of its node again when that was restarted between two rounds",
   sender.close();
 });
 
-it("tells its node of a file that it cannot read, and goes on with a good copy", async () => {
+it("reports an unreadable file to its node, and continues with an intact copy", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 1000);
   const told: (string | undefined)[] = [];
   edge.onLink = (directory, damaged) => {
     told.push(damaged);
     const file = readdirSync(directory).find((name) => name.endsWith(".tsfile")) ?? "";
-    // The first time, a bit flips. Flipped again, the file is whole.
+    // Flips a bit the first time. The second flip restores the file.
     const bytes = readFileSync(`${directory}/${file}`);
     const at = bytes.length >> 1;
     bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
@@ -109,7 +109,7 @@ it("puts rows below the target path, and leaves out other storage groups and del
   expect(centre.greetings.at(-1)).toMatchObject({ targetPath: "root.f7", storageGroups: ["root.f7.a"] });
 });
 
-it("leaves out series whose paths are too long at the centre, and notes them", async () => {
+it("leaves out series whose paths are too long on the target, and records them", async () => {
   const { edge, centre, settings } = await start();
   const long = "x".repeat(1000);
   edge.group.write(DEVICE, 0, 3, undefined, ["s", long]);
@@ -119,7 +119,7 @@ it("leaves out series whose paths are too long at the centre, and notes them", a
   expect(await centre.group.rows(`root.${"f".repeat(30)}.sg.d`)).toHaveLength(3);
 });
 
-it("notes what was left out also when the round ends early", async () => {
+it("records rejected series even when the round ends early", async () => {
   const { edge, centre, settings } = await start();
   const long = "x".repeat(1000);
   edge.group.write(DEVICE, 0, 3, undefined, ["s", long]);
@@ -145,7 +145,7 @@ it("sends a storage group from when it is added to the list, and the rest when i
   expect(await centre.group.rows("root.b.d")).toEqual(rows);
 });
 
-it("tells the centre of storage groups that were created since", async () => {
+it("announces new storage groups to the target", async () => {
   const { edge, centre, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
   edge.group.write(DEVICE, 0, 10);
@@ -157,7 +157,7 @@ it("tells the centre of storage groups that were created since", async () => {
   sender.close();
 });
 
-it("begins anew only when it is told to", async () => {
+it("starts from scratch only on request", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
@@ -187,7 +187,7 @@ it.each([
   expect(centre.greetings).toHaveLength(1);
 });
 
-it("asks for a person when the centre knows another range at this place", async () => {
+it("needs operator action when the target knows another range at this position", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   centre.fault = () => ({ refuses: new RingtideError("SOURCE_MISMATCH", "another range") });
@@ -197,7 +197,7 @@ it("asks for a person when the centre knows another range at this place", async 
   });
 });
 
-it("does nothing while the copy is paused", async () => {
+it("does nothing while the sync target is paused", async () => {
   const { edge, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
@@ -206,7 +206,7 @@ it("does nothing while the copy is paused", async () => {
   expect(await sendOnce(settings)).toMatchObject({ ranges: 0, isPaused: true });
 });
 
-it("says once that it cannot send, that it is paused, and that it sends again, however many rounds that takes", async () => {
+it("logs a failure, a pause and a recovery once each, however many rounds they last", async () => {
   const { edge, centre, settings } = await start();
   const lines: string[] = [];
   const note = (message: string) => lines.push(message);
@@ -222,8 +222,8 @@ it("says once that it cannot send, that it is paused, and that it sends again, h
     refusals++;
     throw new RingtideError("OVERLOADED", "busy");
   };
-  await eventually("the centre has refused several attempts", () => {
-    // The stream of a round that is under way needs no greeting.
+  await eventually("the target has rejected several attempts", () => {
+    // The stream of a round in progress needs no greeting.
     edge.group.write(DEVICE, 10, 10);
     return refusals > 6;
   });
@@ -239,16 +239,16 @@ it("says once that it cannot send, that it is paused, and that it sends again, h
   await arrived();
   await expect.poll(() => lines).toHaveLength(3);
   expect(lines).toEqual([
-    "an attempt has failed, and others follow",
-    "nothing is sent while the copy is paused",
-    "rows are sent again",
+    "sync attempt failed; retrying",
+    "the sync target is paused; nothing is sent",
+    "sync resumed",
   ]);
   stop.abort();
   await running;
   sender.close();
 });
 
-it("leaves no trouble at its node when it is stopped", async () => {
+it("clears its error at the node when it is stopped", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   centre.greet = () => {
@@ -264,7 +264,7 @@ it("leaves no trouble at its node when it is stopped", async () => {
   sender.close();
 });
 
-it("says why nothing was sent again, also when it cannot end its feed", async () => {
+it("reports why a resend failed, even when it cannot end its feed", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
@@ -278,7 +278,7 @@ it("says why nothing was sent again, also when it cannot end its feed", async ()
   sender.close();
 });
 
-it("says where it looked when no node has served from the data directory", async () => {
+it("reports where it looked when no node has served from the data directory", async () => {
   const { settings } = await start();
   await expect(sendOnce({ ...settings, dataDirectory: `${settings.dataDirectory}/none` })).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
@@ -286,7 +286,7 @@ it("says where it looked when no node has served from the data directory", async
   });
 });
 
-it("names the white list when the centre hangs up at once", async () => {
+it("mentions the allowlist when the target disconnects immediately", async () => {
   const { settings } = await start();
   const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -298,7 +298,7 @@ it("names the white list when the centre hangs up at once", async () => {
   server.close();
 });
 
-it("says which end does not run", async () => {
+it("reports which cluster is not running", async () => {
   const { edge, settings } = await start();
   const listener = await portsOf().net.listen(
     { host: "127.0.0.1", port: 0 },
@@ -336,14 +336,14 @@ it("sends some series and times again, as they are now, and only once", async ()
   sender.close();
 });
 
-it("says in each greeting with a feed which cluster that is for", async () => {
+it("names the feed's target cluster in each greeting that has a feed", async () => {
   const { edge, centre, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
   edge.group.write(DEVICE, 0, 10);
   await sender.round(signal);
   centre.clusterUuid = "another";
   edge.group.write(DEVICE, 10, 10);
-  await expect(sender.round(signal)).rejects.toThrow("another cluster answers");
+  await expect(sender.round(signal)).rejects.toThrow("another cluster now responds");
   sender.close();
   const meant = centre.greetings.filter(({ feed }) => feed > 0).map(({ centreUuid }) => centreUuid);
   expect(new Set(meant)).toEqual(new Set(["centre-uuid"]));

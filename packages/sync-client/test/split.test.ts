@@ -5,13 +5,13 @@ import { BUSY, DEVICES, passBacklog } from "./support/backlog.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
 import { GROUP, SLOT_STRATEGY } from "./support/group.ts";
 
-/* What the centre has changed stays so when a group of the edge splits while it is being sent. */
+/* Changes made on the target must survive when a source group splits while it is being sent. */
 
 const start = useClusters();
 const { signal } = new AbortController();
 const PART = GROUP + 1;
 
-it("sends nothing again of devices that had arrived before the split", async () => {
+it("does not resend devices that had arrived before the split", async () => {
   const { edge, centre, settings } = await start();
   for (const device of DEVICES) edge.group.write(device, 0, 500, Math.sin);
   centre.fault = () => (centre.chunks.length > 18 ? BUSY : undefined);
@@ -37,7 +37,7 @@ it("sends nothing again of devices that had arrived before the split", async () 
   sender.close();
 });
 
-it("sends nothing again of the newest rows that had passed a backlog before the split", async () => {
+it("does not resend rows that were sent ahead of a backlog before the split", async () => {
   const world = await start();
   const { edge, centre } = world;
   const sender = await passBacklog(world, () => {
@@ -55,7 +55,7 @@ it("sends nothing again of the newest rows that had passed a backlog before the 
   sender.close();
 });
 
-it.each(["stays with its group", "goes to the new part"])("goes on within a device that %s", async (where) => {
+it.each(["stays with its group", "goes to the new part"])("resumes within a device that %s", async (where) => {
   const { edge, centre, settings } = await start();
   const isInPart = (name: string) => slotOf(name, SLOT_STRATEGY) >= SLOT_STRATEGY.slotCount / 2;
   const device = DEVICES.find((name) => isInPart(name) === (where === "goes to the new part")) ?? "";

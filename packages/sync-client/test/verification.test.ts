@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { DaySum } from "../src/comparison.ts";
 import { verify } from "../src/verification.ts";
 
-/** An end that has one day of each of these series. */
+/** A cluster that has one day of each of these series. */
 function endWith(...paths: readonly string[]) {
   return async function* (path: string): AsyncGenerator<DaySum> {
     for (const series of paths.filter((one) => one.startsWith(`${path}.`)))
@@ -10,9 +10,9 @@ function endWith(...paths: readonly string[]) {
   };
 }
 
-it("compares all series of a device, also when another device stands between them", async () => {
+it("compares all series of a device, even when another device sorts between them", async () => {
   const series = ["root.m.a", "root.m.motor.s", "root.m.z"];
-  // The centre has devices of its own, so it comes to the same ones later.
+  // The target has additional devices, so it reaches the shared ones later.
   const own = ["root.a.s", "root.b.s", "root.c.s"];
   const differing = async (there: readonly string[]) => {
     const { differences } = await verify("root", {

@@ -7,7 +7,7 @@ import { GROUP, Group } from "./support/group.ts";
 const start = useClusters();
 const { signal } = new AbortController();
 
-it("goes on with other groups when one is refused and the node cannot serve another", async () => {
+it("continues with other groups when one is refused and the node cannot serve another", async () => {
   const { edge, centre, settings } = await start();
   edge.group.write("root.sg.d0", 0, 10);
   const others = [await Group.start(GROUP + 1), await Group.start(GROUP + 2)];

@@ -2,18 +2,18 @@ import type { RingtideError } from "@ringtide/common";
 import { guardedIfOpen, type ImportConflict, type ImportItem, type RangePlace } from "@ringtide/engine";
 import type { Init, SyncNotices, SyncRefused } from "@ringtide/proto";
 
-/** An answer names this many series of each kind, and counts the others. */
+/** A response lists at most this many series per notice type, and only counts the rest. */
 const MAX_NAMED = 100;
 
-/** Series in which this cluster has not simply followed the sender. */
+/** Series for which this cluster did not apply the source's change as it was sent. */
 export interface Notices {
-  /** Both clusters have set a property differently. */
+  /** The two clusters have set a property to different values. */
   readonly conflicts: SyncRefused[];
-  /** A deletion has left rows. */
+  /** A deletion left rows in place. */
   readonly heldBack: SyncRefused[];
 }
 
-/** Gives the items of protocol 1 the rules of protocol 2. `limitsDeletions`: the sender has applied `sync_deletes` itself. */
+/** Adds the checks of protocol 2 to items of protocol 1. With `limitsDeletions`, the client applied `sync_deletes`. */
 export function withChecks(items: readonly ImportItem[], limitsDeletions: boolean): readonly ImportItem[] {
   return items.map((item) => {
     if (item.kind === "series") return { ...item, change: { before: undefined, ...item.change, isReported: false } };
@@ -22,8 +22,8 @@ export function withChecks(items: readonly ImportItem[], limitsDeletions: boolea
 }
 
 /**
- * Returns the items as the leader takes them after a SOURCE_CONFLICT: series are marked as reported, and deletions lose the
- * series that keep rows. Throws the refusal if it names none of the items.
+ * Adjusts the items after a SOURCE_CONFLICT so that the leader accepts them: marks conflicts as reported, and removes
+ * the series that keep rows from deletions. Rethrows the error if it names none of the items.
  */
 export function resolved(
   items: readonly ImportItem[],
@@ -46,16 +46,15 @@ export function resolved(
   });
 }
 
-/** Undefined when there are none. */
 export function noticesOf(series: readonly SyncRefused[] = []): Init<SyncNotices> | undefined {
   return series.length === 0 ? undefined : { count: series.length, series: series.slice(0, MAX_NAMED) };
 }
 
-/** A sender of release 0.3.0 knows no notices, but shows refusals to its operator. */
+/** Converts held-back deletions to rejections, which a 0.3.0 client shows to its operator. It ignores notices. */
 export function asRefusals(heldBack: readonly SyncRefused[] = []): readonly SyncRefused[] {
   const total = heldBack.length > MAX_NAMED ? ` (one of ${heldBack.length} series)` : "";
   return heldBack.slice(0, MAX_NAMED).map(({ path, reason }) => ({
     path,
-    reason: `not deleted${total}: ${reason}. A 0.3.0 edge has to give a DELETE a start time: update the edge, or delete at the centre`,
+    reason: `not deleted${total}: ${reason}. On a 0.3.0 source, DELETE needs a start time: upgrade the source, or delete on the target`,
   }));
 }

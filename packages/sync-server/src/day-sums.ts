@@ -4,7 +4,7 @@ import type { StatementResult } from "@ringtide/session";
 import { callOf, type FunctionName, type SelectItem, type SelectStatement, type Statement } from "@ringtide/sql";
 import { type ColumnBatch, isPresent, MIN_TIME, timeAt, type Value, valueAt } from "@ringtide/tsfile";
 
-/** What one series has of one day, to compare two clusters. */
+/** The aggregates of one series for one day, used to compare two clusters. */
 export interface DaySum {
   readonly series: string;
   /** Days since 1970 in UTC. */
@@ -12,9 +12,9 @@ export interface DaySum {
   readonly count: number;
   readonly first: string;
   readonly last: string;
-  /** Empty for types that have none. */
+  /** Empty for non-numeric types. */
   readonly sum: string;
-  /** Size of the number that is farthest from 0. */
+  /** The largest absolute value. */
   readonly largest: string;
   /** In ticks. */
   readonly firstTime: string;
@@ -22,7 +22,7 @@ export interface DaySum {
 
 export interface SumsOptions {
   readonly precision: Precision;
-  /** Runs a statement. The text is for people. */
+  /** Runs a statement. `text` is only for display. */
   readonly perform: (statement: Statement, text: string) => Promise<StatementResult>;
 }
 
@@ -37,17 +37,16 @@ const TICKS_PER_DAY: Readonly<Record<Precision, bigint>> = {
   us: 86_400_000_000n,
   ns: 86_400_000_000_000n,
 };
-/** Series of one device that one query reads. */
+/** The maximum number of series and of days per query. */
 const MAX_SERIES = 128;
-/** Days that one query reads. */
 const MAX_DAYS = 1000n;
-/** Longer texts are told by size and checksum. */
+/** Longer texts are represented by their size and checksum. */
 const MAX_TEXT_BYTES = 64;
 const NUMBERS: ReadonlySet<string> = new Set(["INT32", "INT64", "FLOAT", "DOUBLE"]);
 const OF_NUMBERS = ["sum", "min_value", "max_value"] as const;
 const NOWHERE = { offset: 0, length: 0 };
 
-/** The sums of all series at and below a path, device by device, for each day that has points. */
+/** Yields the aggregates of all series at or below a path, device by device, for each day that has points. */
 export async function* daySums(path: string, options: SumsOptions): AsyncGenerator<DaySum> {
   const dayTicks = TICKS_PER_DAY[options.precision];
   for await (const some of devicesBelow(path, options))
@@ -60,7 +59,7 @@ export async function* daySums(path: string, options: SumsOptions): AsyncGenerat
     }
 }
 
-/** Series of a device follow one another, so few of them are in memory. */
+/** The series of a device are listed consecutively, so only a few are in memory at a time. */
 async function* devicesBelow(path: string, { perform }: SumsOptions): AsyncGenerator<OfDevice> {
   const pathText = { text: path, place: NOWHERE };
   const statement = { kind: "showTimeseries", path: pathText, limit: undefined, offset: 0 } as const;
@@ -83,7 +82,7 @@ async function* devicesBelow(path: string, { perform }: SumsOptions): AsyncGener
   if (series.length > 0) yield { device, series };
 }
 
-/** The first and the last day with points at or after a time. Undefined when there are none. */
+/** Returns the first and last day with points at or after `time`, or undefined if there are none. */
 async function daysFrom(
   time: bigint,
   some: OfDevice,
@@ -168,18 +167,18 @@ function ticks(value: bigint) {
   return { kind: "ticks", value } as const;
 }
 
-/** Days since 1970. Before that, too, they begin at midnight. */
+/** Returns days since 1970, rounded down so that days before 1970 also start at midnight. */
 function dayOf(time: bigint, dayTicks: bigint): number {
   const day = time / dayTicks;
   return Number(time < day * dayTicks ? day - 1n : day);
 }
 
 function rowsIn(result: StatementResult): ResultSet {
-  assert(result.kind === "rows", "a query has rows");
+  assert(result.kind === "rows", "a query returns rows");
   return result.rows;
 }
 
-/** Null also for a column that the result does not have: its series was deleted meanwhile. */
+/** Also returns null if the column is missing, which happens when its series was deleted concurrently. */
 function valueIn({ columns }: ColumnBatch, column: number, row: number): Value | null {
   const found = columns[column];
   return found === undefined || !isPresent(found, row) ? null : valueAt(found, row);
@@ -188,5 +187,6 @@ function valueIn({ columns }: ColumnBatch, column: number, row: number): Value |
 function textOf(value: Value | null): string {
   if (typeof value !== "string") return value === null ? "" : String(value);
   const bytes = utf8Bytes(value);
+  // Do not reword: `--verify` compares this text between clusters, which may run different releases.
   return bytes.length <= MAX_TEXT_BYTES ? value : `${bytes.length} bytes, CRC-32C ${crc32c(bytes).toString(16)}`;
 }

@@ -9,16 +9,16 @@ import { SharedMemory } from "./shared-memory.ts";
 import { answerSums } from "./sums.ts";
 import { Windows } from "./windows.ts";
 
-/** Room in a message for what surrounds a chunk. */
+/** Allowance for the message fields around a chunk. */
 const FRAMING_BYTES = 1024 * 1024;
 
-/** A sender learns after this time that its rows cannot be written now. */
+/** After this time, a client is told that its rows cannot be written now. */
 const MAX_RETRY_TIMEOUT_MS = 10_000;
 
 const IOTDB_SENDER =
-  "the caller speaks Thrift, as the sync client and the pipes of Apache IoTDB do: this port takes rows of Ringtide clusters only. Have its clients write to rpc_port instead (docs/sync.md)";
+  "the client speaks Thrift, like Apache IoTDB's sync client and pipes, but this port accepts only Ringtide clusters: have IoTDB clients write to rpc_port instead (docs/sync.md)";
 
-/** The door for other clusters, which send their rows. */
+/** The sync port, which receives rows from other clusters. */
 export function syncDoor(net: Net, compression: Compression): Door {
   return {
     isEarly: false,
@@ -48,7 +48,7 @@ function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
   return {
     unary: {
       Greet: async (bytes, caller) => {
-        const greeting = decodeMessage(SyncGreeting, bytes, `a greeting from ${caller.remote}`);
+        const greeting = decodeMessage(SyncGreeting, bytes, `greeting from ${caller.remote}`);
         return encodeMessage(SyncWelcome, await greet(greeting, await logIn(host, caller), host, windows.bytes));
       },
     },

@@ -4,7 +4,7 @@ import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@
 import { type DoorHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
 import { limitsOf } from "./limits.ts";
 
-/** Refuses a sender that cannot send here, before any row travels. Creates the storage groups that its rows need. */
+/** Handles the handshake: rejects an unusable client before it sends rows, and creates missing storage groups. */
 export async function greet(
   greeting: SyncGreeting,
   principal: Principal,
@@ -20,7 +20,7 @@ export async function greet(
   refuseOtherPrecision(greeting, cluster);
   refuseCircle(greeting, cluster);
   await node.sessions.require(principal, needsOfImport(targetPath), IMPORT);
-  // Without a feed for this cluster, the sender only learns who answers.
+  // A client without a feed for this cluster only learns the cluster's identity.
   if (greeting.feed > 0 && ["", record.clusterUuid].includes(greeting.centreUuid)) {
     await noteSource(greeting, cluster);
     await createStorageGroups(greeting, principal, node);
@@ -44,7 +44,7 @@ function protocolFor({ protocolMin, protocolMax }: SyncGreeting): number {
   if (protocol >= Math.max(protocolMin, SYNC_PROTOCOL.min)) return protocol;
   throw new RingtideError(
     "UNSUPPORTED",
-    `the sender speaks protocol ${protocolMin} to ${protocolMax}, this node ${SYNC_PROTOCOL.min} to ${SYNC_PROTOCOL.max}: update the older of the two`,
+    `the sync client supports protocol ${protocolMin} to ${protocolMax}, but this node supports ${SYNC_PROTOCOL.min} to ${SYNC_PROTOCOL.max}: upgrade the older one`,
   );
 }
 
@@ -52,11 +52,11 @@ function refuseOtherPrecision({ precision, clusterName }: SyncGreeting, { record
   if (precision === record.precision) return;
   throw new RingtideError(
     "CONFIG_MISMATCH",
-    `timestamp_precision is ${precision} in cluster ${clusterName} and ${record.precision} in cluster ${record.clusterName}: rows can be sent only where it is the same`,
+    `timestamp_precision is ${precision} in cluster ${clusterName} and ${record.precision} in cluster ${record.clusterName}: sync requires the same precision in both`,
   );
 }
 
-/** Rows that come back to their cluster would be sent again and again, each time below a longer path. */
+/** Rows that return to their original cluster would circulate forever, under a longer path each time. */
 function refuseCircle(greeting: SyncGreeting, { record }: ClusterFront): void {
   const { clusterUuid, passesOn, storageGroups, targetPath } = greeting;
   if (clusterUuid === record.clusterUuid)
@@ -74,7 +74,7 @@ function refuseCircle(greeting: SyncGreeting, { record }: ClusterFront): void {
   }
 }
 
-/** All nodes know who sends rows here, and whose. */
+/** Records the source, and the clusters whose rows it relays, in the meta group. */
 async function noteSource(
   greeting: SyncGreeting,
   { metaState, coordinator, sourceContacts }: ClusterFront,
@@ -86,13 +86,13 @@ async function noteSource(
   if (known !== undefined && known.clusterUuid !== clusterUuid)
     throw new RingtideError(
       "SOURCE_MISMATCH",
-      `cluster ${known.clusterName} sends its rows under the number that cluster ${clusterName} names`,
+      `cluster ${known.clusterName} already uses the feed id that cluster ${clusterName} sent`,
     );
-  // The number is no secret. Rights on one path must not be enough to send in the name of a source of another.
+  // The feed id is not secret. Privileges on one path must not allow impersonating the source of another path.
   if (known !== undefined && known.targetPath !== targetPath)
     throw new RingtideError(
       "SOURCE_MISMATCH",
-      `the rows of ${clusterName} go to ${known.targetPath} so far, not to ${targetPath}: --from-start sends them there`,
+      `cluster ${clusterName} syncs to ${known.targetPath}, not to ${targetPath}: use --from-start to send everything to the new path`,
     );
   if (JSON.stringify(known) !== JSON.stringify(source))
     await coordinator.writeMeta(undefined, { kind: "noteSource", ...source });
@@ -107,7 +107,7 @@ async function createStorageGroups(
   for (const path of storageGroups) {
     splitPath(path);
     if (!isPrefixPath(targetPath, path))
-      throw new RingtideError("PATH_INVALID", `storage group ${path} does not lie below ${targetPath}`);
+      throw new RingtideError("PATH_INVALID", `storage group ${path} is not below ${targetPath}`);
   }
   const isMissing = (path: string) => cluster.metaState.storageGroupOf(path) === undefined;
   if (!storageGroups.some(isMissing)) return;
@@ -118,7 +118,8 @@ async function createStorageGroups(
     try {
       await cluster.data.createStorageGroup(path, undefined);
     } catch (error) {
-      // Another sender was faster, or there is one below: then its series are refused one by one, and others go on.
+      // Either another client created it first, or a storage group exists below this path. In the latter case, the
+      // affected series are rejected individually and the others are accepted.
       if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
     }
   }

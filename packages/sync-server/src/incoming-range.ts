@@ -15,30 +15,32 @@ import { openBlock } from "@ringtide/tsfile";
 import { MAX_DECODED_BYTES } from "./limits.ts";
 import { RejectedColumns } from "./rejected-columns.ts";
 
-/** Those of a group, and of the groups from which it has split off, with their parts. */
+/** Counts the splits of a group and of its ancestors, plus their parts. */
 const MAX_SPLITS = 1000;
 
-/** Items of one kind that enter the log together. */
+/** Items of one type that are written to the log together. */
 export interface Piece {
   readonly range: IncomingRange;
   readonly items: readonly ImportItem[];
   readonly sizeBytes: number;
-  /** What the blocks take when decoded. */
   readonly decodedBytes: number;
 }
 
-/** A range of another cluster as one sender sends it. */
+/** A change range of a source cluster, as received from one sync client. */
 export class IncomingRange {
   readonly origin: Origin;
   readonly border: Border;
   readonly cut: number;
   readonly splits: readonly KnownSplit[];
-  /** Below this path all of it lies. */
+  /** All items must be below this path. */
   readonly targetPath: string;
-  /** False for a sender of release 0.3.0. */
+  /** False for a 0.3.0 client. */
   readonly limitsDeletions: boolean;
   readonly rejectedColumns = new RejectedColumns();
-  /** Why a part could not be taken. Nothing that follows it is taken then: it would pass for what the cluster has. */
+  /**
+   * The error of the first part that failed. Later parts are then rejected too, because recording their position would
+   * make the failed part look applied.
+   */
   failure: RingtideError | undefined;
   readonly #done: Border | undefined;
   #last: RangePlace = { major: -1, minor: 0 };
@@ -47,9 +49,9 @@ export class IncomingRange {
     const border = borderOf(end);
     this.#done = borderOf(done);
     if (feed === 0 || border === undefined || border.index <= (this.#done?.index ?? 0))
-      throw malformed(`feed ${feed}, from entry ${this.#done?.index ?? 0} to ${border?.index ?? 0}`);
+      throw malformed(`feed ${feed}, from log index ${this.#done?.index ?? 0} to ${border?.index ?? 0}`);
     const splitCount = splits.reduce((count, { parts }) => count + 1 + parts.length, 0);
-    if (splitCount > MAX_SPLITS) throw malformed(`${splitCount} splits and parts of groups`);
+    if (splitCount > MAX_SPLITS) throw malformed(`${splitCount} group splits and parts`);
     splitPath(targetPath);
     this.origin = { feed, group };
     this.border = border;
@@ -59,19 +61,19 @@ export class IncomingRange {
     this.limitsDeletions = protocol >= 2;
   }
 
-  /** What the cluster has to know before anything else of the range. */
+  /** The piece that announces the range. It must be applied before any other. */
   get beginning(): Piece {
     return { range: this, items: [beginRange(this.origin, this.#done)], sizeBytes: 0, decodedBytes: 0 };
   }
 
-  /** For a part of which nothing can be taken. */
+  /** An empty piece, which stands in for a part that is skipped. */
   get nothing(): Piece {
     return { range: this, items: [], sizeBytes: 0, decodedBytes: 0 };
   }
 
   /**
-   * Checks the items of a chunk, and cuts them where they get too large for one entry, as they are or decoded. The leader
-   * of each group checks what is inside the blocks.
+   * Validates the items of a chunk, and divides them into pieces that fit in one log entry, both encoded and decoded.
+   * The leader of each group validates the contents of the blocks.
    */
   piecesOf(items: readonly ImportItem[], maxBytes: number): readonly Piece[] {
     const kind = items[0]?.kind;
@@ -82,7 +84,7 @@ export class IncomingRange {
     let decodedBytes = 0;
     let guarded = 0;
     items.forEach((item, i) => {
-      if (item.kind !== kind) throw malformed(`a chunk with items of the kinds ${kind} and ${item.kind}`);
+      if (item.kind !== kind) throw malformed(`a chunk that mixes ${kind} and ${item.kind} items`);
       this.#checkPlace(item);
       const newBytes = itemBytes(item);
       const itemDecodedBytes = item.kind === "rows" ? decodedBytesOf(item) : 0;
@@ -105,10 +107,10 @@ export class IncomingRange {
   #checkPlace({ place, device }: ImportItem): void {
     const { major, minor } = this.#last;
     if (place.major < major || (place.major === major && place.minor <= minor))
-      throw malformed(`place ${place.major}.${place.minor} behind ${major}.${minor}`);
+      throw malformed(`item position ${place.major}.${place.minor} after ${major}.${minor}`);
     this.#last = place;
     if (!isPrefixPath(this.targetPath, device))
-      throw new RingtideError("PATH_INVALID", `${device} does not lie below ${this.targetPath}`);
+      throw new RingtideError("PATH_INVALID", `${device} is not below ${this.targetPath}`);
   }
 }
 
@@ -123,5 +125,5 @@ function borderOf(border: SyncBorder | null): Border | undefined {
 }
 
 function malformed(what: string): RingtideError {
-  return new RingtideError("FRAME_MALFORMED", `a range of another cluster has ${what}`);
+  return new RingtideError("FRAME_MALFORMED", `malformed change range from a sync client: ${what}`);
 }

@@ -2,26 +2,26 @@ import type { Config } from "@ringtide/common";
 
 const MIB = 1024 * 1024;
 
-/** What surrounds the items in an entry of the log. */
+/** Allowance for the fields around the items in a log entry. */
 const ENTRY_HEAD_BYTES = 1024;
 
-/** A sender may have this many bytes of chunks unanswered on a stream. */
+/** The maximum of unacknowledged chunk bytes per stream. */
 export const WINDOW_BYTES = 4 * MIB;
 
 /**
- * Decoded size of the blocks of an entry. The leader takes 256 MiB: columns may become twice as wide, and one item may come
- * on top.
+ * The maximum decoded size of the blocks in one entry. The leader accepts 256 MiB, which leaves space for columns that
+ * are widened to twice their size, and for one more item.
  */
 export const MAX_DECODED_BYTES = 96 * MIB;
 
 export interface Limits {
-  /** Largest chunk, as sent and when decompressed: an entry has to take all of it. */
+  /** The maximum chunk size, both compressed and decompressed. A chunk must fit in one log entry. */
   readonly chunkBytes: number;
-  /** Items that wait are joined up to this size. Columns that are widened need room. */
+  /** Queued items are batched up to this size, which leaves space for widening columns. */
   readonly joinedBytes: number;
-  /** What all senders together may have under way at this node. */
+  /** Memory for the chunks that this node is processing, across all clients. */
   readonly sharedBytes: number;
-  /** What they may send before it is read. There may be a thousand that wait for their turn. */
+  /** Bytes that all clients together may send before the node reads them. A thousand clients may be queued. */
   readonly sharedWindowBytes: number;
 }
 

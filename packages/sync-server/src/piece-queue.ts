@@ -5,35 +5,34 @@ import type { Notices } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
 import { MAX_DECODED_BYTES } from "./limits.ts";
 
-/** What became of a part that was sent. */
+/** The result of writing one part of a stream. */
 export interface Outcome extends Partial<Notices> {
   readonly error?: RingtideError;
-  /** Rows, series and deleted points that were new. */
+  /** The number of new rows, new series and deleted points. */
   readonly affected: number;
-  /** The new rows that were already older than their TTL here. */
+  /** The number of new rows that were already past this cluster's TTL. */
   readonly expired?: number;
   readonly refused: readonly SyncRefused[];
 }
 
-/** A piece on its way into the log. */
 export interface WaitingPiece extends Piece {
-  /** Told once the piece is in the log, or cannot get there. */
+  /** Called when the piece is in the log or has failed. */
   readonly done: (outcome: Outcome) => void;
 }
 
-/** A part that names a range has no size, and takes memory all the same. */
+/** Also limits the count, because a part that announces a range has size 0 but still uses memory. */
 const MAX_WAITING_PIECES = 256;
 
 type Take = (range: IncomingRange, pieces: readonly Piece[]) => Promise<Outcome>;
 
-/** Such a piece is an entry of its own; see `IncomingRange.piecesOf`. */
+/** A guarded piece gets a log entry of its own; see `IncomingRange.piecesOf`. */
 function isGuarded({ items: [first] }: Piece): boolean {
   return first !== undefined && guardedSeriesOf(first) > 0;
 }
 
 /**
- * The pieces of one sender, in order. One entry is under way at a time: a later one could otherwise be noted while an earlier
- * one is lost, and this would then pass for a repeat. What arrives meanwhile is joined.
+ * Writes the pieces of one sync client in order, batching those that queue up. Only one entry is in flight at a time:
+ * otherwise a later entry could be recorded while an earlier one is lost, whose retry would be dropped as a duplicate.
  */
 export class PieceQueue {
   readonly #maxBytes: number;
@@ -43,7 +42,7 @@ export class PieceQueue {
   #isWriting = false;
   #change: Deferred<void> | undefined;
 
-  /** Pieces are joined up to `maxBytes`. */
+  /** Pieces are batched up to `maxBytes`. */
   constructor(maxBytes: number, take: Take) {
     this.#maxBytes = maxBytes;
     this.#take = take;
@@ -52,16 +51,16 @@ export class PieceQueue {
   add(piece: WaitingPiece): void {
     this.#pieces.push(piece);
     this.#sizeBytes += piece.sizeBytes;
-    // Never fails: `done` gets the errors.
+    // Never rejects: errors are passed to `done`.
     if (!this.#isWriting) void this.#writeAll();
   }
 
-  /** Resolves when fewer bytes wait than an entry takes, and not too many pieces. */
+  /** Resolves when the queue is below both its byte limit and its piece limit. */
   async room(): Promise<void> {
     while (this.#sizeBytes >= this.#maxBytes || this.#pieces.length >= MAX_WAITING_PIECES) await this.#changed();
   }
 
-  /** Resolves when nothing waits and nothing is under way. */
+  /** Resolves when the queue is empty and no write is in flight. */
   async idle(): Promise<void> {
     while (this.#isWriting) await this.#changed();
   }
@@ -86,7 +85,7 @@ export class PieceQueue {
     this.#change = undefined;
   }
 
-  /** The pieces that go into the next entry. */
+  /** Dequeues the pieces for the next entry. */
   #next(): readonly WaitingPiece[] {
     const [first] = this.#pieces;
     let count = 0;

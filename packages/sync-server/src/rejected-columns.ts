@@ -20,28 +20,28 @@ import { encodeWidened, widen } from "./widen.ts";
 
 type RowsItem = Extract<ImportItem, { readonly kind: "rows" }>;
 
-/** Series that are remembered from one entry to the next. With more, they are asked for again. */
+/** The number of series remembered between entries. Beyond it, they are forgotten and learned again. */
 const MAX_KNOWN = 50_000;
 
 type KnownCluster = Pick<ClusterFront["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
 
-/** What series of this cluster cannot take of a range, or only as another type. */
+/** Learns from errors which columns of a range this cluster cannot store as sent, and widens or drops them. */
 export class RejectedColumns {
-  /** The type that a series has here, by path. */
+  /** The local type of each mismatched series, by path. */
   readonly #types = new Map<string, DataType>();
-  /** Why series and devices cannot be here at all, by path. */
+  /** Why a series or device cannot be stored at all, by path. */
   readonly #impossible = new Map<string, string>();
-  /** Rows after this time cannot be here. */
+  /** Rows after this time cannot be stored. */
   #lastTime: bigint | undefined;
   readonly #named = new Set<string>();
 
-  /** True when the refusal says something new about the items: then they may fit another time. */
+  /** Returns true if the error revealed something new about the items, so that a retry may succeed. */
   learn(refusal: RingtideError, items: readonly ImportItem[], cluster: KnownCluster): boolean {
     switch (refusal.code) {
       case "TYPE_MISMATCH":
         return refusedSeries(refusal).reduce((isNew, { path, want }) => this.#learnType(path, want) || isNew, false);
       case "VALUE_OUT_OF_RANGE":
-        // A series is DATE here, and gets numbers that are no days.
+        // The local series is a DATE, and the values are not valid dates.
         return this.#learnImpossible(
           refusedSeries(refusal).flatMap(({ path, message }) => (this.#impossible.has(path) ? [] : [[path, message]])),
         );
@@ -62,7 +62,7 @@ export class RejectedColumns {
     }
   }
 
-  /** Call it between entries. All groups have to take an entry at once, so what one has refused must be known until then. */
+  /** Call only between entries: a retry must avoid what every group has rejected of the entry so far. */
   forgetIfMany(): void {
     if (this.#types.size + this.#impossible.size <= MAX_KNOWN) return;
     this.#types.clear();
@@ -82,7 +82,7 @@ export class RejectedColumns {
     return reasons.length > 0;
   }
 
-  /** What can be taken. Says once for each series what is left out. */
+  /** Returns the items in a form that can be stored. Adds each rejected series to `leftOut` once. */
   fit(items: readonly ImportItem[], encoder: EncoderVersion, leftOut: SyncRefused[]): readonly ImportItem[] {
     if (this.#types.size + this.#impossible.size === 0 && this.#lastTime === undefined) return items;
     return items.flatMap((item) => this.#fitItem(item, encoder, leftOut));
@@ -118,7 +118,7 @@ export class RejectedColumns {
         wider.set(i, want);
         return [i];
       }
-      const reason = impossible ?? `it is ${typeName(want)} at the centre, and ${typeName(have)} at the edge`;
+      const reason = impossible ?? `it is ${typeName(want)} on the target, but ${typeName(have)} on the source`;
       this.#leaveOut(path, reason, leftOut);
       return [];
     });
@@ -132,20 +132,20 @@ export class RejectedColumns {
     return encodeWidened(sliceBatch(batch, 0, rows), encoder).map((bytes) => ({
       ...item,
       measurements: left,
-      // What was widened is for a series that exists.
+      // A widened column belongs to an existing series, so it needs no logical type.
       meanings: item.meanings && kept.map((i) => (wider.has(i) ? undefined : item.meanings?.[i])),
       block: bytes,
     }));
   }
 
-  /** Times ascend, so the first rows are those that can be taken. */
+  /** Returns how many leading rows have a storable time. Times are ascending. */
   #rowsInTime(view: BlockView): number {
     const { base, lastTime, rows } = view;
     if (this.#lastTime === undefined || base + BigInt(lastTime) <= this.#lastTime) return rows;
     return view.times().offsets.findIndex((offset) => base + BigInt(offset) > (this.#lastTime ?? 0n));
   }
 
-  /** For an item of which nothing can be taken. */
+  /** Rejects all series of an item. */
   leaveOutItem({ device, measurements }: ImportItem, reason: string, leftOut: SyncRefused[]): void {
     for (const measurement of measurements) this.#leaveOut(`${device}.${measurement}`, reason, leftOut);
   }
@@ -157,7 +157,7 @@ export class RejectedColumns {
   }
 }
 
-/** The series whose names cannot be used, with the reason. */
+/** Returns the series with invalid names, each with the reason. */
 function invalidSeries({ device, measurements }: ImportItem): readonly (readonly [string, string])[] {
   return measurements.flatMap((measurement) => {
     const path = `${device}.${measurement}`;
@@ -170,7 +170,7 @@ function invalidSeries({ device, measurements }: ImportItem): readonly (readonly
   });
 }
 
-/** True when the device lies in no storage group and can get none. Another device may have been the reason of the refusal. */
+/** Returns true if this device has no storage group and cannot get one. The error may concern another device. */
 function lacksGroup(device: string, { code }: RingtideError, cluster: KnownCluster): boolean {
   if (cluster.storageGroupOf(device) !== undefined) return false;
   const top = splitPath(device).slice(0, 2).join(".");

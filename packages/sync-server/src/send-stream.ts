@@ -26,17 +26,17 @@ export interface SendStreamOptions {
   readonly compression: Compression;
   readonly calls: CallCounts;
   readonly serving: () => ServingNode;
-  /** For the chunks of all streams of the node. */
+  /** Shared by all streams of the node. */
   readonly memory: SharedMemory;
   readonly windows: Windows;
   readonly retryTimeoutMs: number;
-  /** Largest chunk, when decompressed. */
+  /** The maximum decompressed size of a chunk. */
   readonly chunkBytes: number;
-  /** What waits is joined up to this size. */
+  /** Queued items are batched up to this size. */
   readonly joinedBytes: number;
 }
 
-/** The ranges that one sender sends. Parts are read and checked while earlier ones are written. */
+/** Serves the `Send` stream of one sync client. It reads and validates parts while earlier ones are being written. */
 export class SendStream {
   readonly #stream: ServedStream;
   readonly #options: SendStreamOptions;
@@ -57,7 +57,7 @@ export class SendStream {
     const leave = options.windows.open();
     stream.onClose((error) => {
       leave();
-      this.#cut.abort(error ?? new RingtideError("NET_CLOSED", "the sender has ended"));
+      this.#cut.abort(error ?? new RingtideError("NET_CLOSED", "the sync client closed the stream"));
     });
     stream.beforeEnd(async () => {
       await this.#reading;
@@ -69,12 +69,12 @@ export class SendStream {
     });
   }
 
-  /** Nothing more is read until there is memory and room for what has arrived. */
+  /** Pauses the stream until the received messages have memory and queue space. */
   async #readAll(): Promise<void> {
     this.#stream.pause(true);
     try {
       for (let message = this.#arrived.shift(); message !== undefined; message = this.#arrived.shift()) {
-        await this.#read(decodeMessage(SyncPart, message, "a part of a range"));
+        await this.#read(decodeMessage(SyncPart, message, "sync stream message"));
         await this.#queue.room();
       }
     } catch (error) {
@@ -86,14 +86,21 @@ export class SendStream {
 
   async #read({ sequence, range, chunk }: SyncPart): Promise<void> {
     if (sequence <= this.#lastSequence)
-      throw new RingtideError("SEQUENCE_INVALID", `part ${sequence} of a range after part ${this.#lastSequence}`);
+      throw new RingtideError(
+        "SEQUENCE_INVALID",
+        `part ${sequence} of a sync stream arrived after part ${this.#lastSequence}`,
+      );
     this.#lastSequence = sequence;
     if (range !== null) {
       this.#range = new IncomingRange(range);
       this.#heard(this.#range, 0);
       this.#queue.add({ ...this.#range.beginning, done: (outcome) => this.#answer(sequence, outcome) });
     } else if (chunk !== null && this.#range !== undefined) await this.#readChunk(sequence, chunk, this.#range);
-    else throw new RingtideError("FRAME_MALFORMED", "a part of a range that is no chunk, or comes before its range");
+    else
+      throw new RingtideError(
+        "FRAME_MALFORMED",
+        "a part of a sync stream is empty, or is a chunk sent before its range",
+      );
   }
 
   async #readChunk(sequence: number, chunk: SyncChunk, range: IncomingRange): Promise<void> {
@@ -111,7 +118,7 @@ export class SendStream {
       this.#answer(sequence, { ...outcome, refused });
     };
     try {
-      // After a failure, chunks are answered and not looked at.
+      // After a failure, chunks get the same error without being decoded.
       const pieces =
         range.failure === undefined
           ? range.piecesOf(this.#checked(await readChunk(chunk, compression, chunkBytes), range), joinedBytes)
@@ -124,7 +131,7 @@ export class SendStream {
           },
         });
     } catch (error) {
-      // What came before it is still taken.
+      // Earlier pieces are still written.
       await this.#queue.idle();
       range.failure ??= asRingtideError(error);
       outcomes.push({ error: range.failure, affected: 0, refused: [] });
@@ -132,7 +139,7 @@ export class SendStream {
     }
   }
 
-  /** While a member runs release 0.3.0, the cluster takes items as that release does. */
+  /** While any member runs release 0.3.0, items are applied without checks, as in that release. */
   #checked(items: readonly ImportItem[], { limitsDeletions }: IncomingRange): readonly ImportItem[] {
     const isKnown = knows(this.#options.serving().cluster.metaState, "syncedChanges");
     return isKnown && items[0]?.kind !== "rows" ? withChecks(items, limitsDeletions) : items;

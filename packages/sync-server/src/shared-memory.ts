@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from "@ringtide/common";
 
-/** Memory for what all senders have under way. Who needs more than is left waits, and all take turns. */
+/** A memory budget shared by all sync clients. Requests that do not fit wait in FIFO order. */
 export class SharedMemory {
   readonly #limitBytes: number;
   #waiting: readonly { readonly bytes: number; readonly turn: Deferred<void> }[] = [];
@@ -15,8 +15,8 @@ export class SharedMemory {
   }
 
   /**
-   * More than the limit can be taken when nobody else has any. Give all of it back. Rejects when the signal is aborted
-   * before the turn has come.
+   * Reserves memory, which the caller must return with `give`. A request may exceed the limit if nothing else is
+   * reserved. Rejects if the signal aborts while it waits.
    */
   async take(bytes: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
@@ -30,7 +30,7 @@ export class SharedMemory {
     const leave = () => {
       this.#waiting = this.#waiting.filter((other) => other !== place);
       turn.reject(signal.reason);
-      this.#letIn(); // it may have been the one for whom there was no room
+      this.#letIn(); // this request may have been blocking the queue
     };
     signal.addEventListener("abort", leave);
     try {

@@ -3,7 +3,6 @@ import { decodeMessage, encodeMessage, SyncSums, SyncSumsRequest } from "@ringti
 import type { Principal, ServingNode } from "@ringtide/session";
 import { daySums } from "./day-sums.ts";
 
-/** Who asks for sums, and where. */
 interface Asked {
   readonly node: Pick<ServingNode, "cluster" | "sessions">;
   readonly principal: Principal;
@@ -11,15 +10,15 @@ interface Asked {
   readonly signal: AbortSignal;
 }
 
-/** Answers a request for the sums of series and days, one by one. */
+/** Streams the daily aggregates of each series below the requested path. */
 export async function* answerSums(
   bytes: Uint8Array,
   { node: { cluster, sessions }, principal, random, signal }: Asked,
 ): AsyncGenerator<Uint8Array> {
-  const { path, targetPath } = decodeMessage(SyncSumsRequest, bytes, "a request for sums");
+  const { path, targetPath } = decodeMessage(SyncSumsRequest, bytes, "sums request");
   const prefix = new PathPattern(path).exactPrefix.join(".");
-  if (!isPrefixPath(targetPath, prefix))
-    throw new RingtideError("PATH_INVALID", `${path} does not lie below ${targetPath}`);
+  if (!isPrefixPath(targetPath, prefix)) throw new RingtideError("PATH_INVALID", `${path} is not below ${targetPath}`);
+  // Do not reword `sums of`: audit log filters may select by it.
   await sessions.require(principal, [{ privilege: "READ_TIMESERIES", path: targetPath }], `sums of ${path}`);
   const session = sessions.open({ session: randomId(random), principal, zone: "UTC" });
   let statementId = 0;

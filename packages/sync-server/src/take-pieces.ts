@@ -6,13 +6,13 @@ import { type Notices, resolved } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
 
 const BACKOFF = { firstPauseMs: 50, longestPauseMs: 2000 };
-/** Somebody else may create series while the entry is on its way. Its refusal does not name them: the next one does. */
+/** Another writer may create series while the entry is in flight. Only the next rejection then lists them. */
 const MAX_UNNAMED_REFUSALS = 5;
 
 interface Taken extends Notices {
-  /** Rows, series and deleted points that were new. */
+  /** The number of new rows, new series and deleted points. */
   affected: number;
-  /** The new rows that were already older than their TTL here. */
+  /** The number of new rows that were already past this cluster's TTL. */
   expired: number;
   readonly refused: SyncRefused[];
 }
@@ -22,15 +22,15 @@ interface TakeOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly serving: () => ServingNode;
-  /** How long a write is tried again where there is no leader, no memory or no room. The sender tries again after that. */
+  /** How long a write is retried while there is no leader, memory or disk space. After that, the client retries. */
   readonly retryTimeoutMs: number;
-  /** Aborted when nobody waits for the answer any more. */
+  /** Aborted when the stream closes. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Has all groups take the pieces, which are of one range and kind. Resolves when a majority of each group has them on disk.
- * What does not fit the series of this cluster is widened or left out.
+ * Writes pieces of one range and item type, and resolves when a majority of each group has them on disk. Columns that
+ * do not match the local series are widened or dropped.
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
   range.rejectedColumns.forgetIfMany();
@@ -41,7 +41,10 @@ export async function takePieces(range: IncomingRange, pieces: readonly Piece[],
   return taken;
 }
 
-/** A write reports the refusal of only one group. So each group is asked by itself, and none repeats its check for another. */
+/**
+ * Writes to each group separately. A combined write reports only one group's rejection, and its retry would make the
+ * other groups repeat their checks.
+ */
 async function takeChecked(
   range: IncomingRange,
   all: readonly ImportItem[],
@@ -50,17 +53,20 @@ async function takeChecked(
 ): Promise<void> {
   const { metaState, data } = options.serving().cluster;
   if (!knows(metaState, "syncedChanges"))
-    throw new RingtideError("OVERLOADED", "this node does not know yet that all nodes can take sync protocol 2: retry");
+    throw new RingtideError(
+      "OVERLOADED",
+      "this node has not yet learned that all nodes support sync protocol 2: retry",
+    );
   const byGroup = Map.groupBy(all, ({ device }) => data.placeOf(device).group);
   await allEnded(Array.from(byGroup.values(), (items) => takeItems(range, items, taken, options)));
   for (const [series, message] of [
-    [taken.conflicts, "properties from another cluster conflict with those of this one"],
-    [taken.heldBack, "a deletion from another cluster is held back: that cluster may not have had these rows"],
+    [taken.conflicts, "synced series properties conflict with local values"],
+    [taken.heldBack, "synced deletion held back: the source cluster may never have had these rows"],
   ] as const)
     if (series[0] !== undefined) options.logger.warn(message, { series: series.length, ...series[0] });
 }
 
-/** Adds what becomes of the items to `taken`. */
+/** Writes the items, and adds the results to `taken`. */
 async function takeItems(
   range: IncomingRange,
   given: readonly ImportItem[],
@@ -94,7 +100,7 @@ async function takeItems(
   }
 }
 
-/** Columns that were widened may take more than an entry does. Only what cannot be divided is left out. */
+/** Widened columns may no longer fit in one entry. Writes them in halves, and drops only an indivisible item. */
 async function takeHalves(
   range: IncomingRange,
   all: readonly ImportItem[],
@@ -113,7 +119,7 @@ async function takeHalves(
   for (const half of halves) await takeItems(range, half, taken, options);
 }
 
-/** Repeats what may work later. A repeat has no effect where the first attempt had one. */
+/** Retries transient errors. A retry has no effect on groups that applied an earlier attempt. */
 function withRetries<T>(act: () => Promise<T>, clock: Clock, retryTimeoutMs: number, signal: AbortSignal): Promise<T> {
   const untilMs = clock.monotonicMs() + retryTimeoutMs;
   const onFailure = (error: unknown, pauseMs: number) => {

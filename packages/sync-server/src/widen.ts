@@ -11,12 +11,12 @@ import {
   typeName,
 } from "@ringtide/tsfile";
 
-/** The column with values of the wider type. Unchanged without one. */
+/** Casts the column to the wider type `want`, if one is given. */
 export function widen(column: Column, want: DataType | undefined): Column {
   return want === undefined ? column : (castColumn(column, typeName(want)) ?? column);
 }
 
-/** One block, or several if the rows take more memory now than a block may. */
+/** Encodes the rows as one block, or as several if widening made them too large for one. */
 export function encodeWidened(batch: ColumnBatch, encoder: EncoderVersion): readonly Uint8Array[] {
   if (batch.rows === 1 || decodedBytesOf(batch) <= MAX_INSERT_DECODED_BYTES) return [encodeBlock(batch, encoder)];
   const middle = batch.rows >>> 1;

@@ -1,9 +1,9 @@
 import { WINDOW_BYTES } from "./limits.ts";
 
-/** A window has room for some small chunks. */
+/** Large enough for a few small chunks. */
 const MIN_WINDOW_BYTES = 32 * 1024;
 
-/** How much each sender may have on its way. The more of them there are, the less: most of them wait for their turn. */
+/** Computes how many bytes each sync client may have in flight: the more clients share the node, the fewer. */
 export class Windows {
   readonly #sharedBytes: number;
   #streams = 0;
@@ -12,7 +12,7 @@ export class Windows {
     this.#sharedBytes = sharedBytes;
   }
 
-  /** Call what is returned when the stream has ended. */
+  /** Registers a stream. Call the returned function when it closes. */
   open(): () => void {
     this.#streams++;
     return () => {

@@ -12,7 +12,7 @@ function makeRange(): IncomingRange {
   return new IncomingRange({ feed: 1, group: 1, done: null, end, cut: 1, targetPath: "root", splits: [], protocol: 2 });
 }
 
-/** A queue whose writes end when the test says so. */
+/** A queue whose writes the test completes explicitly. */
 class Tried {
   readonly range = makeRange();
   readonly writes: { readonly names: string; readonly end: Deferred<Outcome> }[] = [];
@@ -44,7 +44,7 @@ class Tried {
   }
 }
 
-it("has one entry under way, and joins what waits: of one range and kind, up to a size", async () => {
+it("has one entry in flight, and batches queued pieces of one range and type up to a size", async () => {
   const tried = new Tried();
   tried.add("a");
   for (const device of ["b", "c"]) tried.add(device);
@@ -60,7 +60,7 @@ it("has one entry under way, and joins what waits: of one range and kind, up to 
   await tried.queue.idle();
 });
 
-it("takes nothing of a range behind a failure, and goes on with the next range", async () => {
+it("writes nothing of a range after a failure, and continues with the next range", async () => {
   const tried = new Tried();
   for (const device of ["a", "b", "c"]) tried.add(device);
   tried.add("d", 10, "deletion");
@@ -72,7 +72,7 @@ it("takes nothing of a range behind a failure, and goes on with the next range",
   expect(tried.done).toEqual(["a 0", "b DISK_FULL", "c DISK_FULL", "d DISK_FULL", "e 0"]);
 });
 
-it("says when there is room again", async () => {
+it("signals when the queue has space again", async () => {
   const tried = new Tried();
   tried.add("a");
   tried.add("b", 60);
@@ -87,7 +87,7 @@ it("says when there is room again", async () => {
   expect(hasRoom).toBe(true);
 });
 
-it("has no room for any number of parts without items, such as those that name a range", async () => {
+it("limits the number of parts without items, such as those that announce a range", async () => {
   const tried = new Tried();
   for (let i = 0; i < 1000; i++) tried.add("a", 0);
   let hasRoom = false;

@@ -5,7 +5,7 @@ import { columnFromValues, DataType, encodeBlock, NEWEST_ENCODER_VERSION, timesF
 import { expect, it } from "vitest";
 import { RejectedColumns } from "../src/rejected-columns.ts";
 
-/** Refusals of types need nothing of it. */
+/** Type mismatches do not use the cluster state. */
 const CLUSTER = {} as Parameters<RejectedColumns["learn"]>[2];
 
 function refusalOf(device: string, count: number): RingtideError {
@@ -19,7 +19,7 @@ function rowOf(device: string): ImportItem {
   return { kind: "rows", place: { major: 2, minor: 1 }, device, measurements: ["s0"], block };
 }
 
-it("remembers what each group has refused of an entry, however much that is, and forgets only between entries", () => {
+it("remembers any number of series that the groups rejected for an entry, and forgets only between entries", () => {
   const rejectedColumns = new RejectedColumns();
   const items = [rowOf("root.a.d"), rowOf("root.b.d")];
   const leftOut: SyncRefused[] = [];

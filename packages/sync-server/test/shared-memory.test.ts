@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
 import { SharedMemory } from "../src/shared-memory.ts";
 
-/** Lets all that can go on do so. */
+/** Runs all pending continuations. */
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
 const { signal } = new AbortController();
 
-it("gives memory in turn, and never more than there is", async () => {
+it("grants memory in FIFO order, within the limit", async () => {
   const memory = new SharedMemory(100);
   const order: string[] = [];
   const take = (name: string, bytes: number) => void memory.take(bytes, signal).then(() => order.push(name));
@@ -21,7 +21,7 @@ it("gives memory in turn, and never more than there is", async () => {
   expect(memory.usedBytes).toBe(60);
 });
 
-it("gives more than the limit to one alone", async () => {
+it("grants more than the limit only to a sole holder", async () => {
   const memory = new SharedMemory(100);
   await memory.take(10, signal);
   let has = false;
@@ -37,7 +37,7 @@ it("gives more than the limit to one alone", async () => {
   expect(memory.usedBytes).toBe(0);
 });
 
-it("does not wait for those who have gone away", async () => {
+it("does not wait for aborted requests", async () => {
   const memory = new SharedMemory(100);
   await memory.take(90, signal);
   const gone = new AbortController();

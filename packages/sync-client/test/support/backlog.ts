@@ -9,8 +9,8 @@ export const DEVICES = Array.from({ length: 12 }, (_, i) => `root.sg.d${i}`);
 export const BUSY = { refuses: new RingtideError("OVERLOADED", "busy") };
 
 /**
- * Has a sender begin with a backlog. `writeNewest` is called meanwhile, and those rows pass the rest. Then the centre is
- * busy, and the sender gives up.
+ * Starts a client on a backlog, during which `writeNewest` writes rows that are sent ahead. The target then becomes
+ * busy, and the client gives up.
  */
 export async function passBacklog(
   { edge, centre, settings }: Awaited<ReturnType<ReturnType<typeof useClusters>>>,
@@ -22,7 +22,7 @@ export async function passBacklog(
   centre.fault = ({ range, chunk }) => {
     const before = group;
     group = range?.group ?? group;
-    // The newest rows have arrived, and the backlog goes on.
+    // The newest rows have arrived, and the backlog has resumed.
     isOver ||= before === aheadNumber(GROUP) && group === GROUP;
     if (chunk !== null && centre.chunks.length === 3) writeNewest();
     return isOver ? BUSY : undefined;

@@ -18,10 +18,10 @@ import { Group } from "./group.ts";
 const HOST = "127.0.0.1";
 const MAX_MESSAGE_BYTES = 8 << 20;
 
-/** What the next part meets. */
+/** A fault to inject for a part. */
 export type Fault = "breaks before" | "breaks after" | { readonly refuses: RingtideError };
 
-/** A cluster of one group that takes ranges. */
+/** A target cluster with one group. */
 export class CentreServer {
   readonly group: Group;
   readonly #listener: Listener;
@@ -30,7 +30,7 @@ export class CentreServer {
   readonly greetings: SyncGreeting[] = [];
   readonly callers: Caller[] = [];
   readonly chunks: SyncChunk[] = [];
-  /** Asked for each part. */
+  /** Called for each part. */
   fault: (part: SyncPart) => Fault | undefined = () => undefined;
   greet: (greeting: SyncGreeting) => void = () => undefined;
 

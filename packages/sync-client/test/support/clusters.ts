@@ -6,7 +6,7 @@ import type { SenderPorts, SenderSettings } from "../../src/index.ts";
 import { CentreServer } from "./centre.ts";
 import { Edge } from "./edge.ts";
 
-/** Its timers fire so many times sooner. */
+/** Returns a clock whose timers fire `times` times sooner. */
 export function fasterClock(times: number): Clock {
   return { ...systemClock, setTimer: (delayMs, callback) => systemClock.setTimer(delayMs / times, callback) };
 }
@@ -30,8 +30,8 @@ export function portsOf(changes: Partial<SenderPorts> = {}): SenderPorts {
 const LONGEST_SKIPPED_MS = 4000;
 
 /**
- * For tests with a rate limit. Time passes only in the sender's pauses, which take almost no real time. So the bytes sent
- * decide when a period is over, and the speed of the machine does not.
+ * For tests with a rate limit. Time passes only in the client's pauses, which take almost no real time. The bytes sent
+ * therefore decide when a period ends, not the speed of the machine.
  */
 export function pacedPorts(): SenderPorts {
   const ports = portsOf();
@@ -47,7 +47,7 @@ export function pacedPorts(): SenderPorts {
   return { ...ports, clock: { ...ports.clock, monotonicMs: () => nowMs, setTimer } };
 }
 
-/** Starts an edge and a centre. Both end after the test. */
+/** Starts a source (`edge`) and a target (`centre`), and stops both after the test. */
 export function useClusters() {
   const started: (Edge | CentreServer)[] = [];
   afterEach(async () => {

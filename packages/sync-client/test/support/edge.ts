@@ -20,30 +20,30 @@ import { GROUP, Group, SLOT_STRATEGY } from "./group.ts";
 
 const HOST = "127.0.0.1";
 
-/** A cluster of one group, or several, with the call `Copy` as a node answers it. */
+/** A source cluster with one or more groups, which serves the `Copy` call like a node. */
 export class Edge {
-  /** The first one. */
+  /** The first group. */
   readonly group: Group;
-  /** By number. */
+  /** Keyed by group number. */
   readonly groups: Map<number, Group>;
   readonly #listener: Listener;
   feeds: readonly CopyFeed[] = [];
   storageGroups: readonly string[] = ["root.sg"];
-  /** What was asked. */
+  /** The commands received. */
   readonly asked: CopyCommand["do"][] = [];
-  /** Notes of the sender, the newest last. */
+  /** The client's notes, oldest first. */
   readonly notes: string[] = [];
-  /** The code of what kept the sender from sending, as it told. Undefined: nothing. */
+  /** The error code that the client has reported, if any. */
   trouble: string | undefined;
-  /** By feed and group. */
+  /** Keyed by feed and group. */
   readonly #notes = new Map<string, string>();
   refusesToEnd = false;
-  /** Its answer takes the place of the usual one, unless it is undefined. */
+  /** Its result replaces the normal response, unless it is undefined. */
   intercept: (command: CopyCommand) => unknown = () => undefined;
   #splits: CopyNext["splits"] = [];
-  /** Called when links were made. `damaged` is what the sender could not read before. */
+  /** Called after files are linked. `damaged` is the file that the client reported as unreadable. */
   onLink: (directory: string, damaged: string | undefined) => void = () => undefined;
-  /** Another one after each split. */
+  /** Changes with each split. */
   epoch = 0;
   #names = 0;
 
@@ -147,7 +147,7 @@ export class Edge {
     };
   }
 
-  /** As the leader of a group does it. */
+  /** Handles `next` like a group's leader. */
   async #next({ feed: id, group, finished, note, everyMs }: Extract<CopyCommand, { do: "next" }>): Promise<CopyNext> {
     const { engine } = this.#groupOf(group);
     if (note !== undefined) this.note(id, group, note);
@@ -165,7 +165,7 @@ export class Edge {
     return this.#range(id, group);
   }
 
-  /** As a sender beside any node does it. */
+  /** Stores a note, like the sync client of any node. */
   note(feed: number, group: number, text: string): void {
     this.notes.push(text);
     this.#notes.set(`${feed} ${group}`, text);

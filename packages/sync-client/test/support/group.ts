@@ -35,7 +35,7 @@ export class Group {
   engine: Engine;
   readonly #kv: Kv;
   #index = 0;
-  /** Files that were closed. */
+  /** The number of flushes. */
   closes = 0;
   #isPart = false;
 

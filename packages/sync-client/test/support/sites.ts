@@ -6,13 +6,13 @@ import { type RoundReport, Sender, type SenderSettings } from "../../src/index.t
 
 const SYNC_PORT = 5555;
 const LIMIT_MS = 120_000;
-/** Chunks that do not get smaller are sent as they are. */
+/** Chunks that do not shrink are sent uncompressed. */
 const NO_COMPRESSION: Compression = { compress: async (bytes) => bytes, decompress: async (bytes) => bytes };
 
 /** A simulated cluster of one whole node, which can send and receive. */
 export class Site {
   readonly cluster: SimCluster;
-  /** What its senders have logged, one line each. */
+  /** The log lines of its sync clients. */
   readonly said: string[] = [];
   readonly #session: Session;
 
@@ -77,7 +77,7 @@ export class Site {
     );
   }
 
-  /** One round of a sync client beside the node. */
+  /** Runs one round of the node's sync client. */
   send(to: Site, changes: Partial<SenderSettings> = {}): Promise<RoundReport> {
     return this.withSender(to, changes, (sender, signal) => sender.round(signal));
   }
