@@ -3,27 +3,27 @@ import type { DeviceBlock } from "@ringtide/engine";
 import { isMeaning } from "@ringtide/tsfile";
 
 interface OfDevice {
-  /** The storage group, or the table of its properties. */
+  /** The name of the storage group, or of its properties table. */
   readonly table: string;
   readonly device: string;
   readonly measurements: readonly string[];
 }
 
-/** Says that a portion is whole. Without it, nothing of the portion is used. */
+/** Marks a slot batch as complete. A batch without this entry is discarded. */
 export interface SlotBatchEnd {
   readonly kind: "end";
-  /** The portion has everything of the slots before this one. */
+  /** The batch is complete for the slots before this one. */
   readonly untilSlot: number;
-  /** Nothing of the range is left. */
+  /** True for the last batch of the range. */
   readonly isLast: boolean;
   /** The number of entries before this one. */
   readonly entries: number;
-  /** Of the data files of the range. */
+  /** Bytes read from the range's data files. */
   readonly doneBytes: number;
   readonly totalBytes: number;
 }
 
-/** What a collector sends of a range. */
+/** One element of the stream that a collector sends for a range. */
 export type Entry =
   | (OfDevice & { readonly kind: "rows" } & Pick<DeviceBlock, "block" | "meanings">)
   | (OfDevice & { readonly kind: "deletion"; readonly from: bigint; readonly to: bigint })
@@ -32,10 +32,10 @@ export type Entry =
 const VERSION = 1;
 const CODES = { rows: 1, deletion: 2, end: 3 } as const;
 const CHECKSUM_BYTES = 4;
-/** A pack ends behind the entry with which it reaches `max_pack_size`. So it may be larger by a block. */
+/** A pack ends with the entry that makes it reach `max_pack_size`, so it may exceed that by one block. */
 export const MAX_PACK_BYTES = 256 * 1024 * 1024;
 
-/** Joins entries to messages of about `wantedBytes`. Each has a version and a checksum. */
+/** Encodes entries as packs: messages of about `wantedBytes`, each with a version and a checksum. */
 export async function* packsOf(entries: AsyncIterable<Entry>, wantedBytes: number): AsyncGenerator<Uint8Array> {
   let writer: ByteWriter | undefined;
   for await (const entry of entries) {
@@ -65,12 +65,12 @@ function writeEntry(writer: ByteWriter, entry: Entry): void {
   for (const meaning of meanings) writer.text(meaning ?? "");
 }
 
-/** The blocks are views of the pack. FRAME_MALFORMED when it is not as it was sent. */
+/** Decodes a pack. The blocks are views of it. Throws FRAME_MALFORMED if it is corrupted. */
 export function entriesOf(pack: Uint8Array): readonly Entry[] {
   const body = pack.subarray(0, -CHECKSUM_BYTES);
-  const reader = new ByteReader(body, "pack of a collector");
+  const reader = new ByteReader(body, "pack from a collector");
   if (new ByteReader(pack.subarray(-CHECKSUM_BYTES), "checksum of a pack").u32() !== crc32c(body))
-    reader.fail("another checksum");
+    reader.fail("checksum mismatch");
   const version = reader.u8();
   if (version !== VERSION) reader.fail(`unknown version ${version}`);
   const entries: Entry[] = [];

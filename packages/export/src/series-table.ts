@@ -2,11 +2,11 @@ import type { SeriesDefinition } from "@ringtide/engine";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 
 /*
- * The properties of the series of a storage group have a table of their own. It is made as that of the rows is: a device
- * has one row, at the time 0, and the column of a measurement has its properties as JSON.
+ * The series properties of a storage group are exported to a separate table with the same layout as its rows. Each
+ * device has one row at time 0, and each measurement's column holds its properties as JSON.
  */
 
-/** Storage groups begin with `root`, so none has such a name. */
+/** Cannot collide with a storage group, since those start with `root`. */
 const PREFIX = "series.";
 
 export function seriesTableOf(storageGroup: string): string {
@@ -17,7 +17,7 @@ export function isSeriesTable(table: string): boolean {
   return table.startsWith(PREFIX);
 }
 
-/** Undefined for a series of which there is nothing to say. */
+/** Returns the JSON for a series, or undefined if it has no properties and is not aligned. */
 export function propertiesText(series: SeriesDefinition): string | undefined {
   const { alias, tags, attributes, isAligned = false } = series;
   if ((alias ?? tags ?? attributes) === undefined && !isAligned) return undefined;

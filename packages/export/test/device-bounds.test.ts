@@ -8,7 +8,7 @@ type Table = Awaited<ReturnType<typeof sharedTable>>;
 
 const rowsOf = (devices: readonly string[], value = 1) => devices.map((device): Row => [device, 0, value]);
 
-/** The devices that a reader misses if it skips files by their bounds. */
+/** Returns the devices that a reader misses if it skips files by their bounds. */
 async function missed(table: Table, isInOrder: (a: string, b: string) => boolean): Promise<string[]> {
   const found: string[] = [];
   for (const file of await table.files()) {

@@ -23,13 +23,13 @@ function devicesOfTwoGroups(cluster: SimCluster): readonly [string, string] {
 }
 
 describe("a task is refused", () => {
-  it("by the cluster, for what is wrong with its words", async () => {
+  it("by the cluster, for invalid arguments", async () => {
     const { create, store, tasks } = await exporting();
     for (const [order, code, text] of [
       [{ destination: "s3://key:secret@lake/x" }, "EXPORT_REFUSED", "user, password"],
-      [{ destination: "s3://lake2" }, "EXPORT_REFUSED", "outside of the places"],
-      [{ destination: "file:///etc" }, "EXPORT_REFUSED", "outside of the places"],
-      [{ destination: `${LAKE}/${"a".repeat(3000)}` }, "EXPORT_REFUSED", "more than 2000 characters"],
+      [{ destination: "s3://lake2" }, "EXPORT_REFUSED", "outside the SyncTool's allowed destinations"],
+      [{ destination: "file:///etc" }, "EXPORT_REFUSED", "outside the SyncTool's allowed destinations"],
+      [{ destination: `${LAKE}/${"a".repeat(3000)}` }, "EXPORT_REFUSED", "longer than 2000 characters"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP" }, "CONFIG_INVALID_VALUE", "needs -ts"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP", from: "soon" }, "SQL_SYNTAX", "is no time"],
       [{ from: "5" }, "CONFIG_INVALID_VALUE", "belongs to mode 1"],
@@ -77,7 +77,7 @@ describe("a task is refused", () => {
     await follows();
     await create({ destination: `${LAKE}/root.a` });
     await until("it is judged", async () => (await tasks())[1]?.isAccepted !== undefined);
-    expect((await tasks())[1]?.failure?.text).toContain(`${LAKE}/root.a is a table itself`);
+    expect((await tasks())[1]?.failure?.text).toContain(`${LAKE}/root.a is itself a table`);
   });
 
   it("by the SyncTool, when the table is that of another task", async () => {
@@ -92,7 +92,7 @@ describe("a task is refused", () => {
 });
 
 describe("a task has FAILED, and says what to do,", () => {
-  it("while its creator lacks a right", async () => {
+  it("while its creator lacks a privilege", async () => {
     const { cluster, sql, create, task, follows, table, problems } = await exporting();
     await sql("CREATE USER ann 'secret'", "GRANT EXPORT TO USER ann", "GRANT READ ON root.a.** TO USER ann");
     await sql(insert("root.a.d", 1, 1));
@@ -146,7 +146,7 @@ describe("a task has FAILED, and says what to do,", () => {
     store.objects.clear();
     await sql(insert("root.a.d", 2, 2));
     const { failure } = await task("it fails", ({ state }) => state === "FAILED");
-    expect(failure?.text).toContain(`${LAKE}/root.a is gone`);
+    expect(failure?.text).toContain(`${LAKE}/root.a is missing`);
     expect(Array.from(store.objects.keys()).filter((name) => name.includes("_delta_log"))).toEqual([]);
     await ask({ do: "retryExport", path: "root.a.**" });
     await follows();
@@ -162,7 +162,7 @@ describe("a task has FAILED, and says what to do,", () => {
       await follows();
       await cluster.run(5000);
       if (what === "is restarted") {
-        // The group that knows of the table cannot be asked.
+        // Make the group that knows of the table unreachable.
         for (const machine of site.toolMachines) machine.kill();
         cluster.node(0).machine.killBeside();
       }
@@ -172,7 +172,7 @@ describe("a task has FAILED, and says what to do,", () => {
       await cluster.run(30_000);
       site.startCollectors();
       const { failure } = await task("it fails", ({ state }) => state === "FAILED");
-      expect(failure?.text).toContain(`${LAKE}/root.a is gone`);
+      expect(failure?.text).toContain(`${LAKE}/root.a is missing`);
     },
   );
 
@@ -194,9 +194,9 @@ describe("a task has FAILED, and says what to do,", () => {
   });
 });
 
-describe("a task goes on", () => {
+describe("a task continues", () => {
   it.each(["NET_UNREACHABLE", "NET_TIMEOUT", "DISK_FULL"] as const)(
-    "after its destination has said %s",
+    "after its destination has returned %s",
     async (code) => {
       const { store, sql, create, task, follows } = await exporting();
       await sql(insert("root.a.d", 1, 1));
@@ -213,13 +213,13 @@ describe("a task goes on", () => {
     },
   );
 
-  it("with a new feed when its tables have a border that the group does not know", async () => {
+  it("with a new feed when its tables have a feed position that the group does not know", async () => {
     const { site, store, sql, create, task, follows } = await exporting();
     await sql(insert("root.a.d", 1, 1));
     const { feed } = await create();
     await follows();
     site.toolMachines[0]?.kill();
-    // As after a forced quorum: the table has had more of the group than that has now.
+    // As after a forced quorum, the table is ahead of the group.
     const border = { txn: { appId: `ringtide:${feed}:0-9999`, version: 1_000_000 } };
     store.objects.set(`${LAKE}/root.a/_delta_log/00000000000000000001.json`, utf8Bytes(JSON.stringify(border)));
     await sql(insert("root.a.d", 1, 10), insert("root.a.d", 2, 2));
@@ -228,7 +228,7 @@ describe("a task goes on", () => {
     await follows();
   });
 
-  it("without rows whose times no reader takes, and counts them", async () => {
+  it("without rows whose times no reader supports, and counts them", async () => {
     const { sql, create, task, table } = await exporting();
     await sql(insert("root.a.d", -70_000_000_000_000, 1), insert("root.a.d", 2, 2));
     await create();
@@ -236,7 +236,7 @@ describe("a task goes on", () => {
     expect(await table("root.a")).toEqual(["root.a.d 2000 s=2"]);
   });
 
-  it("whatever signs names have", async () => {
+  it("whatever characters the names contain", async () => {
     const { store, sql, create, task } = await exporting();
     await sql("INSERT INTO root.`../a%2f'b`.`d\n1`(time, `x;y`, T, t, `device`) VALUES (1, 1, 2, 3, 4)");
     await create({ path: "root" });
@@ -245,7 +245,7 @@ describe("a task goes on", () => {
     for (const url of store.objects.keys()) expect(url).toMatch(/^s3:\/\/lake\/root\.[\w.-]+\/[\w=-]+\/[\w.-]+$/);
   });
 
-  it("after rows have expired unexported: the doctor warns at half of their time, and the status names them", async () => {
+  it("after rows have expired unexported: the doctor warns at half their TTL, and the status lists them", async () => {
     const { cluster, store, sql, create, task, follows, problems, ask, tasks } = await exporting({
       flags: { expiry_interval_ms: "2000" },
     });
@@ -267,7 +267,7 @@ describe("a task goes on", () => {
     expect((await tasks())[0]?.lost).toBeUndefined();
   });
 
-  it("without a word of rows that have expired outside of its path, or before its first time", async () => {
+  it("without reporting rows that expired outside its path or before its start time", async () => {
     const { cluster, store, sql, create, tasks, problems } = await exporting({ flags: { expiry_interval_ms: "2000" } });
     store.refusal = "NET_UNREACHABLE";
     await create();
@@ -281,7 +281,7 @@ describe("a task goes on", () => {
 });
 
 describe("a collector", () => {
-  it("lets go of files that the group has replaced when the disk gets full, and the range comes again", async () => {
+  it("releases files that the group has replaced when the disk fills, and the range is read again", async () => {
     const { site, cluster, sql, create, follows } = await exporting({ settings: { commitBytes: 1e9 } });
     const [node, random] = [cluster.node(0), new SeededRandom(1)];
     const noise = () => Array.from({ length: 3000 }, () => random.unit().toString(36).slice(2)).join("");
@@ -309,7 +309,7 @@ describe("a collector", () => {
     expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1 });
   });
 
-  it("gives nothing to callers that are no SyncTool, and refuses what is no call", async () => {
+  it("serves only SyncTools, and rejects malformed requests", async () => {
     const { cluster, sql, create, during } = await exporting();
     await sql(insert("root.a.d", 1, 1));
     const { id, feed } = await create();

@@ -20,7 +20,7 @@ describe("a path that matches nothing", () => {
     expect(await noteOn("root.plant.boyler", { user: "ann", password: "secret" })).toMatch(/^no series(?!.*boiler)/);
   });
 
-  it("is named by the status and the doctor until rows come", async () => {
+  it("is reported by the status and the doctor until rows arrive", async () => {
     const { cluster, sql, create, task, tasks, problems } = await exporting({ settings: { commitIntervalMs: 60_000 } });
     await sql(insert("root.a.d", 1, 1));
     await create({ path: "root.a.e" });
@@ -33,7 +33,7 @@ describe("a path that matches nothing", () => {
     expect(await problems()).toEqual([]);
   });
 
-  it("is named in the history of mode FULL", async () => {
+  it("is reported in the history of mode FULL", async () => {
     const { sql, create, tasks, until, ask } = await exporting();
     await sql(insert("root.a.d", 1, 1));
     for (const path of ["root.a", "root.b"]) {
@@ -77,7 +77,7 @@ it.each([
   async (_, group, more) => {
     const { site, cluster, store, sql, create, table, tasks } = await exporting();
     await sql(insert(`${group}.d`, 1, 1), insert(`${group}.d`, 2, 2));
-    // Other tables in the destination are no reason to fail.
+    // Other tables in the destination must not cause a failure.
     store.objects.set(`${LAKE}/root.z/_delta_log/${"0".repeat(20)}.json`, utf8Bytes("damaged"));
     let folder: string | undefined;
     store.onCreated = (url) => {
@@ -94,7 +94,7 @@ it.each([
   },
 );
 
-it("has FAILED while the credentials for its destination are expired, and goes on by itself with new ones", async () => {
+it("has FAILED while the credentials for its destination are expired, and resumes automatically with new ones", async () => {
   const { cluster, store, sql, create, follows, task, tasks, table } = await exporting();
   await sql(insert("root.a.d", 1, 1));
   await create();

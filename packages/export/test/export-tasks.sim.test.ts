@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { exporting, insert } from "./support/exporting.ts";
 
 describe("modes", () => {
-  it("FULL ends by itself, leaves the status, stays in the history, and gives up its feed", async () => {
+  it("FULL ends automatically, moves from the status to the history, and releases its feed", async () => {
     const { cluster, sql, create, tasks, until, table, ask } = await exporting();
     await sql(insert("root.a.d", 1, 5));
     await create({ mode: "FULL" });
@@ -17,7 +17,7 @@ describe("modes", () => {
     expect(cluster.node(0).node?.cluster.metaState.feeds).toEqual([]);
   });
 
-  it("FULL that was deleted on its way, and is created again, also has the rows of the time between", async () => {
+  it("FULL that was deleted midway and recreated also exports the rows written in between", async () => {
     const { site, cluster, store, sql, create, tasks, until, table, ask } = await exporting();
     await sql(insert("root.a.d", 1, 1));
     await create({ mode: "FULL" });
@@ -42,7 +42,7 @@ describe("modes", () => {
     expect(await table("root.a")).toEqual(["root.a.d 20000 s=2", "root.a.d 21000 s=3", "root.a.d 30000 s=5"]);
   });
 
-  it.each(["**", "*.a"])("takes a path that begins with a wildcard: %s", async (path) => {
+  it.each(["**", "*.a"])("accepts a path that begins with a wildcard: %s", async (path) => {
     const { sql, create, tasks, until, table } = await exporting();
     await sql(insert("root.a.d", 1, 5));
     await create({ path, mode: "FULL" });
@@ -50,7 +50,7 @@ describe("modes", () => {
     expect(await table("root.a")).toEqual(["root.a.d 1000 s=5"]);
   });
 
-  it("takes only the series of its path, each storage group into a table of its own", async () => {
+  it("exports only the series of its path, each storage group into a table of its own", async () => {
     const { sql, create, until, table } = await exporting();
     await sql("INSERT INTO root.a.d(time, s, t) VALUES (1, 1, 2), (2, null, 3)", insert("root.b.d", 1, 4));
     await create({ path: "root.*.d.s" });
@@ -60,7 +60,7 @@ describe("modes", () => {
 });
 
 describe("a table that follows", () => {
-  it("has rows within two intervals, and gets no commit, and the cluster no entry, while nothing is written", async () => {
+  it("has new rows within two intervals, and causes no commits or log entries while idle", async () => {
     const { cluster, store, sql, create, table, follows } = await exporting({ nodes: 3 });
     await create();
     for (let time = 1; time <= 6; time++) {
@@ -92,13 +92,13 @@ describe("a table that follows", () => {
     await sql("DELETE FROM root.a.gone.s WHERE time <= 1", "DELETE STORAGE GROUP root.a");
     await until("the deletion", async () => (await table("root.a")).length < 3);
     expect(await table("root.a")).toEqual(["root.a.dropped 1000 s=7", "root.a.expired 1000 s=7"]);
-    // The row is new to the cluster, and not to the table.
+    // The row is new to the cluster, but not to the table.
     await sql(insert("root.a.dropped", 1, "'again'"));
     await until("the new series", async () => (await table("root.a")).join().includes("again"));
     expect(await table("root.a")).toEqual(["root.a.dropped 1000 s_text=again", "root.a.expired 1000 s=7"]);
   });
 
-  it("goes on exactly when its task is deleted and created again", async () => {
+  it("resumes exactly when its task is deleted and created again", async () => {
     const { cluster, store, sql, create, ask, follows, table } = await exporting();
     await sql(insert("root.a.d", 1, 1), insert("root.b.d", 1, 1));
     await create({ path: "root.**" });
@@ -125,7 +125,7 @@ describe("a table that follows", () => {
     await follows();
   });
 
-  it("does not begin anew when a large first export is killed near its end", async () => {
+  it("does not restart from scratch when a large first export is killed near its end", async () => {
     const DEVICES = 50;
     const bytesRead = async (isKilled: boolean) => {
       const { site, cluster, store, sql, create, follows } = await exporting({ settings: { commitBytes: 300 } });
@@ -133,7 +133,7 @@ describe("a table that follows", () => {
       await create();
       const reader = new TableReader(store, `${LAKE}/root.a`);
       while ((await reader.rows()).size < 0.9 * DEVICES) await cluster.run(20);
-      // The next portion is read, and not committed.
+      // The next slot batch is read, but not committed.
       const sent = site.sentBytes;
       await cluster.runUntil(() => site.sentBytes > sent, 10_000, "more is read");
       if (isKilled) site.toolMachines[0]?.kill();
@@ -149,7 +149,7 @@ describe("a table that follows", () => {
     expect(killed).toBeLessThan(1.1 * once);
   });
 
-  it("takes no room of the nodes while its destination is away for a day", async () => {
+  it("uses no disk space on the nodes while its destination is down for a day", async () => {
     const HOURS = amount(2, 24);
     const usedBytes = async (hasTask: boolean) => {
       const { cluster, store, sql, create, follows } = await exporting({ settings: { commitIntervalMs: 300_000 } });
@@ -174,7 +174,7 @@ describe("a table that follows", () => {
 });
 
 describe("programs", () => {
-  it("are waited for, named by the doctor after five minutes, and the task goes on by itself", async () => {
+  it("are waited for, reported by the doctor after five minutes, and the task resumes automatically", async () => {
     const { site, cluster, sql, create, task, follows, problems } = await exporting({ starts: false });
     await sql(insert("root.a.d", 1, 1));
     await create();
@@ -185,7 +185,7 @@ describe("programs", () => {
     await cluster.run(300_000);
     expect(await problems()).toMatchObject([{ problem: "export-waits", text: expect.stringContaining("no SyncTool") }]);
     site.startTool(0);
-    await reasons("no collector runs");
+    await reasons("no collector is running");
     site.startCollectors();
     await follows();
     await task("it runs", ({ state }) => state === "RUNNING");
@@ -210,7 +210,7 @@ describe("programs", () => {
     await follows();
   });
 
-  it("spoil nothing when a SyncTool sleeps for minutes in the middle of a commit, and another one goes on", async () => {
+  it("corrupt nothing when a SyncTool is suspended for minutes during a commit, and another takes over", async () => {
     const { site, cluster, store, sql, create, follows, ask, table } = await exporting();
     await sql(insert("root.a.d", 1, 1));
     await create();

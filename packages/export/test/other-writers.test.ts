@@ -72,7 +72,7 @@ describe("after another engine has rewritten the files of a table", () => {
     expect(await table.rows()).toEqual(sorted([...ROWS, ...later]));
   });
 
-  it("rows that it has twice become one, with a warning", async () => {
+  it("its duplicate rows are merged, with a warning", async () => {
     const table = await tableWithRows();
     await table.replaceBy({
       name: FOREIGN,
@@ -90,7 +90,7 @@ describe("after another engine has rewritten the files of a table", () => {
     expect(table.warnings).toMatchObject([{ rows: 1 }]);
   });
 
-  it("the files that it has removed are deleted only if they are in the table's folder and their time is known", async () => {
+  it("the files that it has removed are deleted only if they are in the table's directory and their time is known", async () => {
     const table = await tableWithRows();
     const removal = (path: string, deletionTimestamp: unknown) => ({
       remove: { path, deletionTimestamp: deletionTimestamp as number, dataChange: false },

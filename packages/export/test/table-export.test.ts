@@ -118,7 +118,7 @@ it("adds new rows, replaces changed ones, and leaves out what was deleted", asyn
   );
 });
 
-it("gives a measurement another column when its type does not fit, and safe names to all", async () => {
+it("gives a measurement another column when its type is incompatible, and safe names to all", async () => {
   const table = await TableExport.open(await optionsOf("root.b"));
   await commit(table, 1, (changes) =>
     add(
@@ -167,7 +167,7 @@ it("lets a new writer take over, and removes what the old one has left", async (
 const filesIn = (folder: string) => readdirSync(join(directory, "store", folder));
 const oneRow = (time: bigint) => (changes: Changes) => add(changes, "root.x.d", [time], [["s", "DOUBLE", [1]]]);
 
-it("leaves alone the files of a table that lies in its folder", async () => {
+it("leaves alone the files of a table nested in its directory", async () => {
   const options = await optionsOf("root.outer");
   await commit(await TableExport.open(options), 1, oneRow(1n));
   await commit(await TableExport.open(await optionsOf("root.outer/copy")), 1, oneRow(2n));
@@ -186,7 +186,7 @@ it("removes the files of writers that have never committed", async () => {
   expect([filesIn("root.never/month=1970-01").length, await rowsIn("root.never")]).toEqual([1, ["root.x.d 1 s=1"]]);
 });
 
-it("gives back the room of its files when the store has none for all of a commit", async () => {
+it("deletes its new files when the store runs out of space during a commit", async () => {
   const options = await optionsOf("root.full");
   const { store } = options;
   const put = store.put.bind(store);
@@ -234,7 +234,7 @@ it("has one file in memory at a time when a deletion hits many", async () => {
   expect(await rowsIn("root.many")).toEqual([...[1, 2, 3].map((time) => `root.x.d ${time} s=1`), "root.x.gone 3 s=2"]);
 });
 
-it("joins small files, so that a month has few of them after many commits", async () => {
+it("compacts small files, so that a month has few of them after many commits", async () => {
   const options = { ...(await optionsOf("root.d")), keepRemovedMs: -1 };
   const table = await TableExport.open(options);
   const expected: string[] = [];
@@ -247,7 +247,6 @@ it("joins small files, so that a month has few of them after many commits", asyn
   expect(readdirSync(join(directory, "store/root.d/month=1970-01")).length).toBeLessThan(16);
 });
 
-/** A source of random numbers that is the same for each seed. */
 describe("a table has what the cluster has, after each commit", () => {
   for (const [i, precision] of (["ms", "us", "ns", "ms"] as const).entries()) {
     const seed = SEED + i;
@@ -257,7 +256,7 @@ describe("a table has what the cluster has, after each commit", () => {
       const folder = `root.r${i}`;
       const table = await TableExport.open(await optionsOf(folder, precision));
       const perMs = { ms: 1n, us: 1000n, ns: 1_000_000n }[precision];
-      /** By device and time, the values by measurement. */
+      /** The values per measurement, keyed by device and time. */
       const model = new Map<string, Map<string, number>>();
       const start = BigInt(Date.UTC(1969, 10, 28)) * perMs;
       for (let round = 1; round <= 8; round++) {
@@ -303,7 +302,7 @@ describe("a table has what the cluster has, after each commit", () => {
     });
   }
 
-  /** As a range of the cluster's log has them: some series of a device apart from the others. */
+  /** Adds the changes as a change range has them, with some series of a device in separate blocks. */
   async function addOutcome(changes: Changes, written: ReadonlyMap<string, ReadonlyMap<string, number>>) {
     const devices = new Set(Array.from(written.keys(), (key) => key.split(" ")[0] ?? ""));
     for (const device of devices)

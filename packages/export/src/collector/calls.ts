@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import { type CollectorCall, decodeMessage, type NextCall, OperateRequest, type RowsCall } from "@ringtide/proto";
 
-/* Reads the calls of a collector. Anybody can reach its port. The node checks borders and notes. */
+/* Validates collector requests, since anyone can reach its port. The node validates feed positions and notes. */
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -11,15 +11,15 @@ const isTable = (has: unknown) =>
   Array.isArray(has) && typeof has[0] === "string" && Array.isArray(has[1]) && has[1].every(isRun);
 
 function read<Call extends CollectorCall>(bytes: Uint8Array, isFine: (fields: Fields) => boolean): Call {
-  const { json } = decodeMessage(OperateRequest, bytes, "call of a collector");
+  const { json } = decodeMessage(OperateRequest, bytes, "collector request");
   try {
     const fields = JSON.parse(json) as Fields & Call;
     const { token, task, feed, node, group } = fields as Fields;
     if (typeof token === "string" && [task, feed, node, group].every(isNumber) && isFine(fields)) return fields;
   } catch (cause) {
-    throw new RingtideError("FRAME_MALFORMED", "a call of a collector is a JSON object", { cause });
+    throw new RingtideError("FRAME_MALFORMED", "a collector request must be a JSON object", { cause });
   }
-  throw new RingtideError("FRAME_MALFORMED", "a field is missing in a call of a collector, or has another type");
+  throw new RingtideError("FRAME_MALFORMED", "a field of a collector request is missing or has the wrong type");
 }
 
 export function readNextCall(bytes: Uint8Array): NextCall {

@@ -9,9 +9,9 @@ export interface CollectorSettings {
   readonly endpoint: Address;
   readonly nodes: readonly NodeDirectories[];
   readonly packBytes: number;
-  /** What all streams together may have under way. */
+  /** The memory budget of all streams together. */
   readonly unwrittenBytes: number;
-  /** For the answers of nodes. */
+  /** The timeout for requests to nodes. */
   readonly requestTimeoutMs: number;
 }
 
@@ -19,7 +19,7 @@ export interface CollectorStatus {
   readonly endpoint: string;
   readonly nodes: readonly { readonly node?: number; readonly directory: string; readonly trouble?: string }[];
   readonly streams: readonly StreamStatus[];
-  /** Since the start. */
+  /** The total since the collector started. */
   readonly sentBytes: number;
 }
 
@@ -33,12 +33,12 @@ interface StreamStatus {
 
 const MAX_CONNECTIONS = 64;
 const MAX_CALL_BYTES = 4 * 1024 * 1024;
-/** What a stream holds beside its pack: rows that are read ahead, and the queue of its connection. */
+/** A stream's memory in addition to its pack: read-ahead rows and the connection's write queue. */
 const STREAM_BYTES = 5 * 1024 * 1024;
-/** Programs beside other nodes may go on at once: the SyncTool says who reads a group. */
+/** Claims a group only briefly, so that another collector can take over immediately. The SyncTool chooses who reads. */
 const TURN_MS = 1;
 
-/** Gives SyncTools what is new in the replicas of the nodes on this machine. It keeps nothing: whoever asks says what he has. */
+/** Streams the changes in local replicas to SyncTools. It is stateless: each request says what the caller has. */
 export class Collector {
   readonly #ports: CollectorPorts;
   readonly #settings: CollectorSettings;
@@ -66,7 +66,7 @@ export class Collector {
     };
   }
 
-  /** Serves until the signal ends that. */
+  /** Serves requests until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     for (const { directories } of this.#nodes) await this.#ports.disk.removeDir(directories.links);
     const listener = await this.#listen();
@@ -103,7 +103,7 @@ export class Collector {
     const { node, task } = await this.#admit(call);
     const { packBytes, unwrittenBytes } = this.#settings;
     if (this.#streams.size >= Math.max(1, Math.floor(unwrittenBytes / (packBytes + STREAM_BYTES))))
-      throw new RingtideError("OVERLOADED", "other tasks have all of socket_max_unwritten_bytes under way");
+      throw new RingtideError("OVERLOADED", "other tasks are using all of socket_max_unwritten_bytes");
     const { path, destination } = task;
     const status = { path, destination, group: groupName(call.group), node: call.node, sentBytes: 0 };
     this.#streams.add(status);
@@ -119,17 +119,19 @@ export class Collector {
     }
   }
 
-  /** The node says whether the caller is a SyncTool, and which rows the task has. */
+  /** Asks the node to authorize the caller as a SyncTool, and to return the task. */
   async #admit(call: CollectorCall): Promise<{ readonly node: LocalNode; readonly task: ExportTask }> {
     const node = this.#nodes.find(({ id }) => id === call.node);
-    if (node === undefined) throw new RingtideError("NODE_UNKNOWN", `node ${call.node} is not beside this collector`);
+    if (node === undefined)
+      throw new RingtideError("NODE_UNKNOWN", `node ${call.node} is not served by this collector`);
     const task = await this.#inTime(node.calls.ticket(call.token, call.task));
-    if (task.feed !== call.feed) throw new RingtideError("EXPORT_NOT_FOUND", "the task has another feed by now");
+    if (task.feed !== call.feed)
+      throw new RingtideError("EXPORT_NOT_FOUND", "the task's change feed has been replaced");
     return { node, task };
   }
 
   #inTime<T>(answer: Promise<T>): Promise<T> {
-    const late = () => new RingtideError("NET_TIMEOUT", "the node has not answered within request_timeout_ms");
+    const late = () => new RingtideError("NET_TIMEOUT", "the node did not respond within request_timeout_ms");
     return within(answer, this.#ports.clock, this.#settings.requestTimeoutMs, late);
   }
 }

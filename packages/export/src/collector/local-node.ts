@@ -1,35 +1,34 @@
 import { OwnNode } from "@ringtide/client/internal";
 import { asRingtideError, type Clock, type Disk, type Logger, type Net, sleep } from "@ringtide/common";
 
-/** What a collector uses of the machine. */
+/** The environment interfaces that a collector uses. */
 export interface CollectorPorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For its endpoint. */
+  /** The network for the collector's own port. */
   readonly net: Net;
-  /** To the nodes beside it. With TLS, `authorities` is the file of those to trust. */
+  /** Returns the network for local nodes. With TLS, `authorities` is the file of trusted certificate authorities. */
   readonly netToNode: (authorities: string | undefined) => Net;
 }
 
-/** The two directories of a node that a collector uses. */
 export interface NodeDirectories {
   readonly data: string;
-  /** For the collector's links. Nobody else has files in it. */
+  /** The directory for the collector's hard links. Nothing else may store files there. */
   readonly links: string;
 }
 
-/** Nodes take a collector for gone when it has been silent for 15 s. */
+/** A node considers its collector gone after 15 s of silence. */
 const TELL_EVERY_MS = 2000;
 
-/** A node on the collector's machine. It may start later, and end any time. */
+/** A node on the collector's machine. It may start after the collector, and stop at any time. */
 export class LocalNode {
   readonly directories: NodeDirectories;
   readonly calls: OwnNode;
   readonly #ports: CollectorPorts;
-  /** Undefined until it has answered. */
+  /** Undefined until the node has responded. */
   id: number | undefined;
-  /** Why it does not answer. */
+  /** Why the node does not respond. */
   trouble: string | undefined;
 
   constructor(directories: NodeDirectories, ports: CollectorPorts) {
@@ -38,10 +37,10 @@ export class LocalNode {
     this.#ports = ports;
   }
 
-  /** Tells the node again and again where this collector is, until the signal ends that. */
+  /** Periodically announces this collector's address to the node, until the signal aborts. */
   async announce(endpoint: string, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#ports;
-    // A call that fails closes its connection. That must not end the calls for a range.
+    // Use a separate connection: a failed call closes it, which must not break the calls for a range.
     const node = new OwnNode(this.directories.data, this.#ports);
     try {
       for (;;) {

@@ -1,6 +1,6 @@
 import { type Disk, hasCode, RingtideError } from "@ringtide/common";
 
-/** Links all files of a directory into another one. They cost no room, and stay whatever the node does meanwhile. */
+/** Hard-links all files of a directory into another. The links use no space, and outlive the node's own files. */
 export async function linkAll(disk: Disk, from: string, to: string): Promise<void> {
   await disk.mkdir(to);
   for (const name of await disk.list(from))
@@ -10,7 +10,7 @@ export async function linkAll(disk: Disk, from: string, to: string): Promise<voi
       if (!hasCode(error, "DISK_IO") || error.details["errno"] !== "EXDEV") throw error;
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `Invalid cross-device link: ${to} is on another disk than ${from}. Choose a collector_datadir on the disk of the node's data, or leave it empty`,
+        `Invalid cross-device link: ${to} is not on the same disk as ${from}. Set collector_datadir to a directory on the node's data disk, or leave it empty`,
         { cause: error },
       );
     }

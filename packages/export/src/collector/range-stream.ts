@@ -7,10 +7,10 @@ import { linkAll } from "./own-links.ts";
 import { slotBatchOf } from "./slot-batch.ts";
 
 const LOOK_EVERY_MS = 1000;
-/** The node drops links that nobody has asked for in ten minutes. */
+/** Renews the node's hard links every minute, because it releases them after 10 minutes without a request. */
 const LOOKS_FOR_A_CALL = 60;
 
-/** Links the files of a range, reads a portion of them, and lets go of them. */
+/** Hard-links the files of a change range, reads one slot batch from them, and releases them. */
 export class RangeStream {
   readonly #ports: CollectorPorts;
   readonly #node: LocalNode;
@@ -18,7 +18,7 @@ export class RangeStream {
   readonly #directory: string;
   readonly #ending = new AbortController();
 
-  /** `name` is that of no other stream. */
+  /** `name` must be unique among the streams. */
   constructor(ports: CollectorPorts, node: LocalNode, call: RowsCall, name: string) {
     this.#ports = ports;
     this.#node = node;
@@ -65,20 +65,23 @@ export class RangeStream {
     return this.#node.calls.link({ feed, group, end, centre: this.#copy, ...(damaged !== undefined && { damaged }) });
   }
 
-  /** The node then gets a good copy. Until it has that, it refuses links. */
+  /** Reports a damaged file. The node then fetches an intact copy, and rejects link requests until it has one. */
   async #tellOfDamage(error: unknown): Promise<void> {
     const path = hasCode(error, "DISK_CORRUPT") ? error.details["path"] : undefined;
     if (typeof path === "string") await this.#link(path.slice(path.lastIndexOf("/") + 1));
   }
 
-  /** Ends the stream when the node has dropped its links, as it does when its disk gets full: ours would keep the room. */
+  /** Ends the stream if the node releases its hard links, as on a full disk: ours would keep the space in use. */
   async #watch(nodeLinks: string): Promise<void> {
     const { disk, clock } = this.#ports;
     try {
       for (let looks = 1; ; looks++) {
         await sleep(clock, LOOK_EVERY_MS, this.#ending.signal);
         if ((await disk.stat(nodeLinks)) === undefined)
-          throw new RingtideError("NO_CHECKPOINT", "the node has dropped the links of the range: it comes again");
+          throw new RingtideError(
+            "NO_CHECKPOINT",
+            "the node released the hard links of the range; it will be read again",
+          );
         if (looks % LOOKS_FOR_A_CALL === 0) await this.#link();
       }
     } catch (error) {

@@ -5,18 +5,18 @@ import { propertiesText } from "../series-table.ts";
 
 type SeriesItem = Extract<ImportItem, { readonly kind: "series" }>;
 
-/** The properties of so many series fit a block, however long they are. */
+/** The properties of this many series fit in one block, even at their maximum length. */
 const SERIES_AT_ONCE = 100;
 
 interface SeriesEntryOptions {
-  /** The table of properties that lacks the series. Undefined: none. */
+  /** Returns the properties table that still needs this series, if any. */
   readonly tableFor: (series: SeriesItem) => string | undefined;
-  /** True when the table may have properties that a series has no longer. */
+  /** Returns true if the table may contain properties that have since been removed. */
   readonly mayBeStale: (table: string) => boolean;
   readonly encoderVersion: number;
 }
 
-/** What the tables of properties have to take of new and altered series. */
+/** Converts new and altered series to rows and deletions for the properties tables. */
 export async function* seriesEntries(
   all: AsyncIterable<SeriesItem>,
   options: SeriesEntryOptions,

@@ -7,8 +7,9 @@ import { seriesTableOf } from "../series-table.ts";
 import { seriesEntries } from "./series-entries.ts";
 
 /**
- * What the tables of a task lack of a range, from one slot on and up to about `maxBytes`. A portion ends between two slots, so
- * that a commit can say which slots have the range. `source` was asked after the files were linked: it has their storage groups.
+ * Yields a slot batch: the changes of a range that the task's tables are missing, from `fromSlot` up to about
+ * `maxBytes`. It ends at a slot boundary, so that a commit can record which slots have the range. `source` must be read
+ * after the files were linked, so that it lists their storage groups.
  */
 export async function* slotBatchOf(
   reader: RangeReader,
@@ -22,7 +23,7 @@ export async function* slotBatchOf(
   const selection = selectionOf(pattern, times, encoderVersion);
   const [has, storageGroups] = [new Map(call.has), new Set(source.storageGroups)];
   const lacks = (table: string, device: string) => !ownsSlot(has.get(table) ?? [], slotOf(device, slotStrategy));
-  /** Undefined also when the storage group was dropped since. */
+  /** Returns the table that needs a device's changes. There is none if its storage group has since been dropped. */
   const tableFor = (device: string, named = (storageGroup: string) => storageGroup) => {
     const group = selection.takes(device) ? findPrefix(device, (path) => storageGroups.has(path)) : undefined;
     const table = group && named(group);
@@ -57,7 +58,7 @@ export async function* slotBatchOf(
     yield entry;
     entries++;
   }
-  // The table of a storage group that was dropped still follows the deletions from before.
+  // The table of a dropped storage group still receives the deletions from before the drop.
   const tables = new Set([...has.keys(), ...storageGroups]);
   if (!call.isFirst)
     for await (const { device, measurements: all, dropsSeries, from, to } of reader.deletions()) {
@@ -71,12 +72,12 @@ export async function* slotBatchOf(
     }
   const isLast = untilSlot === slotStrategy.slotCount;
   const { totalBytes } = reader;
-  // The reader does not count the indexes at the ends of the files.
+  // The reader's count omits the index at the end of each file.
   const doneBytes = isLast ? totalBytes : Math.min(reader.doneBytes, totalBytes);
   yield { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes };
 }
 
-/** The path and those above it. */
+/** Returns the path and its ancestors. */
 function pathsOf(path: string): readonly string[] {
   return splitPath(path).map((_, i, nodes) => nodes.slice(0, i + 1).join("."));
 }

@@ -7,10 +7,10 @@ import type { TableExport } from "../table/table-export.ts";
 import { type Reached, rowCounterOf, slotsWithin, transactionsOf } from "./borders.ts";
 import type { Tables } from "./tables.ts";
 
-/** Where a portion lies. */
+/** Identifies the slots and the feed position that a slot batch covers. */
 interface SlotBatch {
   readonly group: number;
-  /** Of its group. */
+  /** All slots of the group. */
   readonly slots: Slots;
   readonly fromSlot: number;
   readonly border: CopyBorder;
@@ -19,11 +19,11 @@ interface SlotBatch {
 interface Planned {
   readonly changes: Changes;
   readonly reached: Reached[];
-  /** By group. */
+  /** The number of new rows per group. */
   readonly rows: Map<number, number>;
 }
 
-/** Portions of several groups that become one commit of each table. A commit for each group would make many small files. */
+/** Combines the slot batches of several groups into one commit per table, to avoid many small files. */
 export class Batch {
   readonly #tables: Tables;
   readonly #feed: number;
@@ -39,9 +39,9 @@ export class Batch {
     return this.#planned.values().reduce((bytes, { changes }) => bytes + changes.sizeBytes, 0);
   }
 
-  /** Takes a portion wholly, or not at all. */
+  /** Adds a slot batch entirely or not at all. */
   async take(entries: AsyncIterable<Entry>, slotBatch: SlotBatch): Promise<SlotBatchEnd> {
-    /** The new rows of each table. */
+    /** The number of new rows per table. */
     const touched = new Map<Planned, number>();
     try {
       for await (const entry of entries) {
@@ -63,7 +63,7 @@ export class Batch {
           if (!isSeriesTable(entry.table)) touched.set(planned, before + added);
         }
       }
-      throw new RingtideError("INTERNAL", "a portion without an end");
+      throw new RingtideError("INTERNAL", "a slot batch has no end entry");
     } finally {
       for (const { changes } of touched.keys()) changes.undo();
     }
@@ -75,14 +75,14 @@ export class Batch {
     return planned;
   }
 
-  /** Has the next `commit` call this once every table has its part. */
+  /** Registers a callback for when the next `commit` has succeeded on every table. */
   afterCommit(act: () => void): void {
     this.#afterwards.push(act);
   }
 
   /**
-   * A table also gets a commit when its files stay as they are. Else a SyncTool that has slept could commit rows of which this
-   * one has only seen the deletion.
+   * Commits to a table even if its files do not change. Otherwise a SyncTool that was suspended could still commit rows
+   * of which this one has seen only the deletion.
    */
   async commit(): Promise<void> {
     for (const [table, { changes, reached, rows }] of this.#planned) {
@@ -98,7 +98,7 @@ export class Batch {
     for (const act of acts) act();
   }
 
-  /** Call it in any case. */
+  /** Discards the batch and its temporary files. It must always be called. */
   async clear(): Promise<void> {
     const all = Array.from(this.#planned.values());
     this.#planned.clear();

@@ -2,11 +2,11 @@ import type { Transaction } from "@ringtide/delta";
 import type { CopyBorder, Slots } from "@ringtide/proto";
 
 /*
- * How far a table is stands in its commits: for runs of slots, the border of a feed. Not for groups: these split, and slots
- * always belong to somebody.
+ * A table records its progress in its commits, as a feed position per range of slots. It is not recorded per group,
+ * because groups split, whereas a slot always has an owner. The transaction names are stored: do not change them.
  */
 
-/** The table has everything of the slots [from, to) up to the border. */
+/** The table has all changes of the slots [from, to) up to this feed position. */
 export interface Reached {
   readonly from: number;
   readonly to: number;
@@ -23,12 +23,12 @@ export function transactionsOf(feed: number, { from, to, border }: Reached): rea
   ];
 }
 
-/** The transaction that counts the rows which a table has got from a group. */
+/** Returns the name of the transaction that counts the rows exported from a group. */
 export function rowCounterOf(feed: number, group: number): string {
   return `ringtide:${feed}:rows:${group}`;
 }
 
-/** What a table has ever reached of these slots. Of runs that overlap, the later border holds. */
+/** Returns every position that a table has recorded for these slots. Where ranges overlap, the later one applies. */
 export function reachedIn(transactions: ReadonlyMap<string, number>, feed: number, slots: Slots): readonly Reached[] {
   return Array.from(transactions).flatMap(([appId, index]) => {
     const [, of, first, last] = NAME.exec(appId) ?? [];
@@ -38,7 +38,7 @@ export function reachedIn(transactions: ReadonlyMap<string, number>, feed: numbe
   });
 }
 
-/** Those of the slots that lie in [from, to). */
+/** Returns the intersection of the slots with [from, to). */
 export function slotsWithin(slots: Slots, from: number, to: number): Slots {
   return slots
     .map(([first, end]) => [Math.max(first, from), Math.min(end, to)] as const)

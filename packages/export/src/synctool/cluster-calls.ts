@@ -5,7 +5,7 @@ import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 const TIMEOUT_MS = 5000;
 const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
 
-/** Calls the cluster at one node. After a failure, the next call goes to another one. */
+/** Sends requests to one node of the cluster, and switches to another node after a failure. */
 export class ClusterCalls {
   readonly #ports: SyncToolPorts;
   readonly #settings: SyncToolSettings;
@@ -19,7 +19,7 @@ export class ClusterCalls {
     this.#nodes = settings.nodes;
   }
 
-  /** Adds the nodes that the cluster names to those of the configuration. */
+  /** Adds the nodes that the cluster reports to the configured ones. */
   learn(nodes: readonly string[]): void {
     this.#nodes = Array.from(new Set([...this.#settings.nodes.map(addressText), ...nodes]), parseAddress);
   }
@@ -40,7 +40,7 @@ export class ClusterCalls {
 
   #connect(): Connection {
     const address = this.#nodes[this.#failures % this.#nodes.length];
-    if (address === undefined) throw new RingtideError("INTERNAL", "no node to ask");
+    if (address === undefined) throw new RingtideError("INTERNAL", "no node address is configured");
     const { user, password } = this.#settings.credentials() ?? {};
     return this.#ports.net.connect(address, {
       service: CLIENT_SERVICE,

@@ -11,7 +11,7 @@ import {
 import { type Entry, entriesOf, MAX_PACK_BYTES } from "../packs.ts";
 import type { SyncToolPorts } from "./ports.ts";
 
-/** A collector, its node or its group cannot give the rows now. Another one may, and other groups go on. */
+/** A collector, node or group cannot provide rows now. Another collector may, and other groups are unaffected. */
 export class SourceTrouble extends RingtideError {
   constructor(thrown: unknown) {
     const { code, message } = asRingtideError(thrown);
@@ -20,12 +20,12 @@ export class SourceTrouble extends RingtideError {
 }
 
 const CONNECT_TIMEOUT_MS = 5000;
-/** A range begins with the close of a memtable, and links wait for merges. */
+/** Long, because starting a range flushes a memtable, and linking waits for compactions. */
 const SILENCE_MS = 150_000;
-/** A stream takes as long as it needs while something moves. */
+/** In effect no limit: a stream may run as long as it makes progress. */
 const STREAM_LIMIT_MS = 2 ** 31 - 1;
 
-/** The calls of a collector for one group of a task. Each of their errors is a `SourceTrouble`. */
+/** Calls a collector for one group of a task. All errors are wrapped in `SourceTrouble`. */
 export class CollectorCalls {
   readonly #ports: SyncToolPorts;
   readonly #call: CollectorCall;
@@ -49,12 +49,12 @@ export class CollectorCalls {
     });
   }
 
-  /** The last entry is the end of the portion. */
+  /** Streams a slot batch. The last entry is its end marker. */
   async *slotBatch(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
     const request = jsonRequest({ ...this.#call, ...wanted });
     const open = (signal: AbortSignal) =>
       this.#connection.serverStream("Rows", request, { timeoutMs: STREAM_LIMIT_MS, signal });
-    const waiting = { clock: this.#ports.clock, timeoutMs: () => SILENCE_MS, what: "no rows came", signal };
+    const waiting = { clock: this.#ports.clock, timeoutMs: () => SILENCE_MS, what: "no rows arrived", signal };
     let count = 0;
     try {
       for await (const pack of eachWithin(open, waiting))
@@ -64,7 +64,7 @@ export class CollectorCalls {
           if (entry.kind === "end") return;
           count++;
         }
-      throw new RingtideError("NET_CLOSED", "the stream of the collector has ended before its rows");
+      throw new RingtideError("NET_CLOSED", "the collector's stream ended before all rows had arrived");
     } catch (error) {
       throw new SourceTrouble(error);
     }

@@ -2,10 +2,10 @@ import { hasCode, type Logger } from "@ringtide/common";
 import { DeltaTable, type TableOptions } from "@ringtide/delta";
 import { storageGroupIn, type TableOwner } from "../table/owner.ts";
 
-/** The destination may have the tables of other tasks and programs, which this task need not be able to read. */
+/** Errors to expect from the tables of other tasks and programs, which this task need not be able to read. */
 const OF_OTHERS = ["UNSUPPORTED", "DISK_CORRUPT", "DISK_NOT_FOUND", "DISK_DENIED", "NO_PERMISSION"] as const;
 
-/** The storage group whose rows a folder has for this owner. Undefined when it has something else. */
+/** Returns the storage group of the table in a directory, or undefined unless the table belongs to this owner. */
 export async function storageGroupAt(
   options: TableOptions & { readonly logger: Logger },
   owner: Omit<TableOwner, "storageGroup">,

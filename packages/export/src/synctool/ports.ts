@@ -1,35 +1,35 @@
 import type { Address, Clock, Disk, Logger, Net, Random } from "@ringtide/common";
 import type { BrowsableStore } from "@ringtide/object-store";
 
-/** What a SyncTool uses of the machine. */
+/** The environment interfaces that a SyncTool uses. */
 export interface SyncToolPorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** To nodes and collectors. */
+  /** The network for nodes and collectors. */
   readonly net: Net;
   readonly openStore: (url: string) => Promise<BrowsableStore>;
 }
 
 export interface SyncToolSettings {
-  /** By which people know it, as `host:port`. */
+  /** The `host:port` that identifies this SyncTool to operators. */
   readonly address: string;
-  /** Client ports. It learns the others from them. */
+  /** Client ports of some nodes. The SyncTool discovers the other nodes through them. */
   readonly nodes: readonly Address[];
-  /** Asked for each connection: a password may change. */
+  /** Called for each connection, because the password may change. */
   readonly credentials: () => { readonly user: string; readonly password: string } | undefined;
-  /** Tasks may write there and below. */
+  /** Tasks may write at or below these URLs. */
   readonly destinations: readonly string[];
-  /** Stands before a destination that is only a path. */
+  /** The prefix for a destination that is a bare path. */
   readonly defaultStore: string;
   readonly commitIntervalMs: number;
-  /** A commit takes about so many bytes of blocks at most. What is committed is not read again after a crash. */
+  /** The approximate limit on block bytes per commit. Committed data is not read again after a crash. */
   readonly commitBytes: number;
-  /** The values that a group of rows has at most. Several of them are in memory. */
+  /** The maximum number of values in a Parquet row group. Several row groups are in memory at a time. */
   readonly groupValues: number;
-  /** Nobody else has files in it. */
+  /** The directory for temporary files. Nothing else may store files there. */
   readonly workDirectory: string;
-  /** Readers of an earlier version of a table find its files for this time. */
+  /** How long replaced files are kept for readers of an earlier table version. */
   readonly keepRemovedMs: number;
 }

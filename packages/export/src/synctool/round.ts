@@ -14,22 +14,22 @@ export interface RoundParts {
   readonly task: ExportTask;
   readonly tables: Tables;
   readonly signal: AbortSignal;
-  /** Commits need much memory, so tasks take turns. */
+  /** Runs commits one at a time, because they need a lot of memory. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
-/** What a group keeps for a task. Each note is another one, so that it goes through the group's log. */
+/** The note that a group stores for a task. The nonce makes each one different, so that it goes through the log. */
 interface Note {
   readonly tables?: Versions;
   readonly nonce: number;
 }
 
-/** A group keeps 64 KiB. */
+/** A group stores at most 64 KiB. */
 const MAX_NOTE_LENGTH = 20_000;
 
 /**
- * Brings what is new in some groups to the tables of a task. The order is: files, commit, and only with the next question the
- * group hears of it. To say so at once would close a second file in each round.
+ * One round: exports the new changes of some groups to a task's tables. It writes files, then commits, and confirms the
+ * range to the group only with the next request. Confirming immediately would flush a second file per round.
  */
 export class Round {
   readonly #parts: RoundParts;
@@ -39,14 +39,14 @@ export class Round {
   constructor(parts: RoundParts) {
     this.#parts = parts;
     this.#batch = new Batch(parts.tables, parts.task.feed);
-    // All groups are due at the same moments, also those that had trouble. So they share their commits.
+    // All groups become due at the same times, even after errors, so that they share commits.
     const { commitIntervalMs } = parts.settings;
     this.#nextMs = (Math.floor(parts.ports.clock.monotonicMs() / commitIntervalMs) + 1) * commitIntervalMs;
   }
 
-  /** Goes on with the others when a group cannot be read. Throws what is wrong with the tables. */
+  /** Skips groups that cannot be read. Throws errors that concern the tables. */
   async run(subtasks: readonly Subtask[]): Promise<void> {
-    // The plan may change meanwhile. The groups of one plan have no slot in common.
+    // Use one version of the plan, in which no two groups share a slot. It may change during the round.
     const planned = subtasks.map((subtask) => ({ subtask, group: subtask.group }));
     try {
       for (const { subtask, group } of planned) {
@@ -71,7 +71,7 @@ export class Round {
     const { ports, token, task } = this.#parts;
     const collector = subtask.chooseCollector();
     if (collector === undefined) {
-      subtask.reassign("no collector runs beside a replica: start one with start-data-collector.sh");
+      subtask.reassign("no collector is running on a node with a replica: start one with start-data-collector.sh");
       return;
     }
     const call = { token, task: task.id, feed: task.feed, node: collector.node, group: group.group };
@@ -80,7 +80,7 @@ export class Round {
       await this.#takeGroup(subtask, group, calls);
     } catch (error) {
       if (!(error instanceof SourceTrouble)) throw error;
-      // Another SyncTool has gone on, or the group was set back. The tables will tell.
+      // Another SyncTool has advanced the feed, or the group was rolled back. The tables will show which.
       if (hasCode(error, "BORDER_UNKNOWN")) subtask.finished = undefined;
       subtask.reassign(`${collector.endpoint}: ${error.message}`);
     } finally {
@@ -91,12 +91,12 @@ export class Round {
   async #takeGroup(subtask: Subtask, group: ExportGroup, calls: CollectorCalls): Promise<void> {
     const { ports, task, tables } = this.#parts;
     const isFull = task.mode === "FULL";
-    // The first range of a task that goes on where a deleted one was may have ended days ago.
+    // If the task resumes a deleted one, its first range may have ended days ago.
     const isOnce = isFull && task.start !== "exact";
     const state = isFull ? "SUCCESS" : "RUNNING";
     const { finished } = subtask;
     const askedMs = ports.clock.monotonicMs();
-    // A leader that was replaced may not know yet, and say that there is nothing. A note proves that it leads.
+    // A deposed leader may wrongly report that there are no changes. Committing a note proves that it still leads.
     const news = finished && { finished: finished.border, note: finished.note };
     const next = await this.#next(calls, group, news ?? (isFull ? { note: this.#noteOf({}) } : {}));
     subtask.finished = undefined;
@@ -114,7 +114,7 @@ export class Round {
     });
   }
 
-  /** Asks for the next range, and checks that it follows what the tables have. */
+  /** Requests the next range, and checks that it continues from the tables' position. */
   async #next(calls: CollectorCalls, group: ExportGroup, news: Parameters<CollectorCalls["next"]>[0]) {
     const { tables } = this.#parts;
     let next = requireAnswer(await calls.next(news), group);
@@ -122,7 +122,10 @@ export class Round {
     if (tables.follow(group.slots, next)) return next;
     next = requireAnswer(await calls.next({ note: this.#noteOf(versionsIn(next.note)) }), group);
     if (tables.follow(group.slots, next)) return next;
-    throw new FeedBroken(`${groupName(group.group)} was set back, and does not know the place of its tables`, false);
+    throw new FeedBroken(
+      `${groupName(group.group)} was rolled back, and does not know the feed position of its tables`,
+      false,
+    );
   }
 
   async #takeRange(
@@ -165,7 +168,7 @@ function requireAnswer(next: CopyNext, { group, epoch }: ExportGroup): CopyNext 
   const trouble = (code: "NOT_LEADER" | "SOURCE_SPLIT", what: string) =>
     new SourceTrouble(new RingtideError(code, `${groupName(group)} ${what}`));
   if (next.state === "elsewhere" || (next.state === "range" && next.end === undefined))
-    throw trouble("NOT_LEADER", "is read elsewhere, or has moved away");
+    throw trouble("NOT_LEADER", "is being read through another node, or has moved");
   if (next.epoch !== epoch) throw trouble("SOURCE_SPLIT", "has split");
   return next;
 }

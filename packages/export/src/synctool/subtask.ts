@@ -4,15 +4,15 @@ import type { CopyBorder, ExportGroup, SubtaskProgress, SubtaskState } from "@ri
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 60_000;
 
-/** The part of a task for one data group. It is only in memory: tables and feeds say how far everything is. */
+/** The part of a task for one data group. It exists only in memory: the tables and the feed record the progress. */
 export class Subtask {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #intervalMs: number;
   group: ExportGroup;
   state: SubtaskState = "INIT";
-  /** When the group is asked next. */
+  /** When the group is next polled. */
   dueMs = 0;
-  /** The tables have the range that ends here, and the group is told so with the next question. */
+  /** The end of a range that the tables have. The next request confirms it to the group. */
   finished: { readonly border: CopyBorder; readonly note: string } | undefined;
   rows = 0;
   underWay: { readonly doneBytes: number; readonly totalBytes: number } | undefined;
@@ -31,12 +31,12 @@ export class Subtask {
     return this.state !== "SUCCESS" && this.dueMs <= this.#clock.monotonicMs();
   }
 
-  /** True once a range is known to have ended when it was asked for. Before, one may be left from another SyncTool. */
+  /** True once a range is known to be fresh. The first one may be left over from another SyncTool. */
   get hasCaughtUp(): boolean {
     return this.#completeMs !== undefined;
   }
 
-  /** The collector to ask: the same while it answers, then the next one. */
+  /** Returns the same collector as long as it works, and the next one after a failure. */
   chooseCollector(): ExportGroup["collectors"][number] | undefined {
     const { collectors } = this.group;
     const chosen = collectors[this.#sourceFailures % collectors.length];
@@ -44,7 +44,7 @@ export class Subtask {
     return chosen;
   }
 
-  /** The tables have a range. `completeMs`: they have all that was written before this time. Undefined: there may be more. */
+  /** Records a completed range. The tables have all writes from before `completeMs`; if undefined, more may be due. */
   succeeded(completeMs: number | undefined, nextMs: number, state: SubtaskState): void {
     this.state = state;
     this.underWay = undefined;
@@ -53,25 +53,24 @@ export class Subtask {
     this.dueMs = completeMs === undefined ? 0 : nextMs;
   }
 
-  /** Rows arrive. */
   runs(): void {
     this.state = "RUNNING";
   }
 
-  /** Something of the range is in the tables, which have now got `rows` from the group. */
+  /** Records a commit. `rows` is the total exported from the group. */
   advanced(rows: number): void {
     this.rows = rows;
     this.#trouble = undefined;
   }
 
-  /** Another collector is asked soon. */
+  /** Schedules a retry with another collector. */
   reassign(reason: string): void {
     this.#sourceFailures++;
     if (this.state !== "INIT") this.state = "REASSIGNING";
     this.wait(reason);
   }
 
-  /** It is tried again, later each time. */
+  /** Schedules a retry with exponential backoff. */
   wait(reason: string): void {
     const nowMs = this.#clock.monotonicMs();
     const { sinceMs = nowMs, count = 0 } = this.#trouble ?? {};

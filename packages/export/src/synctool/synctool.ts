@@ -5,14 +5,14 @@ import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 import { type PlannedTask, TaskRun } from "./task-run.ts";
 
 const TURN_EVERY_MS = 1000;
-/** After this time without a word, nodes let another SyncTool work. */
+/** After this long without contact, the nodes let another SyncTool take over. */
 const LEASE_MS = 15_000;
-/** A node takes twice as much. */
+/** Half of what a node accepts. */
 const MAX_PROGRESS_LENGTH = 512 * 1024;
 
 /**
- * Works on the tasks of a cluster, or stands by. It keeps nothing: the cluster has the tasks, and the tables say how far they
- * are. Who works is a matter of order. Two at once waste work, and spoil nothing.
+ * Runs a cluster's export tasks, or stands by. It is stateless: the cluster stores the tasks, and the tables record
+ * their progress. Choosing one active SyncTool only saves work; two active ones cannot corrupt anything.
  */
 export class SyncTool {
   readonly #ports: SyncToolPorts;
@@ -21,15 +21,15 @@ export class SyncTool {
   readonly #id: number;
   readonly #token: string;
   readonly #startedMs: number;
-  /** By the feed of the task. */
+  /** Keyed by the task's feed. */
   readonly #runs = new Map<number, TaskRun>();
-  /** By store. One that hangs holds up only the tasks that write to it. */
+  /** One commit queue per store, so that a hung store blocks only the tasks that write to it. */
   readonly #turns = new Map<string, Exclusive>();
   #role: ToolProgress["role"] = "standby";
   #answeredMs = 0;
-  /** The time of the cluster, less this machine's monotonic one. */
+  /** The cluster's time minus this machine's monotonic time. */
   #offsetMs = 0;
-  /** Why the cluster does not answer. */
+  /** Why the cluster does not respond. */
   trouble: string | undefined;
 
   constructor(ports: SyncToolPorts, settings: SyncToolSettings) {
@@ -45,7 +45,7 @@ export class SyncTool {
     const { address, defaultStore, destinations } = this.#settings;
     const own = { id: this.#id, address, startedMs: this.#startedMs, role: this.#role, defaultStore, destinations };
     let tasks = Array.from(this.#runs.values(), ({ progress }) => progress);
-    // Of very many groups and tables, those that have trouble are told.
+    // If there are too many groups and tables, truncate the lists, keeping the subtasks that have waited longest.
     for (let most = 512; JSON.stringify(tasks).length > MAX_PROGRESS_LENGTH && most >= 1; most /= 2)
       tasks = tasks.map(({ subtasks, tables, ...task }) => ({
         ...task,
@@ -55,7 +55,7 @@ export class SyncTool {
     return { ...own, tasks };
   }
 
-  /** Works until the signal ends that. Commits that are under way may be cut off: that is as harmless as a crash. */
+  /** Runs until the signal aborts. Commits in progress may be interrupted, which is as safe as a crash. */
   async run(signal: AbortSignal): Promise<void> {
     const { disk, clock, logger } = this.#ports;
     await disk.removeDir(this.#settings.workDirectory);
@@ -66,7 +66,7 @@ export class SyncTool {
     }
     this.#stopRuns();
     this.#role = "stopped";
-    // So that another one takes over at once.
+    // Report the stop, so that a standby takes over immediately.
     await this.#turn();
     this.#cluster.close();
   }
@@ -94,9 +94,9 @@ export class SyncTool {
       if (isFirst || this.#role === "active") this.#standBy();
       return;
     }
-    if (this.#role !== "active") logger.info("this SyncTool works on the tasks", { tasks: plan.tasks.length });
+    if (this.#role !== "active") logger.info("this SyncTool is now active", { tasks: plan.tasks.length });
     this.#role = "active";
-    // A task that is created again goes on with its feed, under another id.
+    // A recreated task reuses its feed, but has a new id.
     this.#stopRuns((feed, run) => !plan.tasks.some(({ id, feed: its }) => its === feed && id === run.progress.id));
     for (const task of plan.tasks) {
       const run = this.#runs.get(task.feed);
@@ -114,11 +114,11 @@ export class SyncTool {
     const parts = { ports, settings, token: this.#token, cluster: this.#cluster, inTurn };
     const run = new TaskRun({ ...parts, clusterClock: this.#clusterClock() }, task, plan);
     this.#runs.set(task.feed, run);
-    ports.logger.info("task taken", { path: task.path, destination: task.destination, mode: task.mode });
+    ports.logger.info("task started", { path: task.path, destination: task.destination, mode: task.mode });
     void run.run();
   }
 
-  /** No single machine's clock decides when files are old enough to go. */
+  /** Returns a clock with the cluster's time, so that no single machine decides when files are old enough to delete. */
   #clusterClock(): Clock {
     const { clock } = this.#ports;
     return {
@@ -132,7 +132,7 @@ export class SyncTool {
   }
 
   #standBy(): void {
-    this.#ports.logger.info("this SyncTool stands by");
+    this.#ports.logger.info("this SyncTool is on standby");
     this.#role = "standby";
     this.#stopRuns();
   }

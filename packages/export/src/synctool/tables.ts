@@ -22,14 +22,14 @@ export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owne
   readonly task: Pick<ExportTask, "path" | "feed">;
 }
 
-/** By storage group, the version that each table with rows of a group had when it had a range. The group keeps it. */
+/** The version of each table, by storage group, when it last completed a range of a group. The group stores it. */
 export type Versions = Readonly<Record<string, Version>>;
-/** The beginning of the table's id, and the number of a commit. A table that is made again has the same numbers. */
+/** A prefix of the table's id, and a commit number. The id is needed because a recreated table reuses the numbers. */
 type Version = readonly [id: string, commit: number];
 
-/** The tables and the feed do not belong together any more. Only all rows again, over a new feed, can mend that. */
+/** The tables no longer match the feed. The only remedy is to read all rows again over a new feed. */
 export class FeedBroken extends RingtideError {
-  /** A person may have removed it on purpose, or may put it back. */
+  /** True if a table is missing. An operator may have removed it on purpose, or may restore it. */
   readonly isTableLost: boolean;
 
   constructor(message: string, isTableLost: boolean) {
@@ -38,13 +38,13 @@ export class FeedBroken extends RingtideError {
   }
 }
 
-/** The two tables of so many fit into memory. */
+/** The state of two tables each for this many storage groups fits in memory. */
 const MAX_STORAGE_GROUPS = 1000;
 const MAX_FOLDER_LENGTH = 200;
 const SHOWN_RENAMED = 100;
 const NOTED_ID_LENGTH = 8;
 
-/** The folder of the table of a storage group. No `..`, `/` or `%` of a user gets into a path. */
+/** Returns the directory of a storage group's table. No `..`, `/` or `%` from a user reaches the path. */
 export function folderOf(storageGroup: string): string {
   const safe = safePartOf(storageGroup);
   if (safe === storageGroup) return safe;
@@ -55,24 +55,24 @@ function safePartOf(name: string): string {
   return name.replaceAll(/[^\w.-]/g, "_").slice(0, MAX_FOLDER_LENGTH);
 }
 
-/** False when the name of a folder shows that its table is neither above nor below the path. */
+/** Returns false if the directory's name shows that its table is neither above nor below the path. */
 function mayBeNear(folder: string, path: string): boolean {
   const name = folder.replace(/-[\da-f]{16}$/, "");
   return [path, seriesTableOf(path)].map(safePartOf).some((near) => name.startsWith(near) || near.startsWith(name));
 }
 
 /**
- * The tables of a task. Each that exists is read before a group is asked for a range. So whatever another SyncTool commits after
- * that, also a later range, makes the commit of this one fail.
+ * The tables of a task. Every existing table is read before a group is asked for a range, so any later commit by
+ * another SyncTool, even of a later range, makes this one's commit fail.
  */
 export class Tables {
   readonly #options: TablesOptions;
   readonly #open = new Map<string, TableExport>();
-  /** Also those of storage groups that were dropped. */
+  /** Includes dropped storage groups. */
   readonly #names = new Set<string>();
-  /** What the tables had when they were forgotten. A group knows only those with rows of its own. */
+  /** The tables' versions at the last `forget`. A group's note covers only the tables with its own rows. */
   readonly #had = new Map<string, Version>();
-  /** Those of `#names` that only the search in the destination has found. They have a limit of their own. */
+  /** How many of `#names` were found only by searching the destination. They have a separate limit. */
   #foundCount = 0;
   #hasSearched = false;
 
@@ -98,13 +98,13 @@ export class Tables {
     return this.#existing().every(([name]) => isSeriesTable(name));
   }
 
-  /** The rows that the tables have got from a group, over this feed. */
+  /** Returns the number of rows exported from a group over this feed. */
   rowsOf(group: number): number {
     const counter = rowCounterOf(this.#options.task.feed, group);
     return this.all.reduce((rows, { transactions }) => rows + (transactions.get(counter) ?? 0), 0);
   }
 
-  /** Call it before groups are asked, with all storage groups of the cluster. */
+  /** Opens the tables. Call it before requesting ranges, with all storage groups of the cluster. */
   async read(storageGroups: readonly string[]): Promise<void> {
     const prefix = new PathPattern(this.#options.task.path).exactPrefix.join(".") || "root";
     const near = storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
@@ -115,8 +115,8 @@ export class Tables {
   }
 
   /**
-   * Finds the tables of storage groups that were dropped, which may still lack deletions. The notes of the groups are not
-   * enough: a group hears of a new table only in the round after its first commit.
+   * Finds the tables of dropped storage groups, which may still be missing deletions. The groups' notes are not enough,
+   * because a group learns of a new table only in the round after its first commit.
    */
   async #search(prefix: string): Promise<void> {
     const { store, logger, clusterUuid: cluster, task } = this.#options;
@@ -128,7 +128,7 @@ export class Tables {
         return;
       }
       const name = await storageGroupAt({ ...this.#options, folder }, { cluster, path: exportScope(task.path) });
-      // A copy of a table under another name is not the task's.
+      // A copy of a table under another name does not belong to the task.
       if (name === undefined || folderOf(name) !== folder) continue;
       this.#names.add(name);
       this.#foundCount++;
@@ -136,14 +136,14 @@ export class Tables {
     }
   }
 
-  /** What is known of the tables may be old: the next `read` reads them again. */
+  /** Discards the cached state, which may be stale. The next `read` reloads the tables. */
   forget(): void {
     for (const [name, table] of this.#existing()) this.#had.set(name, versionOf(table));
     this.#open.clear();
     this.#hasSearched = false;
   }
 
-  /** The table for rows of a range that is under way. */
+  /** Returns the table for rows of the current range. */
   async of(storageGroup: string): Promise<TableExport> {
     const known = this.#open.get(storageGroup);
     if (known !== undefined) return known;
@@ -157,7 +157,7 @@ export class Tables {
     if (!this.#names.has(name) && this.#names.size - this.#foundCount >= 2 * MAX_STORAGE_GROUPS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: export it with several tasks of narrower paths`,
+        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: split it into several tasks with narrower paths`,
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });
@@ -168,7 +168,7 @@ export class Tables {
     return table;
   }
 
-  /** Throws `FeedBroken` when a table has less than a group was told: it was removed, or set back. */
+  /** Throws `FeedBroken` if a table is behind the version that a group recorded: it was removed or rolled back. */
   async requireKept(noted: Versions): Promise<void> {
     for (const [name, version] of Object.entries(noted)) {
       const known = this.#open.get(name);
@@ -180,14 +180,14 @@ export class Tables {
     }
   }
 
-  /** False when a table has a border that the group does not know. */
+  /** Returns false if a table has a feed position that the group does not know. */
   follow(slots: Slots, { done, end }: Pick<CopyNext, "done" | "end">): boolean {
     const isKnown = ({ border }: Reached) =>
       border.index < (done?.index ?? 0) || isSameBorder(border, done) || isSameBorder(border, end);
     return this.all.every((table) => this.#reached(table, slots).every(isKnown));
   }
 
-  /** Of which of these slots each table has the range that ends there. */
+  /** Returns, per table, which of these slots already have the range that ends at `end`. */
   having(slots: Slots, end: CopyBorder): RowsCall["has"] {
     return this.#existing().map(([name, table]) => [
       name,
@@ -195,7 +195,7 @@ export class Tables {
     ]);
   }
 
-  /** Of the tables that have something of these slots. */
+  /** Returns the versions of the tables that have data from these slots. */
   versions(slots: Slots): Versions {
     const concerned = this.#existing().filter(([, table]) => this.#reached(table, slots).length > 0);
     return Object.fromEntries(concerned.map(([name, table]) => [name, versionOf(table)]));
@@ -220,7 +220,7 @@ function hasKept(table: TableExport, [id, commit]: Version): boolean {
 
 function lost({ url }: TableExport): FeedBroken {
   return new FeedBroken(
-    `${url} is gone, or was set back. Put it back, or leave it so to have all rows exported again`,
+    `${url} is missing or was rolled back. Restore it, or leave it as it is to export all rows again`,
     true,
   );
 }

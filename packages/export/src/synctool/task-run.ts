@@ -11,24 +11,27 @@ export type PlannedTask = ExportPlan["tasks"][number];
 
 export interface TaskRunParts extends Omit<RoundParts, "task" | "tables" | "signal"> {
   readonly cluster: ClusterCalls;
-  /** Its wall clock is that of the cluster. */
+  /** A clock whose wall time is the cluster's. */
   readonly clusterClock: Clock;
 }
 
-/** What does not get better by trying again. */
+/** Errors that need operator action, so that retrying does not help. */
 const FOR_PEOPLE: readonly ErrorCode[] = [
   ...(["EXPORT_REFUSED", "NO_PERMISSION", "UNAUTHENTICATED", "DISK_DENIED"] as const),
   ...(["UNSUPPORTED", "CONFIG_INVALID_VALUE", "PATH_INVALID"] as const),
 ];
-/** No bucket, or a file in the place of a folder. Later, another SyncTool may have removed files that this one was writing. */
+/**
+ * At the start, these mean a missing bucket or a file in place of a directory. Later they are retried, because another
+ * SyncTool may have removed files that this one was writing.
+ */
 const FOR_PEOPLE_AT_FIRST: readonly ErrorCode[] = ["DISK_NOT_FOUND", "DISK_EXISTS"];
-/** Another program may renew the credentials in their file. */
+/** The retry interval after rejected credentials, since another program may renew them in their file. */
 const NEW_CREDENTIALS_MS = 60_000;
 const LOOK_EVERY_MS = 1000;
-/** Steps of tidying between two rounds. Each joins eight files. */
+/** The maximum number of maintenance steps per table and round. Each compacts eight files. */
 const TIDY_STEPS = 8;
 
-/** Works on one task with one feed, round after round. */
+/** Runs the rounds of one task with one feed. */
 export class TaskRun {
   readonly #parts: TaskRunParts;
   readonly #ending = new AbortController();
@@ -38,11 +41,11 @@ export class TaskRun {
   #tables: Tables | undefined;
   #isAccepted: boolean | undefined;
   #failure: RingtideError | undefined;
-  /** When a task that has failed is tried again without an operator. */
+  /** When a failed task is retried automatically. */
   #retryMs = Number.POSITIVE_INFINITY;
   /** All groups have been read, and none had rows for the task. */
   #isEmpty = false;
-  /** A person has asked to go on although a table is lost. */
+  /** An operator has asked to continue even though a table is lost. */
   #mayBeginAnew = false;
 
   constructor(parts: TaskRunParts, task: PlannedTask, plan: ExportPlan) {
@@ -52,7 +55,7 @@ export class TaskRun {
     this.follow(task, plan);
   }
 
-  /** Takes what the cluster says now. */
+  /** Applies the cluster's latest plan. */
   follow(task: PlannedTask, plan: ExportPlan): void {
     const { ports, settings } = this.#parts;
     if (task.retries > this.#task.retries) {
@@ -90,9 +93,9 @@ export class TaskRun {
     };
   }
 
-  /** What is under way may still be committed: it is right whoever works now. */
+  /** Stops the task. Work in progress may still commit, which is safe whichever SyncTool is active. */
   stop(): void {
-    this.#ending.abort(new RingtideError("SHUTTING_DOWN", "the task is not this SyncTool's any more"));
+    this.#ending.abort(new RingtideError("SHUTTING_DOWN", "this SyncTool no longer runs the task"));
   }
 
   /** Never rejects. */
@@ -133,7 +136,7 @@ export class TaskRun {
       }
   }
 
-  /** Looks at the destination before anything is written there. */
+  /** Validates the destination before anything is written to it. */
   async #accept(): Promise<Tables> {
     const { ports, settings, clusterClock } = this.#parts;
     const task = this.#task;
@@ -150,7 +153,7 @@ export class TaskRun {
 
   async #finish(): Promise<void> {
     const { ports, cluster } = this.#parts;
-    // Until the next plan has come.
+    // Wait for the next plan, which may add groups.
     await sleep(ports.clock, LOOK_EVERY_MS, this.#ending.signal);
     if (this.#subtasks.values().some(({ state }) => state !== "SUCCESS")) return;
     await cluster.ask({ do: "finishExport", id: this.#task.id, isEmpty: this.#isEmpty });
@@ -165,7 +168,7 @@ export class TaskRun {
     const isFirst = this.#tables === undefined;
     if (!beginsAnew && (hasCode(error, ...FOR_PEOPLE) || (isFirst && hasCode(error, ...FOR_PEOPLE_AT_FIRST)))) {
       if (this.#failure?.code !== error.code)
-        logger.error("a task has failed, and waits for synctool-helper.sh retry", facts);
+        logger.error("task failed; fix the cause, then run synctool-helper.sh retry", facts);
       this.#failure = error;
       this.#retryMs =
         clock.monotonicMs() + (hasCode(error, "UNAUTHENTICATED") ? NEW_CREDENTIALS_MS : Number.POSITIVE_INFINITY);
@@ -173,11 +176,11 @@ export class TaskRun {
       return;
     }
     this.#failure = undefined;
-    logger.warn(beginsAnew ? "all rows of a task are compared with its tables" : "a task is tried again", facts);
+    logger.warn(beginsAnew ? "starting a full comparison of the task's rows" : "export round failed; retrying", facts);
     for (const subtask of due) if (subtask.isDue) subtask.wait(error.message);
     if (beginsAnew)
       await this.#parts.cluster.ask({ do: "renewExport", id, feed }).catch((thrown: unknown) => {
-        logger.warn("the task gets its new feed later", { reason: asRingtideError(thrown).message });
+        logger.warn("failed to replace the task's change feed; retrying", { reason: asRingtideError(thrown).message });
       });
   }
 }

@@ -2,7 +2,7 @@ import type { DeviceBlock } from "@ringtide/engine";
 import type { Deletion } from "./deletions.ts";
 import type { Spool } from "./spool.ts";
 
-/** What happened in ranges of the cluster's logs, for one commit of a table. */
+/** The new rows and deletions for one commit of a table. */
 export class Changes {
   readonly spool: Spool;
   readonly #deletions: Deletion[] = [];
@@ -12,17 +12,17 @@ export class Changes {
     this.spool = spool;
   }
 
-  /** Of the blocks. */
+  /** The total size of the blocks. */
   get sizeBytes(): number {
     return this.spool.sizeBytes;
   }
 
-  /** By device. */
+  /** Keyed by device. */
   get deletions(): ReadonlyMap<string, readonly Deletion[]> {
     return Map.groupBy(this.#deletions, ({ device }) => device);
   }
 
-  /** Takes an encoded block with the newest rows of a device. Returns their number. */
+  /** Adds an encoded block of a device, whose rows override the table's. Returns the number of rows. */
   addRows(
     device: string,
     measurements: readonly string[],
@@ -32,24 +32,24 @@ export class Changes {
     return this.spool.add({ device, measurements, block, meanings });
   }
 
-  /** Concerns only what the table has. */
+  /** A deletion applies only to rows that are already in the table. */
   addDeletion({ device, measurements, from, to }: Deletion): void {
     this.#deletions.push({ device, measurements, from, to });
   }
 
-  /** What was added so far stays. */
+  /** Sets a savepoint for `undo`. */
   keep(): void {
     this.spool.keep();
     this.#keptDeletions = this.#deletions.length;
   }
 
-  /** Drops what was added since `keep`. */
+  /** Drops everything added since `keep`. */
   undo(): void {
     this.spool.undo();
     this.#deletions.length = this.#keptDeletions;
   }
 
-  /** Call it in any case. */
+  /** Removes the spool file. It must always be called. */
   close(): Promise<void> {
     return this.spool.close();
   }

@@ -15,21 +15,21 @@ import {
 import type { Siblings } from "./rows.ts";
 import { microsOf } from "./times.ts";
 
-/** Readers know no difference between STRING and TEXT. */
+/** Readers do not distinguish STRING from TEXT. */
 type ColumnType = Exclude<SeriesTypeName, "STRING">;
 
-/** A column with values of series. */
+/** A column that holds the values of a measurement. */
 interface SeriesColumn {
-  /** As readers see it. */
+  /** The column name in the table. */
   readonly name: string;
   readonly measurement: string;
   readonly type: ColumnType;
 }
 
-/** The columns that every table has, in front of those of the series. */
+/** The fixed columns. `device` and `time` precede the measurements. */
 export const DEVICE = "device";
 export const TIME = "time";
-/** Nanoseconds, which `time` does not have. */
+/** The time in nanoseconds, which `time` cannot represent. */
 export const TIME_NS = "time_ns";
 export const MONTH = "month";
 const RESERVED = [DEVICE, TIME, TIME_NS, MONTH];
@@ -48,9 +48,9 @@ const DELTA_TYPES: Readonly<Record<ColumnType, string>> = {
 
 const LAST_MS = 2n ** 63n / 1000n;
 
-/** Beyond this, readers and files get slow, and users should export less in one table. */
+/** With more columns, readers and files get slow, and users should split the export. */
 const MAX_COLUMNS = 1000;
-/** Delta refuses some of these in names, and readers take the others for SQL. Names are compared without case. */
+/** Delta forbids some of these in names, and readers parse the others as SQL. Names are compared ignoring case. */
 const FORBIDDEN = /[\s,;{}()=.`"'\\]|\p{C}/gu;
 
 interface DeltaField {
@@ -61,19 +61,19 @@ interface DeltaField {
 }
 
 /**
- * The columns of a table. They never change, because readers would fail. A measurement that comes with a type which does not
- * fit gets a further column, such as `status_text`.
+ * The columns of a table. An existing column never changes, because that would break readers. A measurement that
+ * arrives with an incompatible type gets an additional column, such as `status_text`.
  */
 export class TableColumns {
   readonly #precision: Precision;
   readonly #columns: SeriesColumn[] = [];
   readonly #names = new Set(RESERVED);
   readonly #siblings = new Map<number, readonly number[]>();
-  /** The number of the column, by measurement and type. */
+  /** Column numbers, keyed by type and measurement. */
   readonly #places = new Map<string, number>();
-  /** As the table has them, by name. Other programs may have added comments. */
+  /** The stored fields by name, including any comments that other programs have added. */
   readonly #stored: ReadonlyMap<string, DeltaField>;
-  /** The name of a column that another program has added, or given another type. */
+  /** The name of a column that another program has added or changed the type of. */
   readonly foreign: string | undefined;
 
   constructor(precision: Precision, metaData?: MetaData) {
@@ -95,7 +95,7 @@ export class TableColumns {
     return this.#columns.length;
   }
 
-  /** Those that are not named as their measurement. */
+  /** The columns whose names differ from their measurements. */
   get renamed(): readonly { readonly measurement: string; readonly column: string }[] {
     return this.#columns.flatMap(({ name, measurement }) =>
       name === measurement ? [] : [{ measurement, column: name }],
@@ -106,7 +106,7 @@ export class TableColumns {
     return this.#siblings;
   }
 
-  /** Times that do not fit a timestamp, which has 64 bits of microseconds, stay ticks. */
+  /** Returns the column type for values. TIMESTAMP values that 64-bit microseconds cannot represent stay ticks. */
   typeFor(column: Column, meaning: Meaning | undefined): ColumnType {
     if (meaning === "DATE") return meaning;
     const precision = this.#precision;
@@ -115,7 +115,7 @@ export class TableColumns {
     return fits ? meaning : "INT64";
   }
 
-  /** The column for values of this type. Makes one if there is none. */
+  /** Returns the column for values of this type, adding one if necessary. */
   numberOf(measurement: string, type: ColumnType): number {
     const key = `${type} ${measurement}`;
     const known =
@@ -126,7 +126,7 @@ export class TableColumns {
     return place;
   }
 
-  /** All columns of a measurement. */
+  /** Returns all columns of a measurement. */
   numbersOf(measurement: string): readonly number[] {
     return this.#columns.flatMap((column, i) => (column.measurement === measurement ? [i] : []));
   }
@@ -135,7 +135,7 @@ export class TableColumns {
     return this.#columns[column]?.name ?? "";
   }
 
-  /** The values of a block as the column has them. */
+  /** Converts the values of a block to the column's type. */
   valuesFor(column: number, from: Column): Values {
     const type = this.#columns[column]?.type;
     const isFloat = from.type === DataType.DOUBLE || from.type === DataType.FLOAT;
@@ -147,7 +147,7 @@ export class TableColumns {
     return type === "INT64" ? values.map((value) => (typeof value === "number" ? BigInt(value) : value)) : values;
   }
 
-  /** Those of the Parquet files. The month is in their paths. */
+  /** The columns of the Parquet files. The month is stored only in their paths. */
   get parquet(): readonly ParquetColumn[] {
     return [
       valueColumn(DEVICE, "TEXT"),
@@ -157,7 +157,7 @@ export class TableColumns {
     ];
   }
 
-  /** The schema in the words of Delta. */
+  /** The schema in Delta's JSON format. */
   get schemaString(): string {
     return JSON.stringify({
       type: "struct",
@@ -182,7 +182,7 @@ export class TableColumns {
     if (this.#columns.length >= MAX_COLUMNS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `a table would have more than ${MAX_COLUMNS} columns, one for each name of a measurement: delete the task, and export narrower paths, each to a destination of its own`,
+        `a table would have more than ${MAX_COLUMNS} columns, one per measurement name: delete the task, and export narrower paths to separate destinations`,
       );
     const place = this.#columns.length;
     const others = this.numbersOf(column.measurement);

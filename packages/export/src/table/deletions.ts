@@ -2,7 +2,7 @@ import type { Value } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
 import { type Rows, withoutEmptyRows } from "./rows.ts";
 
-/** What a user has deleted: the values of some series, from a time up to and including another one. */
+/** A user's deletion of some series in the inclusive time range [from, to]. */
 export interface Deletion {
   readonly device: string;
   readonly measurements: readonly string[];
@@ -10,7 +10,7 @@ export interface Deletion {
   readonly to: bigint;
 }
 
-/** The rows of a device without what was deleted. A row that has no values left is gone. */
+/** Applies deletions to the rows of a device, and drops rows that have no values left. */
 export function withoutDeleted(rows: Rows, deletions: readonly Deletion[], columns: TableColumns): Rows {
   const kept = new Map<number, (Value | null)[]>();
   for (const [column, values] of rows.columns) kept.set(column, [...values]);

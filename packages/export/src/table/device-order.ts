@@ -1,6 +1,6 @@
 /*
- * Readers compare texts by their UTF-8 bytes, which is the order of code points. JavaScript, and with it release 0.3.0,
- * compares UTF-16 code units. The two orders differ only between characters from U+D800 on.
+ * Readers compare strings by their UTF-8 bytes, which is code point order. JavaScript, and therefore release 0.3.0,
+ * compares UTF-16 code units. The two orders differ only among characters from U+D800 up.
  */
 
 const FIRST_SURROGATE = 0xd800;
@@ -14,13 +14,13 @@ export function byCodePoints(a: string, b: string): number {
 }
 
 /**
- * Takes the first and last device by either order, and returns bounds that hold in both. A SyncTool of 0.3.0 may still
- * take over, and it would add a changed row a second time if the device seemed to be outside of the bounds.
+ * Given the first and last device in either order, returns bounds that hold in both. A 0.3.0 SyncTool may still take
+ * over, and would duplicate a changed row if its device seemed to be outside the bounds.
  */
 export function boundsOf(first: string, last: string): readonly [lower: string, upper: string] {
   const [lower, prefix] = [first.replace(FROM_HIGH_CHARACTER, ""), last.replace(FROM_HIGH_CHARACTER, "")];
   if (prefix === last) return [lower, last];
-  // Paths begin with `root`, so there is a character that can be raised.
+  // Paths start with `root`, so there is always a character that can be incremented.
   let at = prefix.length - 1;
   while (prefix.charCodeAt(at) + 1 === FIRST_SURROGATE) at--;
   return [lower, prefix.slice(0, at) + String.fromCharCode(prefix.charCodeAt(at) + 1)];

@@ -4,7 +4,7 @@ import { boundsOf } from "./device-order.ts";
 import { isOwnFile } from "./owner.ts";
 import { msAbove, msBelow } from "./times.ts";
 
-/* The statistics of data files in the log of a table. Readers and the SyncTool skip files by them. */
+/* Reads and writes the per-file statistics in a table's log, which readers and the SyncTool use to skip files. */
 
 export interface TimeSpan {
   readonly firstMicros: bigint;
@@ -19,7 +19,7 @@ export interface FileSpan extends TimeSpan {
 type Stats = Partial<Record<"minValues" | "maxValues", Readonly<Record<string, string | null>> | null>>;
 
 const MICROS_IN_MS = 1000n;
-/** Without a zone, the time could be that of any machine. */
+/** A time without a zone is ambiguous, because it may be in the writer's local time. */
 const WITH_ZONE = /T.*(?:Z|[+-]\d\d:?\d\d)$/;
 
 function parsed({ stats }: AddedFile): Stats {
@@ -27,8 +27,8 @@ function parsed({ stats }: AddedFile): Stats {
 }
 
 /**
- * What the log says about the rows of a file. Either part is undefined when it is not known. Other engines shorten
- * texts in ways of their own, so their bounds of devices are not used.
+ * Returns a file's time and device bounds from the log, each undefined if unknown. The device bounds of other engines
+ * are ignored, because they truncate strings in their own ways.
  */
 export function boundsIn(file: AddedFile): {
   readonly times: TimeSpan | undefined;
@@ -51,7 +51,7 @@ function microsIn(text: string | null | undefined): bigint | undefined {
   return Number.isNaN(ms) ? undefined : BigInt(ms) * MICROS_IN_MS;
 }
 
-/** The statistics of a new file. They have milliseconds, so they may span a little more than its rows. */
+/** Returns a new file's statistics. Their times are in milliseconds, so they may be wider than its rows. */
 export function statsOf(rows: number, { firstDevice, lastDevice, firstMicros, lastMicros }: FileSpan): string {
   const [lower, upper] = boundsOf(firstDevice, lastDevice);
   return JSON.stringify({
@@ -62,7 +62,7 @@ export function statsOf(rows: number, { firstDevice, lastDevice, firstMicros, la
   });
 }
 
-/** For a file of 0.3.0 whose bounds may hide a device from readers: the same file with bounds that hold. Else undefined. */
+/** Corrects the bounds of a 0.3.0 file that could hide a device from readers. Returns undefined if they are correct. */
 export function withRepairedBounds(file: AddedFile): AddedFile | undefined {
   const [lower, upper] = boundsIn(file).devices ?? [];
   const { minValues, maxValues, ...others } = parsed(file);

@@ -12,19 +12,19 @@ export interface FileWriterOptions {
   readonly disk: Disk;
   readonly workDirectory: string;
   readonly store: ObjectStore;
-  /** Of the table in the store. */
+  /** The table's directory in the store. */
   readonly folder: string;
   readonly random: Random;
   readonly precision: Precision;
   readonly columns: TableColumns;
   readonly month: string;
-  /** Of the names of new files. */
+  /** The prefix of new file names. */
   readonly prefix: string;
   readonly wallMs: () => number;
   readonly groupValues?: number;
 }
 
-/** A file that gets larger is ended, and another one begun. */
+/** A new file is started when the current one reaches this size. */
 const FILE_BYTES = 128 * 1024 * 1024;
 
 interface Open {
@@ -34,12 +34,12 @@ interface Open {
   span: FileSpan;
 }
 
-/** Writes rows, in order of devices and times, to new files of a month. Nobody sees them before a commit names them. */
+/** Writes rows, sorted by device and time, to new files of one month. They are invisible until a commit lists them. */
 export class MonthWriter {
   readonly #options: FileWriterOptions;
   readonly #added: AddedFile[] = [];
   #open: Open | undefined;
-  /** In all files. */
+  /** The total across all files. */
   rows = 0;
 
   constructor(options: FileWriterOptions) {
@@ -67,13 +67,13 @@ export class MonthWriter {
     if (open.writer.sizeBytes >= FILE_BYTES) await this.#end();
   }
 
-  /** The files, which are in the store now. */
+  /** Uploads the open file, and returns all files written. */
   async finish(): Promise<readonly AddedFile[]> {
     await this.#end();
     return this.#added;
   }
 
-  /** Removes what has not been finished. */
+  /** Removes the unfinished file. */
   async drop(): Promise<void> {
     const open = this.#open;
     this.#open = undefined;

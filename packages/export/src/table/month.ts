@@ -11,23 +11,23 @@ import type { Spool } from "./spool.ts";
 import { TableFile } from "./table-file.ts";
 import { type Month, microsOf, tickAfter, ticksAt } from "./times.ts";
 
-/** The new rows and deletions of a month, and the files that the table has of it. */
+/** The new rows and deletions of a month, and the table's existing files for it. */
 export interface MonthChange {
   readonly month: Month;
   readonly files: readonly AddedFile[];
   readonly spool: Spool;
-  /** By device. */
+  /** Keyed by device. */
   readonly deletions: ReadonlyMap<string, readonly Deletion[]>;
   readonly columns: TableColumns;
   readonly precision: Precision;
   readonly store: ObjectStore;
-  /** Of the table in the store. */
+  /** The table's directory in the store. */
   readonly folder: string;
 }
 
 /**
- * Writes new rows. A file that has an older row of the same device and time, or rows that were deleted, is written again with
- * them. So the table has one row for each device and time. Returns the files that are replaced.
+ * Writes a month's new rows. A file with deleted rows, or with the same device and time as a new row, is rewritten, so
+ * that the table has one row per device and time. Returns the replaced files.
  */
 export async function writeMonth(change: MonthChange, writer: MonthWriter): Promise<readonly AddedFile[]> {
   const { month, spool, columns, deletions } = change;
@@ -42,7 +42,7 @@ export async function writeMonth(change: MonthChange, writer: MonthWriter): Prom
     if (fate !== "stays") replaced.push(file);
     if (fate === "changes") changed.push(opened);
     if (fate !== "shrinks") continue;
-    // By itself: the deletion of one device may hit all files of the month, and each that is open takes memory.
+    // Rewrite it separately: deleting one device may affect all files of the month, and each open file uses memory.
     for (const device of opened.devices.toSorted(byCodePoints))
       for await (const rows of keptOf(opened, device)) await writer.add(device, rows);
     await writer.finish();
@@ -56,7 +56,7 @@ export async function writeMonth(change: MonthChange, writer: MonthWriter): Prom
   return replaced;
 }
 
-/** Joins files of a month. Returns the number of rows that it has read. */
+/** Compacts files of one month. Returns the number of rows read. */
 export async function joinFiles(
   files: readonly AddedFile[],
   place: Pick<MonthChange, "store" | "folder" | "precision" | "columns">,
@@ -74,7 +74,7 @@ export async function joinFiles(
   return opened.reduce((sum, { rows }) => sum + rows, 0);
 }
 
-/** What the log of the table says is enough for most files: new rows are later than all that they have. */
+/** Returns false if the statistics rule out a change to the file. They usually do, because new rows are later. */
 export function isConcerned(
   file: AddedFile,
   { spool, deletions, precision }: Pick<MonthChange, "spool" | "deletions" | "precision">,
@@ -99,13 +99,13 @@ function openFile(
     if (bytes !== undefined) return bytes;
     throw new RingtideError(
       "DISK_NOT_FOUND",
-      `${store.url}/${folder}/${file.path} is gone: another program has removed it`,
+      `${store.url}/${folder}/${file.path} is missing: another program has removed it`,
     );
   };
   return TableFile.open(file, { sizeBytes: file.size, read }, precision);
 }
 
-/** `changes`: it has the device and time of a new row. `shrinks`: it has none of these, but rows that were deleted. */
+/** `changes`: the file has the device and time of a new row. `shrinks`: it does not, but it has deleted rows. */
 async function fateOf(file: TableFile, { spool, deletions }: MonthChange): Promise<"stays" | "shrinks" | "changes"> {
   let hasDeleted = false;
   for (const device of file.devices)

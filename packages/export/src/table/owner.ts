@@ -2,11 +2,11 @@ import { RingtideError } from "@ringtide/common";
 import type { AddedFile, MetaData } from "@ringtide/delta";
 import { isSafeName, type ObjectStore } from "@ringtide/object-store";
 
-/** Whose rows a table has. It stands among the properties of the table. */
+/** Identifies the source of a table's rows. It is stored in the table's properties. */
 export interface TableOwner {
-  /** Its UUID. */
+  /** The cluster's UUID. */
   readonly cluster: string;
-  /** What the task exports. */
+  /** The path that the task exports. */
   readonly path: string;
   readonly storageGroup: string;
 }
@@ -14,18 +14,18 @@ export interface TableOwner {
 const DATA_FILE = /^month=[\d-]+\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
 const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
 
-/** The number of the writer of a data file, by its path in the table. Undefined for all else, also in folders of others. */
+/** Returns the writer number in a data file's path, or undefined for any other path, including nested directories. */
 export function writerOf(path: string): number | undefined {
   const number = DATA_FILE.exec(path)?.[1];
   return number === undefined ? undefined : Number(number);
 }
 
-/** False for a file that another engine has written, as by OPTIMIZE. Nothing is known about the order of its rows. */
+/** Returns false for a file that another engine wrote, for example by OPTIMIZE. Its row order is unknown. */
 export function isOwnFile({ path }: AddedFile): boolean {
   return DATA_FILE.test(path);
 }
 
-/** The object for a path of the log, which is a URI. Undefined when it is outside of the table, or no name of a store. */
+/** Converts a path in the log (a URI) to an object name. Returns undefined if it is outside the table or invalid. */
 export function objectOf(folder: string, path: string): string | undefined {
   const decoded = path.replaceAll(/%([0-7][\da-f])/gi, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),
@@ -33,7 +33,7 @@ export function objectOf(folder: string, path: string): string | undefined {
   return isSafeName(`${folder}/${decoded}`) ? `${folder}/${decoded}` : undefined;
 }
 
-/** The error for a change of another program that the export cannot follow. */
+/** Returns the error for an unsupported change by another program. */
 export function foreignChange(
   { store, folder }: { readonly store: ObjectStore; readonly folder: string },
   what: string,
@@ -44,7 +44,7 @@ export function foreignChange(
   );
 }
 
-/** The storage group of a table, if it belongs to this cluster and task. */
+/** Returns the storage group of a table, if the table belongs to this cluster and task. */
 export function storageGroupIn(
   metaData: MetaData | undefined,
   owner: Omit<TableOwner, "storageGroup">,
@@ -61,13 +61,13 @@ export function propertiesOf({ cluster, path, storageGroup }: TableOwner): Reado
   return { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": storageGroup };
 }
 
-/** EXPORT_REFUSED unless the folder has the table of this owner, or nothing but what a writer has left before its first commit. */
+/** Throws EXPORT_REFUSED unless the directory holds this owner's table, or only files of a failed first commit. */
 export async function requireOwn(
   { store, folder, owner }: { readonly store: ObjectStore; readonly folder: string; readonly owner: TableOwner },
   metaData: MetaData | undefined,
 ): Promise<void> {
   const refused = (what: string) =>
-    new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: take another destination`);
+    new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: use another destination`);
   if (metaData === undefined) {
     for await (const { name } of store.list(folder))
       if (writerOf(name.slice(folder.length + 1)) === undefined && !UNFINISHED_COMMIT.test(name))
@@ -78,11 +78,11 @@ export async function requireOwn(
   if (cluster === undefined) throw refused("has the table of another program");
   if (cluster !== owner.cluster) throw refused(`has the table of another cluster, ${cluster}`);
   if (path !== owner.path) throw refused(`has the table of another task, which exports ${path}`);
-  if (of !== owner.storageGroup) throw refused(`has the table of ${of}, and not of ${owner.storageGroup}`);
+  if (of !== owner.storageGroup) throw refused(`has the table of ${of}, not of ${owner.storageGroup}`);
 }
 
-/** EXPORT_REFUSED when the destination is the folder of a table: who cleans that one would remove the files of those in it. */
+/** Throws EXPORT_REFUSED if the destination is itself a table: vacuuming it would delete the tables inside. */
 export async function requireNoTable(store: ObjectStore): Promise<void> {
   for await (const _ of store.list("_delta_log"))
-    throw new RingtideError("EXPORT_REFUSED", `${store.url} is a table itself: take a destination outside of it`);
+    throw new RingtideError("EXPORT_REFUSED", `${store.url} is itself a table: use a destination outside it`);
 }

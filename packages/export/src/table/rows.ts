@@ -2,11 +2,11 @@ import type { Values } from "@ringtide/parquet";
 import type { Value } from "@ringtide/tsfile";
 import { earlier } from "./times.ts";
 
-/** Rows of one device, in order of their times. */
+/** Rows of one device, sorted by time. */
 export interface Rows {
   /** In ticks of the cluster's precision. */
   readonly times: readonly bigint[];
-  /** By number of the column. Others have no values. */
+  /** Keyed by column number. Absent columns have no values. */
   readonly columns: ReadonlyMap<number, Values>;
 }
 
@@ -19,7 +19,6 @@ export function sliceRows({ times, columns }: Rows, from: number, to: number): R
   };
 }
 
-/** A row without any value is no row. */
 export function withoutEmptyRows({ times, columns }: Rows): Rows {
   const all = Array.from(columns.values());
   const left = times.flatMap((_, row) => (all.some((values) => values[row] !== null) ? [row] : []));
@@ -30,7 +29,7 @@ export function withoutEmptyRows({ times, columns }: Rows): Rows {
   };
 }
 
-/** Number of the first row at or after a time. */
+/** Returns the index of the first row at or after a time. */
 export function rowAt(times: readonly bigint[], time: bigint): number {
   let [low, high] = [0, times.length];
   while (low < high) {
@@ -41,12 +40,12 @@ export function rowAt(times: readonly bigint[], time: bigint): number {
   return low;
 }
 
-/** Columns of one measurement that have values of other types. A row has a value in one of them. */
+/** For each column, the columns of the same measurement with other types. A row has a value in at most one of them. */
 export type Siblings = ReadonlyMap<number, readonly number[]>;
 
 /**
- * Merges rows of several sources, oldest first, each in order of time. For equal times the newest value wins, column by
- * column. Holds one piece of each source in memory.
+ * Merges time-sorted sources, which are given oldest first. For equal times, the newest value wins per column. Holds
+ * one piece of each source in memory.
  */
 export async function* mergeSources(
   sources: readonly AsyncIterator<Rows, undefined>[],
@@ -56,7 +55,7 @@ export async function* mergeSources(
   for (;;) {
     const there = pieces.filter((piece) => piece !== undefined);
     if (there.length === 0) return;
-    // Up to here, no source has more than what is there.
+    // All sources are fully loaded up to this time.
     const until = there.map(({ times }) => times.at(-1) ?? 0n).reduce(earlier);
     const parts: Rows[] = [];
     for (const [i, piece] of pieces.entries()) {

@@ -21,20 +21,20 @@ interface Slice {
   readonly columns: ReadonlyMap<number, Values>;
 }
 
-/** Row groups that are sorted at once. Their copies take about as much memory as a compaction. */
+/** The number of row groups sorted together. Their copies use about as much memory as a compaction. */
 const GROUPS_AT_ONCE = 2;
 const COPY_BYTES = 8 * 1024 * 1024;
 
 /**
- * Rewrites a file whose rows are in any order as sorted files, one for each slice that fits into memory. Compaction joins
- * them later. Returns the number of rows that it has read. EXPORT_REFUSED for rows that cannot be from the cluster.
+ * Rewrites an unsorted file as sorted files, one per slice that fits in memory. Compaction combines them later. Returns
+ * the number of rows read. Throws EXPORT_REFUSED for rows that cannot have come from the cluster.
  */
 export async function sortFile(file: AddedFile, place: Place, writer: MonthWriter): Promise<number> {
   const { disk, workDirectory, random, store, folder, columns, groupValues = GROUP_VALUES } = place;
   const name = objectOf(folder, file.path);
   const refused = (what: string) => foreignChange(place, `added the file ${file.path}, which ${what}`);
   if (name === undefined) throw refused("cannot be read: only letters, digits and ._-= are supported in its path");
-  // Each slice reads all of its row group, which may have a million rows. That is cheap only from the local disk.
+  // Copy the file to the local disk, because each slice rereads its entire row group, which may have a million rows.
   const path = `${workDirectory}/${randomId(random).toString(36)}.copy`;
   const copy = await disk.open(path, "create");
   const unreadable = (error: unknown): never => {
@@ -44,7 +44,7 @@ export async function sortFile(file: AddedFile, place: Place, writer: MonthWrite
   try {
     for (let at = 0; at < file.size; at += COPY_BYTES) {
       const bytes = await store.read(name, at, Math.min(COPY_BYTES, file.size - at));
-      if (bytes === undefined) throw new RingtideError("DISK_NOT_FOUND", `${store.url}/${name} is gone`);
+      if (bytes === undefined) throw new RingtideError("DISK_NOT_FOUND", `${store.url}/${name} is missing`);
       await copy.write([bytes], at);
     }
     const bytes = { sizeBytes: file.size, read: (at: number, length: number) => readAt(copy, path, at, length) };
@@ -67,7 +67,7 @@ export async function sortFile(file: AddedFile, place: Place, writer: MonthWrite
   }
 }
 
-/** Undefined when the file lacks the column. */
+/** Returns undefined if the file does not have the column. */
 async function readRows(reader: RowReader, column: string, from: number, to: number) {
   if (!reader.columns.has(column)) return undefined;
   const pieces: (readonly (Value | null)[])[] = [];
@@ -96,7 +96,7 @@ async function sliceOf(
   return { devices, times, columns: values };
 }
 
-/** Rows with the same device and time become one, in which the later value of each column wins. */
+/** Merges rows with the same device and time; the later value wins per column. */
 async function writeSorted({ devices, times, columns }: Slice, groupRows: number, writer: MonthWriter): Promise<void> {
   const byDevice = Map.groupBy(devices.keys(), (row) => devices[row] ?? "");
   const timeOf = (row: number) => times[row] ?? 0n;

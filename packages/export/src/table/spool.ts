@@ -5,19 +5,19 @@ import type { TableColumns } from "./columns.ts";
 import { type Rows, rowAt, sliceRows, withoutEmptyRows } from "./rows.ts";
 import { type Month, monthOf } from "./times.ts";
 
-/** Rows of a device in the spool. */
+/** The location and time range of a block in the spool file. */
 interface SpooledBlock {
   readonly offset: number;
   readonly length: number;
   readonly first: bigint;
   readonly last: bigint;
-  /** The number of the column for each of the block. */
+  /** The table's column number for each column of the block. */
   readonly columns: readonly number[];
 }
 
 /**
- * The new rows of a commit, as they came, in a file. In memory are only their places. So rows can be read by month and
- * device, in which order ever they came.
+ * Buffers a commit's new rows in a file, in arrival order. Only an index is in memory, through which the rows can be
+ * read by month and device.
  */
 export class Spool {
   readonly #path: string;
@@ -29,7 +29,7 @@ export class Spool {
   readonly #precision: Precision;
   #sizeBytes = 0;
   #kept = { sizeBytes: 0, rowsLeftOut: 0 };
-  /** Rows with times that tables cannot have. */
+  /** The number of rows whose times a table cannot store. */
   rowsLeftOut = 0;
 
   private constructor(path: string, disk: Disk, file: DiskFile, columns: TableColumns, precision: Precision) {
@@ -53,12 +53,12 @@ export class Spool {
     return this.#sizeBytes;
   }
 
-  /** What was added so far stays. */
+  /** Sets a savepoint for `undo`. */
   keep(): void {
     this.#kept = { sizeBytes: this.#sizeBytes, rowsLeftOut: this.rowsLeftOut };
   }
 
-  /** Drops what was added since `keep`. */
+  /** Drops everything added since `keep`. */
   undo(): void {
     const { sizeBytes, rowsLeftOut } = this.#kept;
     if (sizeBytes === this.#sizeBytes) return;
@@ -70,7 +70,7 @@ export class Spool {
       );
   }
 
-  /** Takes an encoded block with rows of a device. Returns their number. */
+  /** Adds an encoded block of a device. Returns the number of rows. */
   async add({ device, measurements, block, meanings }: DeviceBlock): Promise<number> {
     const batch = blockBatch(block);
     const { times, rows } = batch;
@@ -103,15 +103,15 @@ export class Spool {
     }
   }
 
-  /** The devices with rows from one time up to another one. */
+  /** Returns the devices with a block that overlaps the times [from, to). */
   devicesIn({ from, to }: Pick<Month, "from" | "to">): readonly string[] {
     const has = (blocks: readonly SpooledBlock[]) => blocks.some(({ first, last }) => first < to && last >= from);
     return Array.from(this.#devices).flatMap(([device, blocks]) => (has(blocks) ? [device] : []));
   }
 
   /**
-   * Sources for the rows of a device. Its blocks may have different series at the same times; those with the same series
-   * follow each other.
+   * Returns one time-sorted source per set of columns. A device's blocks may overlap in time only if they have
+   * different series.
    */
   sourcesOf(device: string, span: Pick<Month, "from" | "to">): readonly AsyncGenerator<Rows, undefined>[] {
     const strands = new Map<string, SpooledBlock[]>();
@@ -145,7 +145,7 @@ export class Spool {
       });
       const rows = { times: ticks, columns: new Map(values) };
       const within = sliceRows(rows, rowAt(ticks, from), rowAt(ticks, to));
-      // The task may take only some series of the block.
+      // The task may export only some of the block's series, which can leave empty rows.
       yield batch.columns.some(({ present }) => present === undefined) ? within : withoutEmptyRows(within);
     }
     return undefined;

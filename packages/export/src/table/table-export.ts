@@ -25,44 +25,44 @@ import { type Month, monthNamed } from "./times.ts";
 
 export interface TableExportOptions {
   readonly store: ObjectStore;
-  /** Of the table in the store. */
+  /** The table's directory in the store. */
   readonly folder: string;
   readonly owner: TableOwner;
   readonly disk: Disk;
-  /** For files that are being made. */
+  /** The local directory for files that are being written. */
   readonly workDirectory: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly precision: Precision;
-  /** Readers of an earlier version of the table find its files for this time. */
+  /** How long replaced files are kept for readers of an earlier table version. */
   readonly keepRemovedMs: number;
   /** See `RowWriter`. */
   readonly groupValues?: number;
 }
 
-/** By device. */
+/** Keyed by device. */
 type Deletions = ReadonlyMap<string, readonly Deletion[]>;
 
-/** Says which writer the table has. Each one has a higher number than those before it. */
+/** The transaction that records the table's current writer. Each writer has a higher number than its predecessors. */
 const WRITER = "ringtide:writer";
-/** Counts the rows with times that tables cannot have. */
+/** The transaction that counts the rows whose times a table cannot store. */
 const LEFT_OUT = "ringtide:rows-left-out";
-/** Files whose bounds one commit repairs. */
+/** The maximum number of files whose bounds one commit repairs. */
 const REPAIRS_AT_ONCE = 10_000;
 
 /**
- * A table that follows some devices of the cluster. Each commit has one row for each device and time.
+ * Writes one exported table. After every commit, it has one row per device and time.
  *
- * A writer begins by taking a number. From its first commit on, earlier writers cannot commit any more, however long they
- * slept. So their files that no commit names can go, and no clock has to be right.
+ * A writer starts by taking the next writer number. Its first commit fences off all earlier writers, however long they
+ * were suspended. Their uncommitted files can then be deleted without relying on any clock.
  */
 export class TableExport {
   readonly #options: TableExportOptions;
   readonly #table: DeltaTable;
   readonly #writer: number;
   readonly #columns: TableColumns;
-  /** The number of columns that the log knows. */
+  /** The number of columns in the committed schema. */
   #committedColumns: number;
   #hasLeftovers = true;
   #mayHaveOldBounds = true;
@@ -85,12 +85,12 @@ export class TableExport {
     return `${this.#options.store.url}/${this.#options.folder}`;
   }
 
-  /** Number of the last commit. −1: there is no table yet. */
+  /** The number of the last commit, or −1 if the table does not exist yet. */
   get version(): number {
     return this.#table.version;
   }
 
-  /** A table that is made again in the same folder has another one. */
+  /** Changes when the table is recreated in the same directory. */
   get id(): string | undefined {
     return this.#table.state.metaData?.id;
   }
@@ -103,7 +103,7 @@ export class TableExport {
     return this.transactions.get(LEFT_OUT) ?? 0;
   }
 
-  /** How far each program is, by its name. */
+  /** The Delta transaction versions, by application id. */
   get transactions(): ReadonlyMap<string, number> {
     return this.#table.state.transactions;
   }
@@ -115,8 +115,8 @@ export class TableExport {
   }
 
   /**
-   * Makes one commit of all changes, and of how far the caller is then. NOT_LEADER when another writer has taken over: the
-   * changes are void then.
+   * Commits the changes together with the caller's progress. Throws NOT_LEADER if another writer has taken over, in
+   * which case the changes are discarded.
    */
   async commit(changes: Changes, progress: readonly Transaction[]): Promise<void> {
     const { spool, deletions } = changes;
@@ -125,7 +125,7 @@ export class TableExport {
     for (const month of months)
       for (const file of this.#filesOf(month))
         if (!isOwnFile(file) && isConcerned(file, { ...this.#options, spool, deletions })) await this.#sort(file);
-    // Each further attempt follows the repair of one file.
+    // The loop ends, because each retry follows the sorting of one more file.
     for (;;)
       try {
         return await this.#commitMonths(months, { spool, deletions }, progress);
@@ -135,7 +135,7 @@ export class TableExport {
       }
   }
 
-  /** Files are rewritten with the known columns only, and in the partitions of their months. */
+  /** Rejects a foreign schema or partitioning, since files are rewritten with only the known columns, by month. */
   #requireOwnLayout(): void {
     const { foreign } = this.#columns;
     if (foreign !== undefined) throw foreignChange(this.#options, `added or changed the column ${foreign}`);
@@ -178,7 +178,7 @@ export class TableExport {
     return this.transactions.get(WRITER) === this.#writer;
   }
 
-  /** New files have all columns, so the table has to know them with the same commit. */
+  /** Returns the schema change, if any. It must be in the same commit as the new files, which have all columns. */
   #newColumns(): readonly Action[] {
     const { clock, random, owner } = this.#options;
     const { schemaString } = this.#columns;
@@ -191,8 +191,8 @@ export class TableExport {
   }
 
   /**
-   * Looks after the table: joins small files, writes checkpoints, and removes files that nobody needs. Call it now and then
-   * between commits. Returns false when there was nothing to do. Without `isTimeSure`, nothing goes for its age.
+   * Runs one maintenance step between commits: compacts small files, writes a checkpoint and deletes unneeded files.
+   * Returns false if there was nothing to do. Without `isTimeSure`, nothing is deleted based on its age.
    */
   async tidy(isTimeSure = true): Promise<boolean> {
     if (await this.#repairBounds()) return true;
@@ -203,7 +203,7 @@ export class TableExport {
     return hasJoined || hasCheckpoint || hasRemoved;
   }
 
-  /** Adds files of 0.3.0 again with other statistics. Their bytes stay as they are. */
+  /** Adds files from 0.3.0 again with corrected statistics. Their contents do not change. */
   async #repairBounds(): Promise<boolean> {
     if (!this.#mayHaveOldBounds) return false;
     const repaired = Array.from(this.#table.state.files.values()).flatMap((file) => withRepairedBounds(file) ?? []);
@@ -232,7 +232,7 @@ export class TableExport {
     return this.#rewrite([file], (writer) => sortFile(file, { ...this.#options, columns: this.#columns }, writer));
   }
 
-  /** Replaces files of one month in a commit of its own. `write` returns the number of rows that it has read. */
+  /** Replaces files of one month in a separate commit. `write` returns the number of rows read. */
   async #rewrite(files: readonly AddedFile[], write: (writer: MonthWriter) => Promise<number>): Promise<void> {
     const writer = this.#writerOf(files.map(monthIn)[0] ?? "");
     let repeated: number;
@@ -247,10 +247,10 @@ export class TableExport {
     }
     await this.#commit(actions, "OPTIMIZE");
     if (repeated > 0)
-      this.#options.logger.warn("merged rows that a table had twice", { table: this.url, rows: repeated });
+      this.#options.logger.warn("merged duplicate rows in a table", { table: this.url, rows: repeated });
   }
 
-  /** Removes files that were replaced long ago, and once, those that earlier writers have left. */
+  /** Deletes files that were replaced long enough ago and, once, the leftovers of earlier writers. */
   async #removeFiles(isTimeSure: boolean): Promise<boolean> {
     const { store, folder, clock, keepRemovedMs } = this.#options;
     const { files, removed } = this.#table.state;
@@ -263,7 +263,7 @@ export class TableExport {
       const named = new Set([...files.keys(), ...removed.keys()].map((path) => objectOf(folder, path)));
       for await (const { name } of store.list(folder)) {
         const path = name.slice(folder.length + 1);
-        // One that has never committed had the same number.
+        // Include this writer's number: a predecessor that never committed had the same one.
         const isOver = (writerOf(path) ?? Number.POSITIVE_INFINITY) <= this.#writer;
         if (isOver && !named.has(name)) old.push(path);
       }
@@ -272,7 +272,7 @@ export class TableExport {
     let hasRemoved = false;
     for (const path of old) {
       const name = objectOf(folder, path);
-      // Another program may have named a file that is not the table's to delete.
+      // Another program may have listed a file outside the table, which must not be deleted.
       if (name === undefined) continue;
       await store.remove(name);
       removed.delete(path);
@@ -281,7 +281,7 @@ export class TableExport {
     return hasRemoved;
   }
 
-  /** The months with new rows, and those of files that may have deleted ones. */
+  /** Returns the months with new rows and, if there are deletions, all months with files. */
   #monthsOf(spool: Spool, deletions: Deletions): readonly Month[] {
     const { precision } = this.#options;
     const months = new Map(spool.months.map((month) => [month.name, month]));
@@ -308,14 +308,14 @@ export class TableExport {
     }
   }
 
-  /** Removes the files of a commit that was never tried. Else each attempt would take more of a store that is nearly full. */
+  /** Deletes the files of a commit that was never attempted, so that retries do not fill a nearly full store. */
   async #takeBack(writers: readonly MonthWriter[]): Promise<void> {
     const { store, folder } = this.#options;
     try {
       for (const writer of writers)
         for (const { path } of await writer.finish()) await store.remove(`${folder}/${path}`);
     } catch {
-      // The first error says more, and the files go after the next commit.
+      // The original error is more useful, and the files are deleted after the next commit.
     }
   }
 

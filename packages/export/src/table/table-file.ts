@@ -5,27 +5,27 @@ import { DEVICE, type TableColumns, TIME, TIME_NS } from "./columns.ts";
 import type { Rows } from "./rows.ts";
 import { ticksAt } from "./times.ts";
 
-/** Release 0.3.0 took the files of other engines for sorted, and copied their order into its own. */
+/** A file is not sorted. Release 0.3.0 assumed that other engines' files were, and copied their row order. */
 export class UnsortedFile extends RingtideError {
   readonly file: AddedFile;
 
   constructor(file: AddedFile) {
-    super("DISK_CORRUPT", `the rows of ${file.path} are not in order of time`);
+    super("DISK_CORRUPT", `the rows of ${file.path} are not sorted by time`);
     this.file = file;
   }
 }
 
-/** Rows of a device in a group of rows. */
+/** Consecutive rows of one device in a row group. */
 interface Run {
   readonly group: RowGroup;
-  /** Counted from the beginning of the group. */
+  /** Relative to the start of the row group. */
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * A file that Ringtide has written, whose rows may have to change. In memory are the places of its devices, and the columns
- * of one group of rows: so ask for devices in their order. Reading throws `UnsortedFile` unless the times of a device ascend.
+ * Reads a file that Ringtide wrote, in order to rewrite its rows. It keeps an index of the devices and one row group in
+ * memory, so read the devices in order. Throws `UnsortedFile` if a device's times do not ascend.
  */
 export class TableFile {
   readonly file: AddedFile;
@@ -64,7 +64,7 @@ export class TableFile {
     return Array.from(this.#runs.keys());
   }
 
-  /** The times of the rows of a device, a piece at a time. */
+  /** Yields a device's times, one row group at a time. */
   async *timesOf(device: string): AsyncGenerator<readonly bigint[]> {
     for await (const { times } of this.#runsOf(device)) yield times;
   }

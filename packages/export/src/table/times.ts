@@ -1,33 +1,33 @@
 import type { Precision } from "@ringtide/common";
 
-/** Ticks of a cluster's precision in a microsecond, or microseconds in a tick. */
+/** Microseconds per tick. A nanosecond tick needs a division instead. */
 const MICROS_IN_TICK = { ms: 1000n, us: 1n, ns: undefined } as const;
 const NANOS_IN_MICRO = 1000n;
 const MICROS_IN_MS = 1000n;
 
-/** Microseconds, as the tables have them. Times before 1970 are rounded down too. */
+/** Converts ticks to the tables' microseconds, rounding down, also before 1970. */
 export function microsOf(ticks: bigint, precision: Precision): bigint {
   const micros = MICROS_IN_TICK[precision];
   return micros === undefined ? floorDivided(ticks, NANOS_IN_MICRO) : ticks * micros;
 }
 
-/** The last tick that is not after a time. */
+/** Converts microseconds to ticks, rounding down. */
 export function ticksAt(micros: bigint, precision: Precision): bigint {
   if (precision === "ns") return micros * NANOS_IN_MICRO;
   return precision === "ms" ? floorDivided(micros, MICROS_IN_MS) : micros;
 }
 
-/** The first tick that is after all of a microsecond. */
+/** Returns the first tick after the end of a microsecond. */
 export function tickAfter(micros: bigint, precision: Precision): bigint {
   return precision === "ns" ? ticksAt(micros + 1n, precision) : ticksAt(micros, precision) + 1n;
 }
 
-/** The milliseconds of a time, rounded down. */
+/** Converts microseconds to milliseconds, rounding down. */
 export function msBelow(micros: bigint): number {
   return Number(floorDivided(micros, MICROS_IN_MS));
 }
 
-/** The same, rounded up. */
+/** Converts microseconds to milliseconds, rounding up. */
 export function msAbove(micros: bigint): number {
   return Number(floorDivided(micros + MICROS_IN_MS - 1n, MICROS_IN_MS));
 }
@@ -36,7 +36,7 @@ function floorDivided(value: bigint, by: bigint): bigint {
   return value >= 0n ? value / by : -((-value + by - 1n) / by);
 }
 
-/** A month of the calendar, in UTC, with the ticks from its beginning to that of the next one. */
+/** A calendar month in UTC, with its ticks as [from, to). */
 export interface Month {
   /** Such as 2026-12. */
   readonly name: string;
@@ -45,11 +45,11 @@ export interface Month {
 }
 
 const TICKS_IN_MS = { ms: 1n, us: 1000n, ns: 1_000_000n } as const;
-/** Many readers know no others. */
+/** Many readers support only these years. */
 const FIRST_YEAR = 1;
 const LAST_YEAR = 9999;
 
-/** The month that a time is in. Undefined outside the years 1 to 9999. */
+/** Returns the month of a time, or undefined outside the years 1 to 9999. */
 export function monthOf(ticks: bigint, precision: Precision): Month | undefined {
   const perMs = TICKS_IN_MS[precision];
   const date = new Date(Number(floorDivided(ticks, perMs)));
@@ -65,7 +65,7 @@ export function monthOf(ticks: bigint, precision: Precision): Month | undefined 
   return { name, from: start(month), to: start(month + 1) };
 }
 
-/** The month of a partition. Undefined for a value that another program has made up. */
+/** Parses a partition value. Returns undefined for an invalid one, which another program may have written. */
 export function monthNamed(name: string, precision: Precision): Month | undefined {
   const ms = /^\d{4}-\d\d$/.test(name) ? Date.parse(`${name}-01T00:00:00Z`) : Number.NaN;
   return Number.isNaN(ms) ? undefined : monthOf(BigInt(ms) * TICKS_IN_MS[precision], precision);

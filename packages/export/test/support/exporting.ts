@@ -7,9 +7,9 @@ type Order = Partial<Omit<Extract<ExportCommand, { do: "createExport" }>, "do">>
 
 interface Options extends Partial<SimClusterOptions> {
   readonly settings?: Partial<SyncToolSettings>;
-  /** Default: collectors and one SyncTool run. */
+  /** Whether to start the collectors and one SyncTool. True by default. */
   readonly starts?: boolean;
-  /** Of the first nodes. */
+  /** The releases of the first nodes. */
   readonly releases?: readonly Release[];
 }
 
@@ -47,7 +47,7 @@ export async function exporting({ settings = {}, starts = true, releases = [], .
       const usual = { path: "root.a.**", mode: "FULL_AND_CONTINUOUS", destination: LAKE } as const;
       return (await ask<CreatedExport>({ do: "createExport", ...usual, ...order }, as)).task;
     },
-    /** Waits until the first task is so. */
+    /** Waits until the first task satisfies a condition. */
     task: async (what: string, holds: (task: TaskReport) => boolean) => {
       let found: TaskReport | undefined;
       await until(what, async () => {
@@ -56,7 +56,7 @@ export async function exporting({ settings = {}, starts = true, releases = [], .
       });
       return found as TaskReport;
     },
-    /** Waits until the table has what the cluster has. */
+    /** Waits until the table matches the cluster. */
     follows: (storageGroup = "root.a") =>
       until(`the table of ${storageGroup} follows`, async () => {
         const here = lines(await during(rowsOfCluster(session, storageGroup)));

@@ -20,7 +20,7 @@ import { TableExport } from "../../src/index.ts";
 export type Row = readonly [device: string, ms: number, value: number];
 
 interface OtherFile {
-  /** In the partition of January 1970. */
+  /** The file's name in the partition of January 1970. */
   readonly name: string;
   readonly rows: readonly (readonly (Value | null)[])[];
   readonly stats?: object;
@@ -29,7 +29,7 @@ interface OtherFile {
 
 export const COLUMNS = [valueColumn("device", "TEXT"), timeColumn("time", "us"), valueColumn("s", "DOUBLE")];
 
-/** A table in a folder with the one measurement `s`, for Ringtide and for other programs that write to it. */
+/** A table on disk with one measurement, `s`, to which both Ringtide and other programs write. */
 export async function sharedTable() {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-table-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -61,7 +61,7 @@ export async function sharedTable() {
     ...{ delta, files, rowsOf, commitOfOther, warnings },
     open: (changes = {}) => TableExport.open({ ...options, ...changes }),
     rows: async () => sorted((await Promise.all((await files()).map(rowsOf))).flat()),
-    /** One commit of Ringtide, with new rows and with deletions of single rows. */
+    /** Commits new rows and single-row deletions as Ringtide does. */
     write: async (rows: readonly Row[], deleted: readonly Row[] = []) => {
       const table = await TableExport.open(options);
       const changes = await table.begin();
