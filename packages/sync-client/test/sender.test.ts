@@ -31,10 +31,10 @@ it("sends rows, updates and deletions to the target, round by round", async () =
   await sender.round(signal);
   await expectSameRows(centre.group, edge.group, DEVICE);
   expect((await centre.group.rows(DEVICE)).length).toBe(1490);
-  const closes = edge.group.closes;
+  const flushes = edge.group.flushes;
   edge.group.write(DEVICE, 2000, 1);
   await sender.round(signal);
-  expect(edge.group.closes, "one file a round").toBe(closes + 1);
+  expect(edge.group.flushes, "one file per round").toBe(flushes + 1);
   expect(centre.callers[0]?.metadata).toMatchObject({ "ringtide-user": "edge", "ringtide-password": "secret" });
   sender.close();
 });

@@ -35,8 +35,7 @@ export class Group {
   engine: Engine;
   readonly #kv: Kv;
   #index = 0;
-  /** The number of flushes. */
-  closes = 0;
+  flushes = 0;
   #isPart = false;
 
   private constructor(directory: string, number: number, engine: Engine, kv: Kv) {
@@ -99,7 +98,7 @@ export class Group {
   }
 
   async close(update: FeedUpdate): Promise<void> {
-    this.closes++;
+    this.flushes++;
     this.engine.flushMemtable(++this.#index, new Uint8Array(0), {
       encoderVersion: NEWEST_ENCODER_VERSION,
       digestVersion: 1,
