@@ -6,41 +6,41 @@ import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
 export interface BackupLinksOptions extends LinksOptions {
-  /** A linked file is not what its replica knows of it. */
+  /** Called when a linked file turns out to be corrupted. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
-  /** Holds nothing but these links. It is emptied at the start. */
+  /** Contains only these links, and is emptied at startup. */
   readonly directory: string;
   readonly snapshotBytesPerSecond: number;
 }
 
-/** Names the links that one run of a backup has of one group. */
+/** Identifies the links of one backup run for one group. */
 interface OfLinks {
   readonly run: number;
   readonly group: GroupNumber;
 }
 
 interface LinkRequest extends OfLinks {
-  /** The files have to be those of the group before its next split, and after its last. */
+  /** The files must belong to this epoch: after the group's last split and before its next. */
   readonly epoch: number;
-  /** They have to reach this log index. */
+  /** The files must cover the log up to this index. */
   readonly index: number;
 }
 
 interface Held extends OfLinks, LinkDirectory {
-  /** The size of each data file, by name. */
+  /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
   readonly state: FileIdentity;
 }
 
-/** A replica that takes longer to close its file is behind, and another one is asked. */
+/** A replica that takes longer than this to flush is lagging, and the backup tries another one. */
 const LINK_MS = 15_000;
 const LOOK_MS = 20;
-/** The links of each run take a state file for each group. */
+/** Limits disk usage: every run has its own state file for each group. */
 const MAX_RUNS = 8;
 
 /**
- * Gives programs that make backups the files of replicas. The files are hard links, so they cost no room while the group has
- * them too. Nobody continues from them, so they hold no log. They stay valid when the group splits or moves away.
+ * Serves the files of replicas to the backup program. The files are hard links, so they take no space while the group
+ * also has them. Unlike snapshots, they do not pin the log. They stay valid when the group splits or moves away.
  */
 export class BackupLinks {
   readonly #options: BackupLinksOptions;
@@ -53,20 +53,20 @@ export class BackupLinks {
     this.#options = options;
     const { disk, clock, logger } = options;
     const onRemovalFailure = ({ directory }: Held, error: unknown) =>
-      logger.warn("links of a backup could not be removed", { directory, reason: String(error) });
+      logger.warn("failed to remove the backup's hard links", { directory, reason: String(error) });
     this.#held = new HeldLinks({ disk, clock, keepMs: BACKUP_LINKS_MS, onRemovalFailure });
     this.#rate = new ByteRate(options.clock, options.snapshotBytesPerSecond);
   }
 
-  /** Removes links from before the restart. */
+  /** Removes links left over from before the restart. */
   async start(): Promise<void> {
     const { disk, directory } = this.#options;
     if ((await disk.stat(directory)) !== undefined) await disk.removeDir(directory);
   }
 
   /**
-   * Links the files of this node's replica. SLOT_NOT_OWNED when it has split since that epoch, NO_CHECKPOINT when it or a
-   * majority is behind. DISK_CORRUPT while a file is damaged, and while the replica differs from others.
+   * Links the files of this node's replica. Throws SLOT_NOT_OWNED if the group has split since the epoch, NO_CHECKPOINT
+   * if this replica or a majority lags, and DISK_CORRUPT if a file is damaged or the replica differs from the others.
    */
   async link(request: LinkRequest): Promise<LinkedGroup> {
     const { group } = request;
@@ -77,10 +77,10 @@ export class BackupLinks {
       if (!(await this.#options.confirmState(group, deadline.leftMs)))
         throw new RingtideError(
           "NO_CHECKPOINT",
-          `${groupName(group)}: the other replicas have no files yet to compare`,
+          `${groupName(group)}: the other replicas have no checkpoint to compare with yet`,
         );
     } catch (error) {
-      this.#drop(held, "the replica was not confirmed");
+      this.#drop(held, "the other replicas did not confirm the state");
       throw error;
     }
     return linked;
@@ -105,9 +105,9 @@ export class BackupLinks {
     const { disk, clock, logger } = this.#options;
     this.#closed.signal.throwIfAborted();
     const runs = new Set(this.#held.all.map((held) => held.run));
-    if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups run already`);
+    if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups are already running`);
     const before = this.#find({ run, group });
-    if (before !== undefined) this.#drop(before, "newer ones take their place");
+    if (before !== undefined) this.#drop(before, "replaced by newer links");
     const directory = `${this.#options.directory}/${group}-${++this.#made}`;
     try {
       const manifest = await storage.exportSnapshot(directory);
@@ -137,7 +137,7 @@ export class BackupLinks {
     return { ...file, points: content.points, devices, from: String(content.minTime), to: String(content.maxTime) };
   }
 
-  /** Has the replica look at a file that cannot be read. */
+  /** Reports the file to the replica for verification if the read finds corruption. */
   async #reading<T>(group: GroupNumber, name: string, read: Promise<T>): Promise<T> {
     try {
       return await read;
@@ -151,14 +151,14 @@ export class BackupLinks {
     return this.#held.all.find((held) => held.run === run && held.group === group);
   }
 
-  /** The next bytes of a linked file. DISK_NOT_FOUND when the links have fallen. */
+  /** Reads the next chunk of a linked file. Throws DISK_NOT_FOUND if the links were released. */
   async read(request: OfLinks & { readonly name: string; readonly offset: number }): Promise<Uint8Array> {
     const { group, name, offset } = request;
     const { disk } = this.#options;
     const held = this.#find(request);
     const sizeBytes = name === held?.state.name ? held.state.sizeBytes : held?.files.get(name);
     if (held === undefined || sizeBytes === undefined)
-      throw new RingtideError("DISK_NOT_FOUND", `the links of ${groupName(group)} have fallen`);
+      throw new RingtideError("DISK_NOT_FOUND", `the backup's hard links for ${groupName(group)} were released`);
     this.#held.touch(held);
     const length = Math.max(0, Math.min(BACKUP_READ_BYTES, sizeBytes - offset));
     await this.#rate.passed(length, this.#closed.signal);
@@ -171,7 +171,7 @@ export class BackupLinks {
     }
   }
 
-  /** The program has read a file that is not what this node has said of it. */
+  /** Called when the backup program read a file that does not match its digest. */
   distrust(links: OfLinks, name: string): void {
     const held = this.#find(links);
     if (held === undefined) return;
@@ -179,7 +179,7 @@ export class BackupLinks {
     this.#drop(held, `${name} is damaged`);
   }
 
-  /** The run goes on. */
+  /** Keeps the run's links from expiring. */
   keep(run: number): void {
     for (const held of this.#held.all) if (held.run === run) this.#held.touch(held);
   }
@@ -188,30 +188,30 @@ export class BackupLinks {
     return this.#held.all.some((held) => held.run === run);
   }
 
-  /** The run has ended. Resolves when its links are gone. */
+  /** Releases the run's links, and resolves when they are removed. */
   unlink(run: number): Promise<void> {
     for (const held of this.#held.all) if (held.run === run) this.#drop(held, "the backup has ended");
     return this.#held.idle();
   }
 
-  /** Called regularly. Drops links that nobody needs, or that keep files which the disk has no room for. */
+  /** Releases links that are no longer needed, or that keep obsolete files while disk space is low. */
   tick(): void {
     const { fitness } = this.#options;
     for (const held of this.#held.all) {
-      if (this.#held.isExpired(held)) this.#drop(held, "their program is gone");
+      if (this.#held.isExpired(held)) this.#drop(held, "the backup program stopped renewing them");
       else if (fitness.differs(held.group)) this.#drop(held, "the replica differs from the others");
     }
     for (const held of linksWithoutRoom(this.#held.all, this.#options))
-      this.#drop(held, "room is short, and the group has replaced the files");
+      this.#drop(held, "disk space is low and the group no longer uses the files");
   }
 
   #drop(held: Held, reason: string): void {
     if (!this.#held.has(held)) return;
-    this.#options.logger.info("links of a backup dropped", { group: groupName(held.group), reason });
+    this.#options.logger.info("backup hard links released", { group: groupName(held.group), reason });
     this.#held.drop(held);
   }
 
-  /** Resolves when nothing is linked or removed any more. */
+  /** Resolves when pending link and removal operations have finished. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     return this.#held.idle();

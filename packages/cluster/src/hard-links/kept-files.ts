@@ -3,10 +3,9 @@ import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 
-/** Hard links of data files. */
 interface Links {
   readonly group: GroupNumber;
-  /** The size of each file, by name. */
+  /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
 }
 
@@ -24,10 +23,10 @@ export interface LinksOptions {
   readonly roomBytes: () => number;
 }
 
-/** Files that only links keep may take this share of the free space. More would make the group delete rows to gain room. */
+/** The share of free space for files that only links keep. More would make the group delete rows to free space. */
 const KEPT_SHARE = 1 / 8;
 
-/** The links that have to go, because they keep files which their groups have replaced and the disk has no room for. */
+/** Returns the links to release, largest first, because they keep more obsolete files than the disk has space for. */
 export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksOptions): readonly T[] {
   const limitBytes = room.diskLevel() > 0 ? 0 : room.roomBytes() * KEPT_SHARE;
   const kept = Array.from(all, (links) => ({ links, bytes: keptBytes(links, room.replicas) }));
@@ -41,7 +40,7 @@ export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksO
   return going;
 }
 
-/** What the links take. Those of files that the group has too cost no room. */
+/** The size of the linked files that the group no longer has. The others take no extra space. */
 function keptBytes({ group, files }: Links, replicas: Replicas): number {
   const { storage } = replicas.get(group) ?? {};
   const own = new Set(storage?.files().map(({ name }) => name));

@@ -4,47 +4,47 @@ import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
 export interface RangeLinksOptions extends LinksOptions {
-  /** The programs have their own files in it, beside the links. */
+  /** Also contains the sync clients' own files. */
   readonly directory: string;
 }
 
-/** Asks for the range of a feed in one group. */
+/** A request for the next change range of a feed in one group. */
 export interface RangeRequest {
   readonly feed: number;
   readonly group: GroupNumber;
   readonly end: Border;
-  /** Names the directory of the program that copies. */
+  /** The name of the reader's subdirectory. */
   readonly copy: string;
-  /** A file of the last links that the program found damaged. */
+  /** A file of the previous links that the reader found damaged. */
   readonly damaged?: string;
 }
 
 export interface LinkedRange {
   readonly directory: string;
-  /** Size of the data files. */
+  /** Total size of the data files. */
   readonly bytes: number;
 }
 
 interface Held extends RangeRequest, LinkedRange, LinkDirectory {
-  /** The size of each data file, by name. */
+  /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
-  /** It has other files once a snapshot has replaced its state. */
+  /** The storage that the links came from. Installing a snapshot replaces it, and its files. */
   readonly storage: ReplicaStorage;
-  /** Of the storage. A split makes links useless: they have the devices of all parts. */
+  /** The storage's epoch. A split invalidates the links, because they contain the devices of all parts. */
   readonly epoch: number;
-  /** The replica was compared after they were made. */
+  /** True once the replica has been compared with the others after linking. */
   isConfirmed: boolean;
 }
 
-/** Links are dropped when nobody has asked for them for this long. */
+/** Links that are not requested for this long are released. */
 const KEEP_MS = 10 * 60_000;
 const RETRY_MS = 100;
-/** Not only dots: those are directories above. */
+/** Excludes names of dots only, which would escape the directory. */
 const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
 
 /**
- * Gives programs beside the node the files of ranges that they copy elsewhere. The files are hard links, so they cost no
- * room while the group has them too, and hold no log.
+ * Provides the files of change ranges to the sync client and the export collector, which run next to the node. The
+ * files are hard links, so they take no space while the group also has them. They do not pin the log.
  */
 export class RangeLinks {
   readonly #options: RangeLinksOptions;
@@ -55,11 +55,11 @@ export class RangeLinks {
     this.#options = options;
     const { disk, clock, logger } = options;
     const onRemovalFailure = ({ directory }: Held, error: unknown) =>
-      logger.warn("links of a range could not be removed", { directory, reason: String(error) });
+      logger.warn("failed to remove the hard links of a change range", { directory, reason: String(error) });
     this.#held = new HeldLinks({ disk, clock, keepMs: KEEP_MS, onRemovalFailure });
   }
 
-  /** Removes links from before the restart. */
+  /** Removes links left over from before the restart. */
   async start(): Promise<void> {
     const { disk, directory } = this.#options;
     if ((await disk.stat(directory)) === undefined) return;
@@ -70,10 +70,10 @@ export class RangeLinks {
   }
 
   /**
-   * Links the files of a range, or gives the links that are there. Waits up to `timeoutMs` for this replica's files to
-   * reach the end of the range, and for a majority that has the same state. NO_CHECKPOINT when that takes longer,
-   * BORDER_UNKNOWN when the feed has another range. DISK_CORRUPT while a file is damaged, which the node fetches from
-   * another one, and while the replica differs from others: a copy would keep what is wrong.
+   * Links the files of a change range, or returns the existing links. Waits up to `timeoutMs` until this replica has
+   * flushed the whole range and a majority has the same state, and throws NO_CHECKPOINT after that. Throws
+   * BORDER_UNKNOWN if the feed has a different range. Throws DISK_CORRUPT while a file awaits repair or the replica
+   * differs from the others, because the target would keep the wrong data.
    */
   async link(request: RangeRequest, timeoutMs: number): Promise<LinkedRange> {
     const path = this.#pathOf(request);
@@ -83,7 +83,7 @@ export class RangeLinks {
     if (request.damaged !== undefined) await this.#distrust(request, request.damaged);
     for (;;) {
       const { storage } = replicas.require(request.group);
-      if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no ranges");
+      if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no change ranges");
       try {
         const held = await this.#held.change(() => this.#linked(request, path, storage));
         await this.#confirm(held, deadline);
@@ -103,17 +103,17 @@ export class RangeLinks {
     try {
       held.isConfirmed = await this.#options.confirmState(group, deadline.leftMs);
     } catch (error) {
-      this.#drop(held, "the replica was not confirmed");
+      this.#drop(held, "the other replicas did not confirm the state");
       throw error;
     }
     if (held.isConfirmed) return;
     throw new RingtideError(
       "NO_CHECKPOINT",
-      `${groupName(group)}: the other replicas have no files yet with which these could be compared`,
+      `${groupName(group)}: the other replicas have no checkpoint to compare with yet`,
     );
   }
 
-  /** Drops the links, and has the group look at its own file, which has the same bytes. */
+  /** Releases the links and verifies the group's own file, which shares its bytes with the link. */
   async #distrust(request: RangeRequest, name: string): Promise<void> {
     await this.unlink(request);
     await this.#options.replicas.get(request.group)?.storage?.verify(this.#closed.signal, { name });
@@ -138,11 +138,11 @@ export class RangeLinks {
     const touchedMs = clock.monotonicMs();
     const held = { ...request, directory, bytes, files, storage, epoch, isConfirmed: false, touchedMs };
     this.#held.add(held);
-    logger.info("range linked", { group: groupName(group), copy: request.copy, end: end.index, bytes });
+    logger.info("change range linked", { group: groupName(group), copy: request.copy, end: end.index, bytes });
     return held;
   }
 
-  /** The links are not needed any more. False when there are none. */
+  /** Releases the links. Returns false if there were none. */
   unlink(request: Pick<RangeRequest, "group" | "copy">): Promise<boolean> {
     const path = this.#pathOf(request);
     return this.#held.change(async () => {
@@ -156,28 +156,28 @@ export class RangeLinks {
     if (!COPY_NAME.test(copy))
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `'${copy}' names no copy: it takes up to 200 letters, digits, '.', '-' and '_', and not only dots`,
+        `'${copy}' is not a valid target name: use up to 200 letters, digits, '.', '-' and '_', and not only dots`,
       );
     return `${this.#options.directory}/${copy}/snapshot/${group}`;
   }
 
-  /** The program still copies a range of this feed. */
+  /** Keeps the links of this feed from expiring while they are being read. */
   keep(feed: number, group: GroupNumber): void {
     for (const held of this.#held.all) if (held.feed === feed && held.group === group) this.#held.touch(held);
   }
 
-  /** Called regularly. Drops links that nobody needs, or that keep files which the disk has no room for. */
+  /** Releases links that are no longer needed, or that keep obsolete files while disk space is low. */
   tick(): void {
     for (const held of this.#held.all) {
       const reason = this.#reasonToDrop(held);
       if (reason !== undefined) this.#drop(held, reason);
     }
     for (const held of linksWithoutRoom(this.#held.all, this.#options))
-      this.#drop(held, "room is short, and the group has replaced the files");
+      this.#drop(held, "disk space is low and the group no longer uses the files");
   }
 
   #drop(held: Held, reason: string): void {
-    this.#options.logger.info("links of a range dropped", { group: groupName(held.group), copy: held.copy, reason });
+    this.#options.logger.info("change range links released", { group: groupName(held.group), copy: held.copy, reason });
     this.#held.drop(held);
   }
 
@@ -185,13 +185,13 @@ export class RangeLinks {
     const { group, storage, epoch } = held;
     const { replicas, fitness } = this.#options;
     const now = replicas.get(group)?.storage;
-    if (now === undefined) return "this node has no replica of the group any more";
+    if (now === undefined) return "this node no longer has a replica of the group";
     if (now.epoch !== epoch) return "the group has split";
-    if (now !== storage || fitness.differs(group)) return "the state of the replica is replaced";
-    return this.#held.isExpired(held) ? "nobody has asked for them for ten minutes" : undefined;
+    if (now !== storage || fitness.differs(group)) return "the replica's state is being replaced";
+    return this.#held.isExpired(held) ? "not requested for 10 minutes" : undefined;
   }
 
-  /** Resolves when nothing is linked or removed any more. */
+  /** Resolves when pending link and removal operations have finished. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     return this.#held.idle();

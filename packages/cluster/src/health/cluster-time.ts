@@ -1,12 +1,12 @@
 import { type Clock, type Logger, type NodeId, type Precision, ticksOf } from "@ringtide/common";
 
-/** Clocks that differ by less than this count as equal. Time servers keep clocks far closer. */
+/** Clocks that differ by less than this count as equal. NTP keeps clocks much closer. */
 const TOLERANCE_MS = 60_000;
-/** A peer that has been silent for longer than this is not compared: what its clock shows now is unknown. */
+/** The clock of a peer that has been silent for longer is unknown, and is not compared. */
 const FRESH_MS = 60_000;
-/** A leap of the agreed time is not believed for this long, so that somebody can correct the clocks. */
+/** A forward jump of the agreed time is ignored for this long, so that an operator can correct the clocks. */
 const DOUBT_MS = 24 * 3_600_000;
-/** After its start a node waits this long to hear from a majority. Then it goes on without the agreed time. */
+/** How long a starting node waits to hear from a majority before it continues without the agreed time. */
 const START_LIMIT_MS = 3000;
 
 interface ClusterTimeParts {
@@ -24,8 +24,8 @@ interface Heard {
 }
 
 /**
- * The time that a majority of the members' wall clocks has reached. So no single clock decides what has expired.
- * Heartbeats tell what each clock shows. Between heartbeats, and while a leap is not believed, the time follows this
+ * The time that a majority of the members' wall clocks has reached, so that no single clock decides what has expired.
+ * Heartbeats carry each node's wall clock. Between heartbeats, and while a jump is ignored, the time follows this
  * node's monotonic clock.
  */
 export class ClusterTime {
@@ -33,7 +33,7 @@ export class ClusterTime {
   readonly #heard = new Map<NodeId, Heard>();
   /** Agreed time minus monotonic clock. Undefined while too few clocks are known. */
   #offsetMs: number | undefined;
-  /** The same, but a leap counts at once. */
+  /** Like `#offsetMs`, but follows a jump immediately. */
   #shownOffsetMs: number | undefined;
   #doubtedSinceMs: number | undefined;
   #differing: readonly NodeId[] = [];
@@ -50,38 +50,38 @@ export class ClusterTime {
     this.tick();
   }
 
-  /** Called when a heartbeat tells what the peer's wall clock shows. */
+  /** Records the wall clock that a peer's heartbeat carries. */
   heard(peer: NodeId, wallMs: number): void {
     const atMs = this.#parts.clock.monotonicMs();
     const isNew = !this.#heard.has(peer);
     this.#heard.set(peer, { offsetMs: wallMs - atMs, atMs });
     if (!isNew) return;
-    // Until now the time was agreed on without this peer. A change is a correction and not a leap.
+    // The time was agreed without this peer so far, so a change is a correction and not a jump.
     this.#offsetMs = undefined;
     this.tick();
   }
 
-  /** The agreed time in milliseconds since 1970. Undefined while it is unknown: then nothing has expired. */
+  /** The agreed time in milliseconds since 1970. While it is undefined, nothing expires. */
   get agreedMs(): number | undefined {
     return this.#offsetMs === undefined ? undefined : this.#parts.clock.monotonicMs() + this.#offsetMs;
   }
 
   /**
-   * What a majority of the clocks shows, for `now()` and for rows without a time. A leap counts at once. After a
-   * suspended machine wakes, or gets the time from a server, its clock is right, and rows that are written now keep
-   * their time for good.
+   * The majority's time, for `now()` and for rows without a timestamp. It follows a jump immediately: a clock is
+   * correct after its machine resumes from suspension or syncs with a time server, and rows keep their timestamps
+   * forever.
    */
   get nowMs(): number {
     const { clock } = this.#parts;
     return this.#shownOffsetMs === undefined ? clock.wallMs() : clock.monotonicMs() + this.#shownOffsetMs;
   }
 
-  /** The present in ticks of the cluster's precision, plus `aheadMs`. */
+  /** The current time plus `aheadMs`, in ticks of the cluster's precision. */
   nowTicks(aheadMs = 0): bigint {
     return ticksOf(this.nowMs + aheadMs, this.#parts.precision);
   }
 
-  /** Whether expired points may be deleted for good: all clocks agree, and none has leapt. */
+  /** Whether expired points may be deleted permanently: all clocks agree, and no jump is being ignored. */
   get isSure(): boolean {
     return this.#offsetMs !== undefined && this.#doubtedSinceMs === undefined && this.#differing.length === 0;
   }
@@ -98,21 +98,19 @@ export class ClusterTime {
     this.#compare(agreed, atMs);
   }
 
-  /**
-   * The latest time that a majority of the members has reached. A member that was never heard from has not reached any.
-   */
+  /** The latest time that a majority has reached. A member that never sent a heartbeat does not count toward it. */
   #agreedOffsetMs(): number | undefined {
     const members = this.#parts.members();
     const offsets = members.flatMap((member) => this.#heard.get(member)?.offsetMs ?? []).sort((a, b) => b - a);
     return offsets[Math.floor(members.length / 2)];
   }
 
-  /** Follows a step back at once, because it hides and deletes less. A leap forward is doubted first. */
+  /** Follows a backward jump immediately, because less data expires then. Ignores a forward jump for DOUBT_MS. */
   #follow(agreedOffsetMs: number, atMs: number): void {
     const leapMs = agreedOffsetMs - (this.#offsetMs ?? agreedOffsetMs);
     if (leapMs > TOLERANCE_MS && atMs - (this.#doubtedSinceMs ?? atMs) < DOUBT_MS) {
       if (this.#doubtedSinceMs === undefined)
-        this.#parts.logger.warn("the time has leapt: for a day it is not believed, and less expires", { leapMs });
+        this.#parts.logger.warn("wall clock jumped forward; TTL expiry ignores the jump for 24 hours", { leapMs });
       this.#doubtedSinceMs ??= atMs;
       return;
     }
@@ -138,6 +136,6 @@ export class ClusterTime {
       return;
     }
     const aheadMs = nodes.map((node) => Math.round((this.#heard.get(node)?.offsetMs ?? 0) - agreedOffsetMs));
-    logger.warn("wall clocks are wrong: expired points are not deleted until they are set right", { nodes, aheadMs });
+    logger.warn("wall clocks disagree; expired points are not deleted until that is corrected", { nodes, aheadMs });
   }
 }

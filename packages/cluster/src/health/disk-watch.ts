@@ -18,30 +18,30 @@ export interface DiskWatchOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Directories of data and log. They may be on several file systems; the fullest one counts. */
+  /** The data and log directories. If they are on different file systems, the one with the least free space counts. */
   readonly directories: readonly string[];
   readonly lowWaterBytes: number;
   readonly reserveBytes: number;
 }
 
 const INTERVAL_MS = 1000;
-/** A level ends only when there is 10 % more room than where it began, so that it does not flicker. */
+/** A level ends only when free space is 10% above its threshold, so that it does not flap. */
 const HYSTERESIS = 1.1;
 /**
- * After a write that did not fit, the disk counts as full for this long, even if the file system reports free space: it
- * may have quotas.
+ * After a write fails for lack of space, the disk counts as full for this long, even if the file system reports free
+ * space: a quota may be the cause.
  */
 const FULL_MEMORY_MS = 5000;
 
 const MESSAGES: Record<DiskLevel, string> = {
-  0: "enough free space again: everything is taken",
-  1: "little free space: inserts are refused",
-  2: "hardly any free space: no writes are taken",
+  0: "disk space recovered; all writes are accepted",
+  1: "disk space is low; inserts are rejected",
+  2: "disk is almost full; all writes are rejected",
 };
 
-/** Watches how full the node's disks are. */
+/** Monitors the free space of the node's disks. */
 export class DiskWatch {
-  /** The node's disk. A write through it that does not fit is noticed at once. */
+  /** The node's disk, wrapped so that a write that fails with DISK_FULL changes the level immediately. */
   readonly disk: Disk;
   readonly #options: DiskWatchOptions;
   readonly #listeners = new Set<(level: DiskLevel) => void>();
@@ -64,20 +64,20 @@ export class DiskWatch {
     return this.#freeBytes;
   }
 
-  /** Calls the listener with the level, now and at each change. The returned function ends that. */
+  /** Calls the listener with the current level and on every change. Returns a function that unsubscribes. */
   heed(listener: (level: DiskLevel) => void): () => void {
     this.#listeners.add(listener);
     listener(this.#level);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Looks at the free space now and then every second until `stop`. */
+  /** Measures the free space now and every second until `stop`. */
   async start(): Promise<void> {
     await this.#measure();
     if (this.#stopped) return;
     this.#timer = this.#options.clock.setTimer(INTERVAL_MS, () => {
       this.start().catch((error: unknown) => {
-        this.#options.logger.error("free space is not watched any more", { reason: asRingtideError(error).message });
+        this.#options.logger.error("free space monitoring stopped", { reason: asRingtideError(error).message });
       });
     });
   }
@@ -90,7 +90,7 @@ export class DiskWatch {
         freeBytes = Math.min(freeBytes, (await disk.space(directory)).freeBytes);
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        logger.warn("cannot ask for the free space", { code, directory, reason: message });
+        logger.warn("failed to read the free disk space", { code, directory, reason: message });
         return;
       }
     }
@@ -129,7 +129,7 @@ export class DiskWatch {
   }
 }
 
-/** The same disk, which also calls `onFull` when something does not fit. */
+/** Wraps a disk so that `onFull` is called whenever an operation fails with DISK_FULL. */
 function noteFull(inner: Disk, onFull: () => void): Disk {
   const note = (error: unknown): never => {
     if (hasCode(error, "DISK_FULL")) onFull();
@@ -162,7 +162,7 @@ interface DiskRoomParts {
   readonly peers: Pick<Peers, "diskLevelOf">;
 }
 
-/** Checks that the leader's disk and the disks of a majority of a group have room for a write. */
+/** Checks that the leader and a majority of a group have disk space for a write. */
 export class DiskRoom {
   readonly #parts: DiskRoomParts;
 
@@ -177,7 +177,7 @@ export class DiskRoom {
     if (diskWatch.level >= level) {
       throw new RingtideError(
         "DISK_FULL",
-        `node ${self} has ${diskWatch.freeBytes} bytes of disk left, with ${key} it takes no such writes: make room, it goes on by itself`,
+        `node ${self} has ${diskWatch.freeBytes} bytes of disk left and rejects this write because of ${key}: free some space, and writes resume automatically`,
       );
     }
     const voters = this.#parts.voters();
@@ -185,7 +185,7 @@ export class DiskRoom {
     if (voters.length - full.length > voters.length / 2) return;
     throw new RingtideError(
       "DISK_FULL",
-      `${groupName}: nodes ${full.join(", ")} have less disk left than their ${key}, too many for a majority: make room there`,
+      `${groupName}: nodes ${full.join(", ")} have less free space than their ${key}, so no majority can accept the write: free some space there`,
     );
   }
 }
@@ -194,23 +194,24 @@ export interface SyncWatchOptions {
   readonly disk: Disk;
   readonly openKv: OpenKv;
   readonly clock: Clock;
-  /** A later start reuses the files in this directory as it finds them. */
+  /** The next start reuses the files in this directory as they are. */
   readonly resumedDirectory: string;
-  /** The node cannot go on: the process has to end. */
+  /** Called when the node cannot continue and the process must exit. */
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * Watches how long writes and syncs take, and whether a sync fails. After a failed sync the kernel may mark pages as
- * clean that are not on the disk. The next sync then succeeds and reads return the bytes, but a power loss takes them.
- * So any failed sync ends the node. Only a full disk does not: its users write everything anew.
+ * Tracks how long writes and syncs take, and whether a sync fails. After a failed sync, the kernel may mark pages as
+ * clean that never reached the disk. The next sync then succeeds and reads return the bytes, but a power failure loses
+ * them. Any failed sync therefore stops the node. A full disk is the exception, because callers then rewrite
+ * everything.
  */
 export class SyncWatch {
-  /** The node's disk and key-value store, watched. */
+  /** The node's disk and key-value store, wrapped for monitoring. */
   readonly disk: Disk;
   readonly openKv: OpenKv;
   readonly #options: SyncWatchOptions;
-  /** Calls that have not returned, the oldest first. */
+  /** Calls that have not returned, oldest first. */
   readonly #pending = new Set<{ readonly sinceMs: number }>();
 
   constructor(options: SyncWatchOptions) {
@@ -228,7 +229,7 @@ export class SyncWatch {
     };
   }
 
-  /** Age of the oldest write or sync that has not returned. 0 when there is none. */
+  /** The age of the oldest pending write or sync, or 0 if there is none. */
   oldestPendingMs(): number {
     const [oldest] = this.#pending;
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs;
@@ -260,8 +261,7 @@ export class SyncWatch {
   }
 
   /**
-   * When the sync fails, `file` may hold bytes that are not on the disk: a file that a later start would reuse is
-   * removed.
+   * After a failed sync, `file` may have bytes that are not on disk, so it is removed if the next start would reuse it.
    */
   #sync(call: () => Promise<void>, file?: string): Promise<void> {
     const pending = { sinceMs: this.#options.clock.monotonicMs() };
@@ -286,7 +286,7 @@ export class SyncWatch {
     if (hasCode(error, "DISK_FULL", "DISK_NOT_FOUND")) return;
     const { code, message, details } = asRingtideError(error);
     const advice =
-      "what was written may not be on the disk, and no later sync would tell, so the node ends; look at the disk, then start the node again: it recovers from what is there";
+      "written data may not be on disk and a later sync would not reveal that, so the node exits; check the disk, then restart the node to recover";
     this.#options.onFatal(new RingtideError(code, `${message}: ${advice}`, { details, cause: error }));
   }
 }

@@ -2,12 +2,12 @@ import type { Clock } from "@ringtide/common";
 import type { ToolProgress } from "@ringtide/proto";
 import type { ExportProgramsStatus } from "../base/status.ts";
 
-/** More than anybody runs. Each start of a program counts. */
+/** More than any deployment runs. Each start of a SyncTool counts as a new one. */
 const MAX_TOOLS = 8;
-/** What a SyncTool has said of its tasks is of no use after this time. */
+/** A SyncTool's report on its tasks is stale after this time. */
 const TASKS_KEPT_MS = 60_000;
 
-/** The programs of the export that have called this node. A sign of life is no agreed state, so it is in memory. */
+/** Tracks the collector and the SyncTools that have called this node. Their liveness is kept only in memory. */
 export class ExportPrograms {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #tools = new Map<number, { tool: ToolProgress; tokenDigest: string; heardMs: number }>();
@@ -28,7 +28,7 @@ export class ExportPrograms {
     if (this.#tools.size > MAX_TOOLS && oldest !== undefined) this.#tools.delete(oldest);
   }
 
-  /** Undefined while none has called. */
+  /** Undefined until one of them has called. */
   get status(): ExportProgramsStatus | undefined {
     if (this.#collector === undefined && this.#tools.size === 0) return undefined;
     const nowMs = this.#clock.monotonicMs();

@@ -1,13 +1,13 @@
 import type { Clock, NodeId } from "@ringtide/common";
 
-/** A slow sync tells for this long how busy a disk is. */
+/** How long a slow sync counts as evidence that a disk is busy. */
 const MEMORY_MS = 30_000;
-/** So many times longer than on the quickest of the other nodes, a sync has to take. */
+/** A disk hangs only if its sync takes this many times longer than on the fastest other node. */
 const TIMES_LONGER = 3;
 
 interface HungDisksOptions {
   readonly clock: Clock;
-  /** No sync that is younger means that a disk hangs. */
+  /** A sync must be pending for longer than this before the disk counts as hung. */
   readonly diskStallLimitMs: number;
 }
 
@@ -17,8 +17,8 @@ interface SlowSync {
 }
 
 /**
- * Tells a disk that hangs from one that is as busy as those of all other nodes: they may share a machine or a storage.
- * There another leader would be no faster, and an election takes several syncs itself.
+ * Distinguishes a hung disk from one that is as busy as those of all other nodes, which may share a machine or storage.
+ * In that case another leader would be no faster, and an election itself takes several syncs.
  */
 export class HungDisks {
   readonly #options: HungDisksOptions;
@@ -29,7 +29,7 @@ export class HungDisks {
     this.#options = options;
   }
 
-  /** The oldest sync of the node is pending for so long. */
+  /** Records how long the node's oldest sync has been pending. */
   note(node: NodeId, pendingMs: number): void {
     const before = this.#recent(node);
     if (before === undefined || pendingMs >= before.pendingMs)
@@ -41,7 +41,7 @@ export class HungDisks {
     return slowest && this.#options.clock.monotonicMs() - slowest.atMs <= MEMORY_MS ? slowest : undefined;
   }
 
-  /** True when a sync of the node that is pending for so long means that its disk hangs. */
+  /** Whether a sync that has been pending for this long means that the node's disk hangs. */
   hangs(node: NodeId, pendingMs: number): boolean {
     if (pendingMs <= this.#options.diskStallLimitMs) return false;
     const others = Array.from(this.#slowest.keys(), (id) => (id === node ? undefined : this.#recent(id)?.pendingMs));

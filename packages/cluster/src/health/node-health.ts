@@ -5,7 +5,7 @@ import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import type { DiskWatch, SyncWatch } from "./disk-watch.ts";
 
-/** How long a stall of the main loop stays in the proof of life. */
+/** How long an event loop stall stays in the liveness report. */
 const MEMORY_MS = 1000;
 
 export interface NodeHealthOptions {
@@ -19,27 +19,27 @@ export interface NodeHealthOptions {
   readonly clusterVersion: ClusterVersion;
 }
 
-/** Measures whether this node's disks answer and its main loop turns, and how full the disks are. */
+/** Measures this node's disk latency, event loop lag and disk level for its liveness report. */
 export class NodeHealth {
   readonly #options: NodeHealthOptions;
   readonly #late: Histogram;
   #lastTickMs: number;
   #longestTurnMs = 0;
   #longestAtMs = 0;
-  /** This node hands its leaderships to others, and takes none. */
+  /** True while this node transfers its leaderships to others and accepts none. */
   drains = false;
 
   constructor(options: NodeHealthOptions) {
     this.#options = options;
     this.#late = options.metrics.histogram({
       name: "ringtide_main_loop_late_seconds",
-      help: "How late the main loop came to its ticks, which is how long its longest turns took",
+      help: "Event loop lag at each tick, which shows the duration of the longest event loop turns",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10],
     });
     this.#lastTickMs = options.clock.monotonicMs();
   }
 
-  /** Called at each tick. Returns how late the main loop was, in ms. */
+  /** Returns the event loop lag in ms. Call it on each tick. */
   tick(): number {
     const nowMs = this.#options.clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#lastTickMs - this.#options.tickMs);
@@ -52,7 +52,7 @@ export class NodeHealth {
     return lateMs;
   }
 
-  /** Asks the log too: an append that waits for its turn, or for disk room, is not a call to the disk yet. */
+  /** Returns the liveness report. It also counts log appends that are still queued or waiting for disk space. */
   proof(): ProofOfLife {
     const { log, syncs, diskWatch, encoderVersion, clusterVersion } = this.#options;
     return {

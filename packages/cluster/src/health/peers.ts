@@ -14,14 +14,14 @@ interface PeersOptions {
 /** A peer counts as silent when it sent nothing for this many heartbeat intervals. */
 export const SILENT_HEARTBEATS = 8;
 
-/** What heartbeats told about the other nodes. */
+/** Keeps the health of the other nodes, as their heartbeats report it. */
 export class Peers {
   readonly #options: PeersOptions;
-  /** When the last heartbeat of each peer came, by port. */
+  /** When the last heartbeat of each peer arrived, by port. */
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
-  /** How long this node has listened: a stall of its own main loop counts as one tick. */
+  /** How long this node has been listening. A stall of its own event loop counts as one tick. */
   #listenedMs = 0;
   readonly #lastHeardAtListenedMs = new Map<NodeId, number>();
 
@@ -30,7 +30,7 @@ export class Peers {
     this.#hungDisks = new HungDisks(options);
   }
 
-  /** A heartbeat of the peer came in at that port. */
+  /** Records a heartbeat that arrived on this port. */
   heard(peer: NodeId, port: GroupPort, proof: ProofOfLife): void {
     this.#lastHeartbeatMs[port].set(peer, this.#options.clock.monotonicMs());
     this.#lastHeardAtListenedMs.set(peer, this.#listenedMs);
@@ -38,7 +38,7 @@ export class Peers {
     this.#hungDisks.note(peer, proof.oldestPendingSyncMs);
   }
 
-  /** What the peer's last heartbeat said. */
+  /** The liveness report in the peer's last heartbeat. */
   proofOf(peer: NodeId): ProofOfLife | undefined {
     return this.#proofs.get(peer);
   }
@@ -60,40 +60,40 @@ export class Peers {
     this.#listenedMs += tickMs;
   }
 
-  /** How long a node has sent no heartbeat, without the time in which this node was paused and could not hear one. */
+  /** How long a node has sent no heartbeat, excluding the time in which this node itself was paused. */
   silentMs(node: NodeId): number {
     return node === this.#options.self ? 0 : this.#listenedMs - (this.#lastHeardAtListenedMs.get(node) ?? 0);
   }
 
-  /** The peer's last heartbeat told of a disk that hangs. */
+  /** Whether the peer's last heartbeat reported a hung disk. */
   hasHungDisk(peer: NodeId): boolean {
     return this.#hungDisks.hangs(peer, this.proofOf(peer)?.oldestPendingSyncMs ?? 0);
   }
 
-  /** Called at each tick with how long this node's oldest sync is pending. True when its disk hangs. */
+  /** Records the age of this node's oldest pending sync on each tick, and returns whether its disk hangs. */
   ownDiskHangs(pendingMs: number): boolean {
     this.#hungDisks.note(this.#options.self, pendingMs);
     return this.#hungDisks.hangs(this.#options.self, pendingMs);
   }
 
-  /** The peer's last heartbeat told of a disk or a main loop that hangs. */
+  /** Whether the peer's last heartbeat reported a stalled disk or event loop. */
   isStalled(peer: NodeId): boolean {
     const { oldestPendingSyncMs = 0, longestTurnMs = 0 } = this.proofOf(peer) ?? {};
     const { diskStallLimitMs, loopStallLimitMs } = this.#options;
     return oldestPendingSyncMs >= diskStallLimitMs || longestTurnMs >= loopStallLimitMs;
   }
 
-  /** The peer's last heartbeat proved that its disk and its main loop work. */
+  /** Whether the peer's last heartbeat showed that its disk and event loop work. */
   provesLife(peer: NodeId): boolean {
     return this.proofOf(peer) !== undefined && !this.isStalled(peer);
   }
 
-  /** The peer hands its leaderships to others, and takes none. */
+  /** Whether the peer is transferring its leaderships to others and accepts none. */
   drains(peer: NodeId): boolean {
     return this.proofOf(peer)?.drains === true;
   }
 
-  /** How full the peer's disk is. 0 before its first heartbeat. */
+  /** The peer's disk level, or 0 before its first heartbeat. */
   diskLevelOf(peer: NodeId): DiskLevel {
     return this.proofOf(peer)?.diskLevel ?? 0;
   }

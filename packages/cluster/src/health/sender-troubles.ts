@@ -1,13 +1,13 @@
 import type { SenderTrouble } from "../base/status.ts";
 
-/** Far more than anybody has. */
+/** Far more than any deployment has. */
 const MAX_SENDERS = 64;
 
-/** What the programs beside this node that send its rows elsewhere have told of what keeps them from it. */
+/** Keeps the errors that this node's sync clients have reported, by target cluster. */
 export class SenderTroubles {
   readonly #byCentre = new Map<string, SenderTrouble>();
 
-  /** Undefined: all is well again. */
+  /** Records the error, or clears it if `trouble` is undefined. */
   tell(centre: string, trouble: Omit<SenderTrouble, "centre"> | undefined): void {
     this.#byCentre.delete(centre);
     if (trouble === undefined) return;

@@ -3,27 +3,27 @@ import type { SourceContact } from "../base/status.ts";
 
 interface Heard {
   lastMs: number;
-  /** The window that is being counted, and the one before it. */
+  /** The start of the current window. `bytes` counts that window, and `bytesBefore` the previous one. */
   beganMs: number;
   bytes: number;
   bytesBefore: number;
 }
 
 const WINDOW_MS = 30_000;
-/** As many as the meta state knows. */
+/** The same limit as in the meta state. */
 const MAX_SOURCES = 10_000;
 
-/** Remembers when this node last heard of the clusters that send it rows, and how much they send. */
+/** Tracks when each source cluster of a sync last called this node, and how many bytes per second it sends. */
 export class SourceContacts {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** The one that was silent for the longest time comes first. */
+  /** Ordered by last contact, oldest first. */
   readonly #heard = new Map<number, Heard>();
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
   }
 
-  /** The cluster with that feed has called, and sent so many bytes. */
+  /** Records a call from the source cluster with this feed. */
   heard(feed: number, bytes: number): void {
     const lastMs = this.#clock.monotonicMs();
     const known = this.#heard.get(feed) ?? { lastMs, beganMs: lastMs, bytes: 0, bytesBefore: 0 };
@@ -50,7 +50,7 @@ export class SourceContacts {
   }
 }
 
-/** Begins a new window when the last one is over. */
+/** Starts a new window if the current one is over. */
 function turn(heard: Heard, nowMs: number): void {
   const passedMs = nowMs - heard.beganMs;
   if (passedMs < WINDOW_MS) return;

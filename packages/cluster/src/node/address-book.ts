@@ -20,15 +20,16 @@ interface AddressBookParts {
   readonly logger: Logger;
 }
 
-/** Pause between two attempts, and the silence after which the seeds are asked. */
+/** The pause between attempts, and how long a member must be silent before the seeds are queried. */
 const INTERVAL_MS = 3000;
-/** A node that joins waits for the answer, so a busy machine gets more time. */
+/** Generous, for busy machines: a joining node waits for the outcome. */
 const JOIN_HELLO_TIMEOUT_MS = 5000;
 
 /**
- * Keeps track of nodes whose addresses change. A node is who its data directory says; its addresses are only where it is
- * now. Each internal call tells them, so the called node finds the caller at once. This node also tells the plan of the
- * cluster where it is. When it misses a member, as after all have moved, it looks for it at the seeds.
+ * Tracks nodes whose addresses change. A node's identity is in its data directory; its addresses only say where it runs
+ * now. Every internal call carries the caller's addresses, so the callee learns of a change immediately. This node also
+ * records its own addresses in the cluster plan. If a member is silent, for example after all nodes have moved, this
+ * node looks for it at the seed addresses.
  */
 export class AddressBook {
   readonly #parts: AddressBookParts;
@@ -40,15 +41,15 @@ export class AddressBook {
     this.#nextMs = parts.options.ports.clock.monotonicMs() + INTERVAL_MS;
   }
 
-  /** A member has called, and says that this is its address. Nodes of the first release do not say it. */
+  /** Records the address that a member sent with a call. Nodes of release 0.1.0 send none. */
   heard(from: NodeId, address: string | undefined): void {
     const addresses = parseSeed(address ?? "");
     if (addresses !== undefined) this.#found(from, addresses);
   }
 
   /**
-   * A node has called that is no member as far as this node knows. It may have joined since, and even lead the group that
-   * would tell of it. Then it is a member from now on.
+   * Handles a call from a node that this node does not know as a member. It may have joined recently, and may even lead
+   * the meta group that would announce it. If so, it counts as a member from now on.
    */
   heardFromNewer(id: NodeId, uuid: string, address: string | undefined): NodeRecord | undefined {
     const { membership, transport, logger } = this.#parts;
@@ -56,7 +57,7 @@ export class AddressBook {
     if (addresses === undefined || !Number.isSafeInteger(id) || uuid === "") return undefined;
     const node = { id, uuid, addresses };
     if (!membership.meetNewer(node)) return undefined;
-    logger.info("a node has joined meanwhile", { node: id, addresses: addressText(addresses) });
+    logger.info("discovered a node that joined recently", { node: id, addresses: addressText(addresses) });
     transport.setMembers(membership.list);
     return node;
   }
@@ -64,13 +65,13 @@ export class AddressBook {
   #found(node: NodeId, addresses: NodeAddresses): void {
     const { membership, transport, logger } = this.#parts;
     if (!membership.met(node, addresses)) return;
-    logger.info("a node has another address", { node, addresses: addressText(addresses) });
+    logger.info("node address changed", { node, addresses: addressText(addresses) });
     transport.setMembers(membership.list);
   }
 
   /**
-   * Makes sure that a node which wants to join is where it says. So a wrong address never takes the place of a member
-   * that lives, and is noticed before replicas move there.
+   * Checks that a joining node is reachable at the address that it claims. A wrong address thus never displaces a live
+   * member, and is noticed before replicas move there.
    */
   async checkReachable(newUuid: string, addresses: NodeAddresses): Promise<void> {
     const { options, nodeUuid, state } = this.#parts;
@@ -82,15 +83,14 @@ export class AddressBook {
     if (found !== undefined)
       throw new RingtideError(
         "ADDRESS_IN_USE",
-        `another node answers at ${at}: give the new one an address of its own`,
+        `another node answers at ${at}: give the new node an address of its own`,
       );
     throw new RingtideError(
       "NET_UNREACHABLE",
-      `this node cannot reach the new one at ${at}: check its cluster_rpc_ip and internal_meta_port, and the firewall`,
+      `this node cannot reach the new node at ${at}: check its cluster_rpc_ip and internal_meta_port, and the firewall`,
     );
   }
 
-  /** Called at each tick. */
   tick(): void {
     const { options, logger } = this.#parts;
     const nowMs = options.ports.clock.monotonicMs();
@@ -98,7 +98,7 @@ export class AddressBook {
     this.#running = this.#look()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("the cluster is told again where this node is", { code, reason: message });
+        logger.warn("failed to update this node's address in the cluster; retrying", { code, reason: message });
       })
       .finally(() => {
         this.#nextMs = options.ports.clock.monotonicMs() + INTERVAL_MS;
@@ -119,8 +119,8 @@ export class AddressBook {
   }
 
   /**
-   * A member has sent no heartbeat for a while. It may have moved, and those that hear from it need not be those that can
-   * tell this node.
+   * Whether any member has been silent for a while. It may have moved, and the nodes that know its new address may be
+   * unable to pass it on to this node.
    */
   #missesSome(): boolean {
     const { membership, peers } = this.#parts;
@@ -144,9 +144,9 @@ export class AddressBook {
 }
 
 /**
- * Refuses to start a member whose directory is in the wrong place. DATA_DIR_IN_USE: its node runs at its last address, so
- * the directory is a copy, and two nodes with one identity would both vote. DATA_DIR_FOREIGN: the node was told to join
- * another cluster.
+ * Refuses to start a member with a misplaced data directory. Throws DATA_DIR_IN_USE if the node still runs at its last
+ * address: the directory is then a copy, and two nodes with one identity would both vote. Throws DATA_DIR_FOREIGN if
+ * the node is configured to join a different cluster.
  */
 export async function checkPlace(options: ClusterOptions, identity: Identity): Promise<void> {
   const { formation, nodeUuid } = identity;
@@ -158,7 +158,7 @@ export async function checkPlace(options: ClusterOptions, identity: Identity): P
   if (hasMoved && (await meet(last, options, nodeUuid, clusterUuid))?.nodeUuid === nodeUuid)
     throw new RingtideError(
       "DATA_DIR_IN_USE",
-      `the node of ${dataDirectory} runs at ${addressText(last)}: this directory is a copy of its own`,
+      `the node of ${dataDirectory} is already running at ${addressText(last)}: this directory is a copy of its data directory`,
     );
   if (join === undefined) return;
   const met = await Promise.all(seeds.map((seed) => meet(seed, options, nodeUuid, clusterUuid)));
@@ -166,6 +166,6 @@ export async function checkPlace(options: ClusterOptions, identity: Identity): P
   if (other < 0) return;
   throw new RingtideError(
     "DATA_DIR_FOREIGN",
-    `${dataDirectory} belongs to cluster ${clusterUuid}, and ${addressText(seeds[other] as NodeAddresses)} of seed_nodes to ${met[other]?.clusterUuid}: add the node with an empty data directory`,
+    `${dataDirectory} belongs to cluster ${clusterUuid}, but ${addressText(seeds[other] as NodeAddresses)} in seed_nodes belongs to ${met[other]?.clusterUuid}: add the node with an empty data directory`,
   );
 }

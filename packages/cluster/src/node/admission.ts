@@ -8,9 +8,9 @@ import { type NodePlace, nodePlaceOf } from "../meta/plan-command.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /**
- * Takes a node into the cluster that asks for it. CONFIG_MISMATCH or CLUSTER_MISMATCH when its configuration does not
- * fit, ADDRESS_IN_USE when another member has its address, NET_UNREACHABLE when it is not where it says,
- * CONFIG_CHANGE_PENDING when another member has to be asked.
+ * Handles a node's request to join the cluster. Throws CONFIG_MISMATCH or CLUSTER_MISMATCH if its configuration is
+ * incompatible, ADDRESS_IN_USE if a member has its address, NET_UNREACHABLE if it does not respond at that address, and
+ * CONFIG_CHANGE_PENDING if it should retry at another member.
  */
 export async function admitNode(
   cluster: RunningCluster,
@@ -21,7 +21,7 @@ export async function admitNode(
   const request = decodeMessage(JoinRequest, bytes, `join request of ${remote}`);
   const where = readPlace(request.addresses, remote);
   const { hello } = request;
-  if (hello === null) throw new RingtideError("FRAME_MALFORMED", `${remote} asks to join and does not say who it is`);
+  if (hello === null) throw new RingtideError("FRAME_MALFORMED", `${remote} asked to join without identifying itself`);
   checkAgreement(self, hello, addressText(where.addresses), true);
   const uuid = hello.nodeUuid;
   await cluster.addressBook.checkReachable(uuid, where.addresses);
@@ -29,9 +29,9 @@ export async function admitNode(
   const command = { kind: "addNode", uuid, ...where, ...(replaces !== undefined && { replaces }) } as const;
   const { affected: node } = await cluster.coordinator.writeMeta(undefined, command);
   const { appliedIndex: index, members: nodes } = cluster.metaState;
-  // A member that is behind cannot tell the node what it has to know. Another one can: the repeat adds no second node.
+  // A lagging member cannot return the current member list. Another member can, and the retry adds no second node.
   if (!nodes.some(({ id }) => id === node))
-    throw new RingtideError("CONFIG_CHANGE_PENDING", `this node has not learnt yet that ${remote} is node ${node}`);
+    throw new RingtideError("CONFIG_CHANGE_PENDING", `this node does not know yet that ${remote} is node ${node}`);
   return { formation: cluster.record, node, known: { index, nodes } };
 }
 
@@ -44,10 +44,10 @@ function readPlace(json: string, remote: string): NodePlace {
     where = undefined;
   }
   if (where !== undefined) return where;
-  throw new RingtideError("FRAME_MALFORMED", `${remote} asks to join without its addresses`);
+  throw new RingtideError("FRAME_MALFORMED", `${remote} asked to join without its addresses`);
 }
 
-/** The member that the new node replaces. NODE_UNKNOWN when none has its addresses. */
+/** Returns the member that the new node replaces. Throws NODE_UNKNOWN if no member has its addresses. */
 function memberAt(cluster: RunningCluster, addresses: NodeAddresses): number {
   const text = addressText(addresses);
   const found = cluster.members.find((member) => addressText(member.addresses) === text && member.isLost !== true);

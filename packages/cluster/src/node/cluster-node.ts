@@ -39,7 +39,7 @@ const VERSION_AGREED_WITHIN_MS = 5000;
 /** Applies when all members have reported a newer version, so that only a slow election or disk delays the agreement. */
 const VERSION_COMMITTED_WITHIN_MS = 30_000;
 
-/** A node of the cluster, from its data directory to its internal ports. */
+/** Starts and stops the cluster side of a node: its data directory, its replicas and its internal ports. */
 export class ClusterNode {
   readonly cluster: RunningCluster;
   readonly #doors: InternalDoors;
@@ -54,11 +54,11 @@ export class ClusterNode {
   }
 
   /**
-   * Starts the node. With an empty data directory it forms the cluster with the other seeds, or joins a running one, and
-   * waits for that until `signal` aborts. A directory with a formation record restarts from disk, whatever the seed list
-   * says. A node with a damaged key-value store waits for other replicas and rebuilds the store from them. Throws
-   * DATA_DIR_IN_USE, DATA_DIR_FOREIGN, DATA_DIR_STALE, ADDRESS_IN_USE, ALREADY_FORMED, CONFIG_MISMATCH, CLUSTER_MISMATCH,
-   * NODE_REMOVED or DISK_CORRUPT.
+   * Starts the node. With an empty data directory, it forms the cluster with the other seeds or joins a running one,
+   * and waits for that until `signal` aborts. With a formation record, it restarts from disk regardless of the seed
+   * list. With a damaged key-value store, it waits for other replicas and rebuilds the store from them. Throws
+   * DATA_DIR_IN_USE, DATA_DIR_FOREIGN, DATA_DIR_STALE, ADDRESS_IN_USE, ALREADY_FORMED, CONFIG_MISMATCH,
+   * CLUSTER_MISMATCH, NODE_REMOVED or DISK_CORRUPT.
    */
   static async start(options: ClusterOptions, signal: AbortSignal): Promise<ClusterNode> {
     try {
@@ -98,11 +98,11 @@ export class ClusterNode {
       doors.formed(record);
       const member = memberOf(membersIn(identity), identity.nodeUuid);
       if (member === undefined)
-        throw new RingtideError("DATA_DIR_FOREIGN", "the identity of the data directory does not name its own node");
+        throw new RingtideError("DATA_DIR_FOREIGN", "the identity file does not list its own node as a member");
       log = await openLog(options, diskWatch.disk, identity);
       await ensureWholeStore({ options, identity, record, self: member.id, log, signal }, store, doors);
       if (!identity.storesMade) {
-        // A node that joins has no vote before it has what the others have.
+        // A joining node must not vote until it has caught up.
         if (memberOf(record.members, identity.nodeUuid) === undefined) await log.forget(META_GROUP);
         const restoreNote = `${options.dataDirectory}/${RESTORE_FILE}`;
         if ((await disk.stat(restoreNote)) !== undefined) await disk.unlink(restoreNote);
@@ -123,7 +123,7 @@ export class ClusterNode {
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
-      logger.info("node runs", {
+      logger.info("node started", {
         node: member.id,
         cluster: record.clusterUuid,
         addresses: addressText(options.addresses),
@@ -137,7 +137,7 @@ export class ClusterNode {
     }
   }
 
-  /** Stops cleanly: hands over its leaderships, takes no more calls, lets running ones end, then closes everything. */
+  /** Transfers leaderships, stops accepting calls, waits for running ones, and then closes everything. */
   async close(): Promise<void> {
     await this.cluster.drain();
     await this.#doors.close(this.#options.shutdownGraceMs);
@@ -147,14 +147,15 @@ export class ClusterNode {
 }
 
 interface OwnDescription extends SelfDescription {
-  /** Undefined unless the node is still to form a cluster with the rows of a backup. */
+  /** Set only while the node has yet to form a cluster from a restored backup. */
   readonly restorePlan: RestorePlan | undefined;
 }
 
-/** Seeds that were restored have to agree on how. */
+/** Describes this node to its peers. Restored seeds must also agree on the restore plan. */
 async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Identity): Promise<OwnDescription> {
   const { clusterName, internalSecret } = options;
   const restorePlan = formation === undefined ? await restorePlanIn(options) : undefined;
+  // Seeds of different releases compare this key, so its wording must not change.
   const agreement = { ...options.agreement, ...(restorePlan && { "what was restored": restorePlan.text }) };
   return { nodeUuid, clusterName, agreement, internalSecret, restorePlan };
 }
@@ -175,7 +176,7 @@ function watchRoom(options: ClusterOptions, disk: Disk): DiskWatch {
   });
 }
 
-/** `disk` must not sync on its own: the log decides when it syncs, because it may repeat a write but never a sync. */
+/** `disk` must not sync on its own: the log decides when to sync, because it may retry a write but never a sync. */
 function openLog(options: ClusterOptions, disk: Disk, { nodeUuid, storesMade }: Identity): Promise<RaftLog> {
   const { clock, logger, metrics } = options.ports;
   return RaftLog.open({
@@ -192,8 +193,8 @@ function openLog(options: ClusterOptions, disk: Disk, { nodeUuid, storesMade }: 
 }
 
 /**
- * Throws DATA_DIR_FOREIGN when the configuration does not fit the cluster that the directory belongs to, and NODE_REMOVED
- * when the cluster has removed the node.
+ * Throws DATA_DIR_FOREIGN if the configuration does not match the directory's cluster, and NODE_REMOVED if the cluster
+ * has removed the node.
  */
 function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Identity): void {
   if (identity.isRemoved)
@@ -204,7 +205,7 @@ function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Id
   const foreign = (what: string, have: unknown, want: unknown) => {
     throw new RingtideError(
       "DATA_DIR_FOREIGN",
-      `${options.dataDirectory} belongs to cluster ${record.clusterUuid}: its ${what} is '${String(have)}', the configuration says '${String(want)}'`,
+      `${options.dataDirectory} belongs to cluster ${record.clusterUuid}: its ${what} is '${String(have)}', but the configuration says '${String(want)}'`,
     );
   };
   if (record.clusterName !== options.clusterName) foreign("cluster_name", record.clusterName, options.clusterName);
@@ -216,8 +217,8 @@ function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Id
 }
 
 /**
- * Waits until the members of a new cluster have agreed on what all of them know. A client that came a moment earlier
- * would be told to update the nodes. A cluster with a node of the first release never gets there, hence the limit.
+ * Waits until the members of a new cluster have agreed on the cluster version. An earlier client would be told to
+ * upgrade the nodes. The wait is limited, because a cluster with a node of release 0.1.0 stays at version 1.
  */
 async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, signal: AbortSignal): Promise<void> {
   const { clock } = options.ports;
@@ -231,7 +232,7 @@ async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, s
   }
 }
 
-/** The identity of a member. A node with an empty data directory first has to become one. */
+/** Returns the node's identity as a member. With an empty data directory, it first forms or joins the cluster. */
 async function enterCluster(
   options: ClusterOptions,
   self: OwnDescription,

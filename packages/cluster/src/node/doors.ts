@@ -41,11 +41,11 @@ import { answerJson } from "../transport/json-call.ts";
 import { admitNode } from "./admission.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
-/** Answers a node that asks for a replica which this node has lost itself. */
+/** The response to a request for a replica that this node has lost too. */
 function lostReplica(group: GroupNumber): RingtideError {
   return new RingtideError(
     "DISK_CORRUPT",
-    `its replica of ${groupName(group)} is lost too, it looks for another itself`,
+    `that node has lost its replica of ${groupName(group)} too, and is looking for another`,
     {
       details: { lostGroup: group },
     },
@@ -57,19 +57,19 @@ export function isLostReplica(error: RingtideError, group: GroupNumber): boolean
 }
 
 /**
- * The four internal ports of a node. They listen from the start, so that an occupied port is noticed at once. Until the
- * cluster has formed, they answer only Hello.
+ * The four internal ports of a node. They listen from startup, so that a port in use is noticed immediately. Until the
+ * cluster has formed, they serve only Hello.
  */
 export class InternalDoors {
   readonly #options: ClusterOptions;
   readonly #self: SelfDescription;
   readonly #ages: Pick<Ages, "heardOf" | "hear">;
   readonly #listeners: Listener[] = [];
-  /** Ends the sending of files. Receivers continue with another node, so a stop does not wait for them. */
+  /** Aborts file transfers. Receivers continue with another node, so a shutdown does not wait for them. */
   readonly #stopping = new AbortController();
   #record: FormationRecord | undefined;
   #running: RunningCluster | undefined;
-  /** Groups whose replica this node has lost. It fetches them from other nodes before it runs. */
+  /** Groups whose replica this node has lost, and fetches from other nodes during startup. */
   #lost: ReadonlySet<GroupNumber> = new Set();
 
   constructor(options: ClusterOptions, self: SelfDescription, ages: Pick<Ages, "heardOf" | "hear">) {
@@ -98,28 +98,28 @@ export class InternalDoors {
     this.#listeners.push(listener);
   }
 
-  /** From now on Hello names the cluster. */
+  /** From now on, the response to Hello identifies the cluster. */
   formed(record: FormationRecord): void {
     this.#record = record;
   }
 
-  /** From now on, nodes that ask for a replica of these groups hear that this node has lost it. */
+  /** From now on, requests for a snapshot of these groups are told that this node has lost its replica. */
   lack(groups: ReadonlySet<GroupNumber>): void {
     this.#lost = groups;
   }
 
-  /** From now on everything is answered. */
+  /** From now on, all calls are served. */
   run(cluster: RunningCluster): void {
     this.#running = cluster;
   }
 
   #authorize(caller: Caller): void {
     if ((caller.metadata["ringtide-secret"] ?? "") !== this.#options.internalSecret) {
-      throw new RingtideError("UNAUTHENTICATED", `${caller.remote} does not know internal_secret`);
+      throw new RingtideError("UNAUTHENTICATED", `${caller.remote} sent a wrong internal_secret`);
     }
   }
 
-  /** The member that a call comes from. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller. */
+  /** Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller. */
   #member(caller: Caller): { readonly cluster: RunningCluster; readonly from: NodeId } {
     const cluster = this.#running;
     if (cluster === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
@@ -139,7 +139,7 @@ export class InternalDoors {
     if (member === undefined || member.uuid !== uuid) {
       throw new RingtideError(
         "NODE_MISMATCH",
-        `${remote} says it is node ${from}, but its data directory is not that node's`,
+        `${remote} claims to be node ${from}, but its data directory is not that node's`,
       );
     }
     cluster.addressBook.heard(from, address);
@@ -162,7 +162,7 @@ export class InternalDoors {
         },
         Force: async (bytes, caller) => {
           const { cluster } = this.#member(caller);
-          const { group, term } = decodeMessage(ForceRequest, bytes, "order to force a group");
+          const { group, term } = decodeMessage(ForceRequest, bytes, "force-quorum request");
           await cluster.forceHere(group, term);
           return encodeMessage(Nothing, {});
         },
@@ -270,7 +270,7 @@ export class InternalDoors {
     checkAgreement(this.#self, other, caller.remote, record !== undefined || other.clusterUuid !== "");
     if (record === undefined) return encodeMessage(HelloMessage, helloOf(this.#self));
     const known = memberOf(record.members, other.nodeUuid) !== undefined;
-    // An older copy does not start, so it sends no heartbeat by which others could tell.
+    // A node with a stale data directory does not start, so it sends no heartbeat from which others could detect it.
     if (other.clusterUuid === record.clusterUuid) this.#ages.hear(other.nodeUuid, other.age);
     return encodeMessage(HelloMessage, {
       ...helloOf(this.#self),

@@ -5,7 +5,7 @@ import type { NodeHealth } from "../health/node-health.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Transport } from "../transport/transport.ts";
 
-/** The intervals of a node's groups, and how long the main loop may stall before the node gives up its leaderships. */
+/** The Raft timing of a node, and how long its event loop may stall before it gives up its leaderships. */
 interface GroupPace {
   readonly tickMs: number;
   readonly heartbeatMs: number;
@@ -24,17 +24,17 @@ export interface GroupTickerOptions {
   readonly logger: Logger;
   readonly replicas: Iterable<{ readonly raft: RaftGroup }>;
   /**
-   * Called at each tick for each peer that is silent at that port. Quiet groups have no election timer, so they have to
-   * be woken. Once is not enough: a late message may make a group quiet again.
+   * Called on every tick for each peer that is silent on this port. Quiescent groups have no election timer, so they
+   * must be woken. Once is not enough, because a late message may make a group quiescent again.
    */
   readonly onSilence: (peer: NodeId, port: GroupPort) => void;
-  /** Ticks all replicas, and does other work that is due. */
+  /** Ticks all replicas and runs other periodic work. */
   readonly tickGroups: () => void;
 }
 
 /**
- * The tick of a node. It checks this node's health, sends heartbeats for quiet groups, looks for silent peers, and
- * ticks the groups.
+ * Drives a node's tick: checks its health, sends heartbeats for quiescent groups, detects silent peers, and ticks the
+ * groups.
  */
 export class GroupTicker {
   readonly #options: GroupTickerOptions;
@@ -51,8 +51,8 @@ export class GroupTicker {
       if (this.#closed) return;
       this.#timer = clock.setTimer(pace.tickMs, run);
       const lateMs = health.tick();
-      // After a stall, heartbeats may wait in the sockets. Read them first: else this node would campaign against a
-      // leader that is alive.
+      // After a stall, heartbeats may be waiting in the sockets. Read them first, or this node would campaign against a
+      // live leader.
       if (lateMs > pace.tickMs * 2) clock.nextTurn(() => this.#tick(lateMs));
       else this.#tick(lateMs);
     };
@@ -77,7 +77,7 @@ export class GroupTicker {
         if (peers.hasHungDisk(peer) || peers.sinceHeartbeatMs(peer, port) > pace.electionMinMs) onSilence(peer, port);
   }
 
-  /** A leader whose disk or main loop hangs has to step down, because its heartbeats would hide the hang. */
+  /** A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. */
   #mustStepDown(lateMs: number): boolean {
     const { health, pace, peers } = this.#options;
     return peers.ownDiskHangs(health.proof().oldestPendingSyncMs) || lateMs > pace.loopStallLimitMs;
@@ -87,7 +87,7 @@ export class GroupTicker {
     const { replicas, logger, health } = this.#options;
     for (const { raft } of replicas) {
       if (raft.status().role !== "leader") continue;
-      logger.warn("stepping down: the disk or the main loop stalls", { group: raft.group, ...health.proof() });
+      logger.warn("stepping down: the disk or the event loop is stalled", { group: raft.group, ...health.proof() });
       raft.stepDown();
     }
   }

@@ -1,22 +1,22 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "../base/status.ts";
 
-/** A group that cannot elect a leader with the replicas that are left. */
+/** A group whose remaining replicas cannot elect a leader. */
 export interface LostGroup {
   readonly group: GroupNumber;
   readonly name: string;
-  /** The node whose replica has the most. */
+  /** The node with the most up-to-date replica. */
   readonly node: NodeId;
-  /** The last entry of that replica. */
+  /** The last log index of that replica. */
   readonly lastIndex: number;
-  /** The highest term that any replica has. */
+  /** The highest term of any replica. */
   readonly term: number;
-  /** Voters that do not answer, or whose logs have lost entries. */
+  /** Voters that do not respond, or whose logs have lost entries. */
   readonly lost: readonly NodeId[];
 }
 
 /**
- * The groups that cannot elect a leader any more, because a majority of their voters does not answer or has lost entries.
+ * Returns the groups that cannot elect a leader, because too many of their voters do not respond or have lost entries.
  * The meta group comes first.
  */
 export function lostGroups(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly LostGroup[] {
@@ -35,14 +35,14 @@ function lostGroup(group: GroupNumber, statuses: ReadonlyMap<NodeId, NodeStatus 
     const replica = replicaIn(status, group);
     return replica === undefined || replica.stopped !== "" ? [] : [[id, replica]];
   });
-  // The replica that would win an election: nothing that a majority has is missing there.
+  // The replica that would win an election: it has every entry that a majority has.
   const [best] = held.toSorted(([, a], [, b]) => (b.lastTerm ?? 0) - (a.lastTerm ?? 0) || b.lastIndex - a.lastIndex);
   if (best === undefined || held.some(([, { role }]) => role === "leader")) return undefined;
   const [node, { name, lastIndex, voters = [], votersOutgoing = [] }] = best;
   const canVote = new Set(held.flatMap(([id, { mayVote }]) => (mayVote === false ? [] : [id])));
   const lostOf = (some: readonly NodeId[]) => some.filter((id) => !canVote.has(id));
   const lacksMajority = (some: readonly NodeId[]) => some.length > 0 && lostOf(some).length * 2 >= some.length;
-  // A replica that is still empty names no voters: nothing can go on from there.
+  // A replica that is still empty lists no voters, and the group cannot continue from it.
   if (voters.length === 0 || ![voters, votersOutgoing].some(lacksMajority)) return undefined;
   const lost = lostOf([...new Set([...voters, ...votersOutgoing])]);
   const term = Math.max(...held.map(([, replica]) => replica.term));

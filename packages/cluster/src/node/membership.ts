@@ -3,21 +3,21 @@ import { addressText, type NodeAddresses, type NodeRecord } from "../base/member
 import { type IdentityFile, membersIn } from "../formation/identity.ts";
 import type { MetaState } from "../meta/state.ts";
 
-/** More nodes than this do not join while one is away. */
+/** An upper bound on the nodes that join while this one is down. */
 const MAX_NEWER = 100;
 
 /**
- * The members of the cluster, as far as this node knows. After a start the data directory may know more than the meta
- * state, which first has to catch up.
+ * The members of the cluster, as far as this node knows. After a restart, the identity file may be more up to date than
+ * the meta state, which has to catch up first.
  */
 export class Membership {
   readonly self: NodeId;
   readonly #identity: IdentityFile;
   #state: MetaState | undefined;
-  /** Where members were met, while the cluster still has them at another address. */
+  /** The current addresses of members for which the cluster still records an old one. */
   readonly #met = new Map<NodeId, { readonly now: NodeAddresses; readonly instead: string }>();
 
-  /** Members that called before the meta state told of them. */
+  /** Members that called before they appeared in the meta state. */
   readonly #newer = new Map<NodeId, NodeRecord>();
 
   constructor(self: NodeId, identity: IdentityFile) {
@@ -25,12 +25,12 @@ export class Membership {
     this.#identity = identity;
   }
 
-  /** From now on the state is asked too. */
+  /** Uses the meta state as a source from now on. */
   follow(state: MetaState): void {
     this.#state = state;
   }
 
-  /** A member was met at this address. False when it is known there. */
+  /** Records a member's current address. Returns false if nothing changes. */
   met(node: NodeId, now: NodeAddresses): boolean {
     const known = this.find(node);
     if (known === undefined || addressText(known.addresses) === addressText(now)) return false;
@@ -40,8 +40,8 @@ export class Membership {
   }
 
   /**
-   * An unknown node with this id has called. True when it may have joined after what this node knows: then it is a member
-   * from now on.
+   * Handles a call from an unknown node. If it may have joined after the members that this node knows, counts it as a
+   * member and returns true.
    */
   meetNewer(node: NodeRecord): boolean {
     if (node.id <= this.#lastKnown || this.#newer.size >= MAX_NEWER) return false;
@@ -49,7 +49,7 @@ export class Membership {
     return true;
   }
 
-  /** The highest id that this node knows of. */
+  /** The highest node id that this node knows. */
   get #lastKnown(): NodeId {
     return Math.max(this.#state?.plan.lastNode ?? 0, ...this.#listed.map(({ id }) => id));
   }
@@ -86,13 +86,13 @@ export class Membership {
     return this.list.find(({ id }) => id === node);
   }
 
-  /** True for a node that was a member and is none any more. */
+  /** Whether the node is a former member. */
   isRemoved(node: NodeId): boolean {
     const state = this.#state;
     return state !== undefined && node <= state.plan.lastNode && this.find(node) === undefined;
   }
 
-  /** Writes the members to the data directory, so that the next start finds them without any seed. */
+  /** Saves the members in the data directory, so that the next start finds them without a seed. */
   async save(): Promise<void> {
     const last = this.#lastKnown;
     for (const id of this.#newer.keys()) if (id <= last) this.#newer.delete(id);

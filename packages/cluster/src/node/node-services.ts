@@ -19,7 +19,7 @@ import { type PeerAges, Transport } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
 import { ReplicaFiles, type StateGuard } from "./replica-files.ts";
 
-/** What a node has once its cluster has formed: its stores and its place in the cluster. */
+/** The stores and the identity that a node has once its cluster has formed. */
 export interface ClusterStart {
   readonly options: ClusterOptions;
   readonly record: FormationRecord;
@@ -32,7 +32,7 @@ export interface ClusterStart {
   readonly syncs: SyncWatch;
 }
 
-/** Makes what a node needs before its first replica: its health, the links to the other members, and snapshots. */
+/** Creates what a node needs before it opens a replica: health checks, the transport, and file transfer. */
 export function createServices(
   { options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart,
   guard: StateGuard,
@@ -91,7 +91,7 @@ function agesOfPeers(ages: Ages, membership: Membership): PeerAges {
   };
 }
 
-/** For when the other members say that this node was removed: it stops, and does not start again. */
+/** Returns the handler for the news that this node was removed: the node stops, and refuses to start again. */
 function removal({ ports, onRemoved }: ClusterOptions, identity: IdentityFile): (error: unknown) => void {
   let isKnown = false;
   return (error) => {
@@ -100,9 +100,9 @@ function removal({ ports, onRemoved }: ClusterOptions, identity: IdentityFile): 
     identity.change({ isRemoved: true }).then(
       () => onRemoved?.(asRingtideError(error)),
       (problem: unknown) => {
-        // The next refusal tries again: the disk may have been full.
+        // The disk may have been full, so retry when the next call is rejected.
         isKnown = false;
-        ports.logger.error("cannot note that this node was removed", { reason: String(problem) });
+        ports.logger.error("failed to record that this node was removed", { reason: String(problem) });
       },
     );
   };

@@ -7,7 +7,7 @@ import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import { askStatus } from "../transport/ask-status.ts";
 import type { ClusterStart, NodeServices } from "./node-services.ts";
 
-/** What a node tells of itself, and what the others tell. */
+/** Builds this node's status, and collects the status of the other members. */
 export class NodeStatuses {
   readonly #start: ClusterStart;
   readonly #services: NodeServices;
@@ -72,7 +72,7 @@ export class NodeStatuses {
     };
   }
 
-  /** Undefined for a member that does not answer within a second. */
+  /** The status is undefined for a member that does not respond within 1 s. */
   async all(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     const { self, options } = this.#start;
     const { membership, transport } = this.#services;

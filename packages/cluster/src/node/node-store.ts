@@ -21,9 +21,9 @@ export interface NodeStoreOptions {
 const LOOK_MS = 1000;
 
 /**
- * The key-value store of a node, which also locks the data directory. When it is damaged, a new store is made beside
- * it. The new store holds the lock and replaces the damaged one once it is complete; until then the old one stays as it
- * is. The damaged store is kept until the node runs with the new one.
+ * The node's key-value store, which also locks the data directory. If it is damaged, a new store is built next to it.
+ * The new store holds the lock, and replaces the damaged one once it is complete. The damaged store is never modified,
+ * and is kept until the node serves from the new one.
  */
 export class NodeStore {
   readonly #options: NodeStoreOptions;
@@ -43,7 +43,7 @@ export class NodeStore {
   static async open(options: NodeStoreOptions): Promise<NodeStore> {
     const { disk, openKv, dataDirectory } = options;
     const { live, fresh } = placesIn(dataDirectory);
-    // The process ended between the two renames of `replaceDamaged`.
+    // The process died between the two renames in `replaceDamaged`.
     if ((await disk.stat(live)) === undefined && (await disk.stat(fresh)) !== undefined) {
       await disk.rename(fresh, live);
       await disk.syncDir(dataDirectory);
@@ -61,12 +61,12 @@ export class NodeStore {
     return this.#kv;
   }
 
-  /** What is wrong with the node's store. `kv` is then the new store that is to replace it. */
+  /** The damage found in the node's store. While it is set, `kv` is the replacement store. */
   get damage(): RingtideError | undefined {
     return this.#damage;
   }
 
-  /** Treats a store that could be opened like a damaged one. */
+  /** Treats the store as damaged although it could be opened. */
   async distrust(damage: RingtideError): Promise<void> {
     await this.#closeKv();
     this.#kv = await openFresh(this.#options, damage);
@@ -80,12 +80,12 @@ export class NodeStore {
     await this.#kv.close();
   }
 
-  /** `kv` is complete: makes it the node's store. */
+  /** Makes `kv` the node's store. Call it when `kv` is complete. */
   async replaceDamaged(): Promise<void> {
     const { disk, openKv, logger, dataDirectory } = this.#options;
     const { live, fresh, damaged } = placesIn(dataDirectory);
     await this.#closeKv();
-    // From now on the new store counts. A start that finds it continues from here.
+    // From here on the new store is authoritative. After a crash, `open` finishes the renames.
     this.#damage = undefined;
     await disk.removeDir(damaged);
     await disk.rename(live, damaged);
@@ -112,7 +112,7 @@ export class NodeStore {
         return;
       }
       this.#removal = disk.removeDir(damaged).then(
-        () => logger.info("the damaged key-value store is not needed any more", { removed: damaged }),
+        () => logger.info("removed the damaged key-value store, which is no longer needed", { removed: damaged }),
         (error: unknown) => {
           const { code, message } = asRingtideError(error);
           logger.warn("the damaged key-value store could not be removed", { code, reason: message });
@@ -136,8 +136,8 @@ function placesIn(dataDirectory: string) {
 }
 
 /**
- * Removes an incomplete new store. The data files that were fetched for it stay in their directories. DATA_DIR_IN_USE
- * when another process is making the store.
+ * Removes an incomplete new store, but keeps the data files that were fetched for it. Throws DATA_DIR_IN_USE if another
+ * process is building the store.
  */
 async function removeUnfinished({ disk, openKv, dataDirectory }: NodeStoreOptions): Promise<void> {
   const { fresh } = placesIn(dataDirectory);
@@ -150,7 +150,7 @@ async function removeUnfinished({ disk, openKv, dataDirectory }: NodeStoreOption
   await disk.removeDir(fresh);
 }
 
-/** Opens the new store that is to replace a damaged one. */
+/** Opens the store that will replace a damaged one. */
 function openFresh({ openKv, logger, dataDirectory }: NodeStoreOptions, damage: RingtideError): Promise<Kv> {
   logger.error("the key-value store is damaged", { code: damage.code, reason: damage.message });
   return openKv(placesIn(dataDirectory).fresh);

@@ -15,7 +15,7 @@ interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "kv" 
   readonly host: DataGroupHost;
 }
 
-/** Opens, closes and removes this node's replicas of data groups, one after the other. */
+/** Opens, closes and removes this node's replicas of data groups, one operation at a time. */
 export class OwnReplicas {
   readonly #parts: OwnReplicasParts;
   readonly #changes = new Exclusive();
@@ -25,7 +25,7 @@ export class OwnReplicas {
     this.#parts = parts;
   }
 
-  /** Opens a replica from its disk. It catches up with the others while the node runs. */
+  /** Opens a replica from disk. It catches up in the background. */
   open(group: GroupNumber): Promise<void> {
     return this.#changes.run(() => this.#open(group));
   }
@@ -33,11 +33,11 @@ export class OwnReplicas {
   async #open(group: GroupNumber): Promise<void> {
     const { replicas, host } = this.#parts;
     this.#closing.signal.throwIfAborted();
-    assert(replicas.get(group) === undefined, `${groupName(group)} is open already`);
+    assert(replicas.get(group) === undefined, `${groupName(group)} is already open`);
     replicas.add(await openDataGroup(host, group));
   }
 
-  /** Opens those that are not open, all at once. Throws when one fails, after all have ended. */
+  /** Concurrently opens the replicas that are not open yet. If one fails, throws after all attempts have finished. */
   openAll(groups: readonly GroupNumber[]): Promise<void> {
     return this.#changes.run(async () => {
       const closed = groups.filter((group) => this.#parts.replicas.get(group) === undefined);
@@ -45,7 +45,7 @@ export class OwnReplicas {
     });
   }
 
-  /** Closes a replica. Its state stays on the disk, and the other replicas of the group go on. */
+  /** Closes a replica. Its state stays on disk, and the other replicas of the group continue. */
   close(group: GroupNumber): Promise<void> {
     return this.#changes.run(async () => {
       const { replicas, options, peers } = this.#parts;
@@ -62,8 +62,9 @@ export class OwnReplicas {
   }
 
   /**
-   * A replica that begins here has no vote until it has caught up: it may follow an earlier one, whose promises it cannot
-   * keep. A member of a group that has split is a voter of its parts, and may vote if it never had the part.
+   * A new replica must not vote until it has caught up: it may succeed an earlier replica on this node, whose promises
+   * it cannot keep. However, a member of a group that has split is a voter of the parts, and may vote if it never had
+   * the part.
    */
   async prepare(group: GroupNumber): Promise<void> {
     const { log, state, self } = this.#parts;
@@ -71,7 +72,7 @@ export class OwnReplicas {
     if (!isVoter || log.group(group) !== undefined) await log.forget(group);
   }
 
-  /** False while this node has a group that is still to split into this one, and perhaps others. */
+  /** False while this node has a replica that has yet to apply the split that creates this group. */
   mayBegin(group: GroupNumber): boolean {
     return this.#parts.state.table.originsOf(group).every(({ group: origin, index }) => {
       const epoch = this.#parts.replicas.get(origin)?.storage?.epoch;
@@ -80,8 +81,8 @@ export class OwnReplicas {
   }
 
   /**
-   * Removes a replica, if the group's leader confirms that it is no member any more. Nothing is answered from the time
-   * of the question on, so the leader cannot count on what is being removed.
+   * Removes a replica if the group's leader confirms that it is no longer a member. The replica is closed before the
+   * final check, so the leader cannot rely on acknowledgments from a replica that is being removed.
    */
   async retire(group: GroupNumber): Promise<boolean> {
     const { options, kv, log, coordinator, self } = this.#parts;
@@ -100,12 +101,12 @@ export class OwnReplicas {
     return true;
   }
 
-  /** No replica opens from now on. */
+  /** Prevents replicas from opening from now on. */
   stop(): void {
     this.#closing.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
   }
 
-  /** Resolves when no replica opens or closes any more. */
+  /** Resolves when no replica is being opened or closed. */
   idle(): Promise<void> {
     return this.#changes.run(async () => undefined);
   }

@@ -15,23 +15,23 @@ interface PlanFollowerParts {
   readonly own: Pick<OwnReplicas, "prepare" | "openAll" | "isStored" | "mayBegin" | "retire">;
 }
 
-/** Pause after something failed, for example because a group has no leader to ask. */
+/** The pause after a failure, for example because a group has no leader. */
 const RETRY_MS = 1000;
 
 /**
- * Does on this node what the plan of the cluster says: it keeps the links to the members, begins replicas that this node
- * should have, and retires those that it should not have any more.
+ * Applies the cluster plan on this node: maintains connections to the members, creates the replicas that the node
+ * should have, and removes those that it should not.
  */
 export class PlanFollower {
   readonly #parts: PlanFollowerParts;
   #seen = -1;
   #running: Promise<void> | undefined;
   #retryMs = 0;
-  /** Replicas that are noted as this node's, and could not be opened yet. */
+  /** Replicas that are recorded as this node's but could not be opened yet. */
   #unopened: readonly GroupNumber[] = [];
-  /** Replicas whose removal has begun and has not ended. They may be closed. */
+  /** Replicas whose removal is in progress. They may be closed. */
   readonly #leaving = new Set<GroupNumber>();
-  /** The list of this node's replicas changes in one place at a time. */
+  /** Serializes changes to the list of this node's replicas. */
   readonly #changes = new Exclusive();
   #adopting: Promise<unknown> = Promise.resolve();
 
@@ -39,7 +39,6 @@ export class PlanFollower {
     this.#parts = parts;
   }
 
-  /** Called at each tick. */
   tick(): void {
     const { state, clock, logger } = this.#parts;
     const isDue = state.appliedIndex !== this.#seen || (this.#retryMs > 0 && clock.monotonicMs() >= this.#retryMs);
@@ -50,7 +49,7 @@ export class PlanFollower {
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         if (code !== "SHUTTING_DOWN")
-          logger.warn("following the plan of the cluster is tried again", { code, reason: message });
+          logger.warn("failed to apply the cluster plan; retrying", { code, reason: message });
         this.#retry();
       })
       .finally(() => {
@@ -76,7 +75,7 @@ export class PlanFollower {
     await this.#each(needless, (group) => this.#retire(group));
   }
 
-  /** A group that fails, for example because it has lost its majority, does not hold up the others. */
+  /** A failure in one group, such as a lost majority, does not block the others. */
   async #each(groups: readonly GroupNumber[], work: (group: GroupNumber) => Promise<void>): Promise<void> {
     const { logger } = this.#parts;
     for (const group of groups)
@@ -85,7 +84,7 @@ export class PlanFollower {
       } catch (error) {
         const { code, message } = asRingtideError(error);
         if (code === "SHUTTING_DOWN") throw error;
-        logger.warn("a replica is begun or removed later", { code, group: groupName(group), reason: message });
+        logger.warn("replica change failed; retrying", { code, group: groupName(group), reason: message });
         this.#retry();
       }
   }
@@ -111,14 +110,14 @@ export class PlanFollower {
     }
     await this.#changes.run(async () => {
       if (this.held.includes(group)) return;
-      // A split may have made it here, and the node ended before that was noted.
+      // A split may have created the replica, and the node died before recording it.
       if (!(await own.isStored(group))) await own.prepare(group);
       await this.#open([group]);
     });
   }
 
   async #open(groups: readonly GroupNumber[]): Promise<void> {
-    // Before the replicas acknowledge anything: the next start must not prepare them again.
+    // Record the replicas before they acknowledge anything, so that the next start does not prepare them again.
     await this.#note(groups);
     this.#unopened = [...this.#unopened, ...groups];
     await this.#openNoted();
@@ -137,23 +136,23 @@ export class PlanFollower {
   }
 
   #tell(groups: readonly GroupNumber[]): void {
-    this.#parts.logger.info("replicas begin here", { groups: groups.map(groupName) });
+    this.#parts.logger.info("replicas added to this node", { groups: groups.map(groupName) });
   }
 
-  /** Takes in replicas that a split has made on this node. */
+  /** Opens and records the replicas that a split has created on this node. */
   adopt(groups: readonly GroupNumber[]): void {
     const adopted = this.#adopt(groups).catch((error: unknown) => {
       const { code, message } = asRingtideError(error);
       if (code !== "SHUTTING_DOWN")
-        this.#parts.logger.warn("opening the parts of a group is tried again", { code, reason: message });
+        this.#parts.logger.warn("failed to open the parts of a split group; retrying", { code, reason: message });
       this.#retry();
     });
     this.#adopting = Promise.all([this.#adopting, adopted]);
   }
 
   /**
-   * Those that have moved away since are not there any more. The others are noted after they have opened, because writes
-   * wait for them. The next start finds them by what the disk has.
+   * Skips parts that have since moved away. The others are opened before they are recorded, because writes are waiting
+   * for them. After a crash in between, the next start finds them on disk.
    */
   async #adopt(groups: readonly GroupNumber[]): Promise<void> {
     const { own } = this.#parts;
@@ -165,7 +164,7 @@ export class PlanFollower {
     await this.#changes.run(() => this.#note(made));
   }
 
-  /** The group has come back before its replica was removed. What the disk has is opened, as after a restart. */
+  /** Reopens a replica from disk, as after a restart, because the plan moved it back before it was removed. */
   async #keep(group: GroupNumber): Promise<void> {
     await this.#parts.own.openAll([group]);
     this.#leaving.delete(group);
@@ -180,7 +179,7 @@ export class PlanFollower {
     }
     await this.#changes.run(() => identity.change({ replicas: this.held.filter((held) => held !== group) }));
     this.#leaving.delete(group);
-    logger.info("a replica has moved away and is removed here", { group: groupName(group) });
+    logger.info("removed a replica that has moved to another node", { group: groupName(group) });
   }
 
   async close(): Promise<void> {

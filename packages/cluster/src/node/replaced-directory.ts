@@ -5,20 +5,20 @@ import { AGES_FILES } from "../formation/ages-file.ts";
 import { readIdentity } from "../formation/identity.ts";
 
 const IDENTITY = "identity.json";
-/** What is of use to the next node, or to a person when no other node has a group. */
+/** What the new node can reuse, or an operator needs if no other node has a group. */
 const KEPT = ["kv", "kv.damaged", "groups", ...AGES_FILES];
 const NEEDLESS = ["kv.new", "incoming", "snapshots", "repair", "aside", "scrub.json", "job.json", "doubts.json"];
 
 type Places = Pick<ClusterOptions, "dataDirectory" | "logDirectory">;
 
-/** The log may be on a disk of its own, from where it cannot be moved. */
+/** The log may be on a separate disk, and a rename cannot cross file systems. */
 function logPlaceOf({ dataDirectory, logDirectory }: Places): string {
   return logDirectory.startsWith(`${dataDirectory}/`) ? `${replacedIn(dataDirectory)}/log` : replacedIn(logDirectory);
 }
 
 /**
- * Makes room for another node in a data directory, which no node may use meanwhile. What the node before had moves to
- * `replaced`, its identity last. So after a crash the directory is still the older copy, and the same start goes on.
+ * Clears a data directory for a new node. No node may be using it. The previous node's files move to `replaced`, its
+ * identity last. After a crash, the directory therefore still counts as stale, and the same command continues the move.
  */
 export async function setAside({ ports, dataDirectory, logDirectory }: ClusterOptions): Promise<void> {
   const { disk, logger } = ports;
@@ -36,12 +36,12 @@ export async function setAside({ ports, dataDirectory, logDirectory }: ClusterOp
   await disk.rename(`${dataDirectory}/${IDENTITY}`, `${replaced}/${IDENTITY}`);
   await disk.syncDir(replaced);
   await disk.syncDir(dataDirectory);
-  logger.warn("another node begins in this data directory: what the one before had is kept until it is not needed", {
+  logger.warn("starting a new node in this data directory; the previous node's data is kept while needed", {
     in: replaced,
   });
 }
 
-/** What was moved before a crash stays: a start that ended early may have left an empty store in its place. */
+/** Keeps what was moved before a crash: an interrupted start may have left an empty store at `from`. */
 async function move(disk: Disk, from: string, to: string): Promise<void> {
   if ((await disk.stat(from)) === undefined) return;
   if ((await disk.stat(to)) === undefined) await disk.rename(from, to);
@@ -65,8 +65,8 @@ interface ReplacedParts extends Places {
 const LOOK_MS = 10_000;
 
 /**
- * Removes what the node before has left, once the cluster has forgotten that node. Then all of its groups are on other
- * nodes.
+ * Removes the previous node's files once that node is no longer a member, because all its groups are on other nodes by
+ * then.
  */
 export class ReplacedDirectory {
   readonly #parts: ReplacedParts;
@@ -78,7 +78,6 @@ export class ReplacedDirectory {
     this.#parts = parts;
   }
 
-  /** Called at each tick. */
   tick(): void {
     const { clock, logger } = this.#parts;
     if (this.#isGone || this.#running !== undefined || clock.monotonicMs() < this.#nextMs) return;
@@ -86,7 +85,7 @@ export class ReplacedDirectory {
     this.#running = this.#look()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("what a replaced node has left could not be removed", { code, reason: message });
+        logger.warn("failed to remove the data of the replaced node", { code, reason: message });
       })
       .finally(() => {
         this.#running = undefined;
@@ -100,7 +99,7 @@ export class ReplacedDirectory {
     if (identity !== undefined && isMember(identity.nodeUuid)) return;
     if ((await disk.stat(replaced)) !== undefined) {
       await removeReplaced(disk, places);
-      logger.info("what a replaced node had left is not needed any more", { removed: replaced });
+      logger.info("removed the data of the replaced node, which is no longer needed", { removed: replaced });
     }
     this.#isGone = true;
   }

@@ -16,7 +16,7 @@ import type { Transport } from "../transport/transport.ts";
 
 /** Compares a replica with the others before its files leave the node. */
 export interface StateGuard {
-  /** Called before a program gets files of a replica; see `StateWatch.confirm`. */
+  /** Called before a backup, sync or export gets the files of a replica; see `StateWatch.confirm`. */
   readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
@@ -71,7 +71,7 @@ export class ReplicaFiles {
     this.fileRepair = new FileRepair({
       ...repair,
       metrics,
-      // The damaged data is in no log any more.
+      // The damaged data is no longer in any log.
       onMerged: (group, by) => snapshots.replaceDamaged(group, by),
       snapshotTrouble: (group) => (snapshots.incoming(group) === undefined ? snapshots.pullTrouble(group) : undefined),
     });
@@ -87,10 +87,7 @@ export class ReplicaFiles {
       await part.start();
   }
 
-  /**
-   * Checks the replica's own data file after its copy in a snapshot turned out damaged. If it is damaged too, it is
-   * repaired.
-   */
+  /** Verifies a replica's data file after a link to it turned out to be damaged. Damage triggers a repair. */
   #verify(group: GroupNumber, name: string): void {
     const { options, replicas } = this.#parts;
     const { logger } = options.ports;
@@ -102,7 +99,6 @@ export class ReplicaFiles {
       });
   }
 
-  /** Called on each tick of the node. */
   tick(): void {
     const nowMs = this.#parts.options.ports.clock.monotonicMs();
     if (nowMs < this.#nextUpkeepMs) return;

@@ -43,22 +43,22 @@ interface GroupToPlace {
   readonly slots: readonly SlotRun[];
 }
 
-/** What a node is to have of a data group. */
+/** The replica of one data group that is restored on this node. */
 export interface ReplicaToRestore {
   readonly manifest: SnapshotManifest;
   readonly members: readonly NodeId[];
-  /** Has the files of the manifest, which were compared with it. Undefined: the group is lost, and begins empty. */
+  /** Contains the manifest's files, already verified. If undefined, the group is lost and starts empty. */
   readonly directory: string | undefined;
   /** Data files of the manifest that are lost. */
   readonly without: ReadonlySet<string>;
 }
 
-/** Each restored log begins after an entry of this term. */
+/** Each restored log starts after an entry with this term. */
 const TERM = 1;
-/** What file systems have at their top. */
+/** The root of an otherwise empty file system may contain this directory. */
 const OF_FILE_SYSTEM = "lost+found";
 
-/** Gives the groups to the seeds as a running cluster would, so that nothing moves after the start. */
+/** Assigns the groups to the seeds as a running cluster would, so that no replica moves after startup. */
 export function placeRestored(
   groups: readonly GroupToPlace[],
   seeds: readonly NodeAddresses[],
@@ -72,7 +72,7 @@ export function placeRestored(
   });
 }
 
-/** The data directory of a node that a backup is restored into, before its first start. */
+/** Restores a backup into a node's data directory, before the node first starts. */
 export class RestoredDirectory {
   readonly #options: RestoreOptions;
   readonly #note: RestoreNote;
@@ -84,16 +84,16 @@ export class RestoredDirectory {
     this.#kv = kv;
   }
 
-  /** For the files that are fetched. It is on the file system of the data files, and stays when a restore is stopped. */
+  /** The download directory. It is on the same file system as the data files, and survives an interrupted restore. */
   static workDirectoryOf(dataDirectory: string): string {
     return `${dataDirectory}/restoring`;
   }
 
-  /** What a directory has: nothing, a part of a restore, all of one, or the data of a node. */
+  /** Classifies a directory: empty, partly restored, fully restored, in use by a node, or containing other files. */
   static async contentOf({ ports: { disk }, dataDirectory, logDirectory }: NodeDirectories) {
     const namesIn = async (directory: string) =>
       (await disk.stat(directory)) === undefined ? [] : (await disk.list(directory)).filter(isData);
-    // A crash may have left the temporary file of the note.
+    // A crash may have left the temporary file of the restore note.
     const isData = (name: string) => name !== OF_FILE_SYSTEM && !name.startsWith(RESTORE_FILE);
     if ((await readIdentity(disk, dataDirectory))?.formation !== undefined) return { is: "node" } as const;
     const note = await readRestoreNote(disk, dataDirectory);
@@ -102,7 +102,7 @@ export class RestoredDirectory {
     return other === undefined ? ({ is: "empty" } as const) : ({ is: "other", name: other } as const);
   }
 
-  /** Begins or goes on. The directory must be empty, or have a part of a restore. DATA_DIR_IN_USE while another one runs. */
+  /** Starts or resumes a restore in an empty or partly restored directory. Throws DATA_DIR_IN_USE during another. */
   static async open(options: RestoreOptions, note: Omit<RestoreNote, "isWhole">): Promise<RestoredDirectory> {
     const { dataDirectory } = options;
     const { disk, openKv } = options.ports;
@@ -125,11 +125,11 @@ export class RestoredDirectory {
     }
   }
 
-  /** An earlier attempt may have installed other groups. What it has fetched stays. */
+  /** Removes the groups that an earlier attempt installed, which may be different ones. Its downloads are kept. */
   async #clear(): Promise<void> {
     const { dataDirectory, ports } = this.#options;
     const { disk } = ports;
-    // Another restore may have ended before this one got the lock.
+    // Another restore may have finished before this one got the lock.
     if ((await RestoredDirectory.contentOf(this.#options)).is !== "begun")
       throw new RingtideError("DATA_DIR_IN_USE", `another restore has written to ${dataDirectory} meanwhile`);
     await writeRestoreNote(disk, dataDirectory, this.#note);
@@ -140,8 +140,9 @@ export class RestoredDirectory {
   }
 
   /**
-   * Installs the snapshot of a group, and applies two more entries to it, the same on every replica. The first deletes series
-   * whose storage group was dropped while the backup ran. The second is a checkpoint with the new members, and without feeds.
+   * Installs a group's snapshot and applies two more entries, identical on every replica. The first deletes series
+   * whose storage group was dropped during the backup. The second is a checkpoint with the new members and no change
+   * feeds.
    */
   async install({ manifest, members, directory, without }: ReplicaToRestore, meta: RestoredMeta): Promise<void> {
     const { ports, slotStrategy } = this.#options;
@@ -165,13 +166,13 @@ export class RestoredDirectory {
     }
   }
 
-  /** Call it when all replicas are installed. From then on the node can start. */
+  /** Completes the restore, so that the node can start. Call it when all replicas are installed. */
   async finish(meta: RestoredMeta): Promise<void> {
     const { dataDirectory, ports } = this.#options;
     const voters = this.#note.plan.seeds.split(",").map((_, i) => i + 1);
     const configuration = { voters, votersOutgoing: [], learners: [] };
     await writeMetaState(this.#kv, meta.encode(encodeGroupState({ term: TERM, configuration })));
-    // First: the links would keep files that the node has replaced, and a restore that is whole is not run again.
+    // Remove the downloads first: a complete restore is never rerun, and these links would keep obsolete files forever.
     await ports.disk.removeDir(RestoredDirectory.workDirectoryOf(dataDirectory));
     await writeRestoreNote(ports.disk, dataDirectory, { ...this.#note, isWhole: true });
   }
@@ -181,7 +182,7 @@ export class RestoredDirectory {
   }
 }
 
-/** Patterns for the series that are in no storage group. */
+/** Returns patterns for the series that belong to no storage group. */
 function seriesOfNobody({ schema }: ReplicaStorage, meta: RestoredMeta): readonly string[] {
   const devices = Array.from(schema.matchDevices(new PathPattern("root")));
   return devices

@@ -48,15 +48,15 @@ import { OwnReplicas } from "./own-replicas.ts";
 import { PlanFollower } from "./plan-follower.ts";
 import { ReplacedDirectory } from "./replaced-directory.ts";
 
-/** An insert that creates series waits this long at most for news of templates. */
+/** How long an insert that creates series waits at most for the meta state, which has the templates, to catch up. */
 const CATCH_UP_MS = 125;
 
-/** A replica is opened again meanwhile. */
+/** Long enough for the replica to be reopened. */
 const FORCE_TIMEOUT_MS = 60_000;
-/** While all groups are quiet, the node looks this often for work that is due. */
+/** The interval of periodic work while all groups are quiescent. */
 const QUIET_INTERVAL_MS = 200;
 
-/** Everything that runs on a node: its replicas, the links to the other nodes, the coordinator, and the tick. */
+/** Composes everything that runs on a node: its replicas, the transport, the coordinator and the tick. */
 export class RunningCluster implements ClusterFront {
   readonly record: FormationRecord;
   readonly self: NodeId;
@@ -91,7 +91,7 @@ export class RunningCluster implements ClusterFront {
   readonly #statuses: NodeStatuses;
   readonly #states: StateWatch;
   readonly #scrub: Scrub;
-  /** They tick while this node leads the meta group. */
+  /** Tasks that tick only while this node leads the meta group. */
   readonly #tasks: LeaderTask[] = [];
   readonly #ownTasks: LeaderTask[] = [];
   readonly #ticker: GroupTicker;
@@ -199,7 +199,7 @@ export class RunningCluster implements ClusterFront {
     };
   }
 
-  /** A state is compared before it leaves the node, unless a person has called it good. */
+  /** Compares a replica with the others before its files leave the node, unless an operator has declared it good. */
   async confirmState(group: GroupNumber, timeoutMs: number): Promise<boolean> {
     return (await this.jobs.isCalledGood(group)) || (await this.#states.confirm(group, timeoutMs));
   }
@@ -208,9 +208,9 @@ export class RunningCluster implements ClusterFront {
     if (!(await this.jobs.isCalledGood(group))) await this.#states.beforeSnapshot(group);
   }
 
-  /** Opens the replicas of this node from its disk and connects to the other members. `start` begins the tick. */
+  /** Opens this node's replicas from disk and connects to the other members. The tick begins with `start`. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
-    // Only requests reach these two, and the node serves none before `cluster` exists.
+    // Only requests call these two, and the node serves none before `cluster` exists.
     const services = createServices(start, {
       confirmState: (group, timeoutMs) => cluster.confirmState(group, timeoutMs),
       beforeGiving: (group) => cluster.#beforeGiving(group),
@@ -234,17 +234,17 @@ export class RunningCluster implements ClusterFront {
     return this.#services.membership.list;
   }
 
-  /** True for a node that was a member and is none any more. */
+  /** Whether the node is a former member. */
   isRemoved(node: NodeId): boolean {
     return this.#services.membership.isRemoved(node);
   }
 
-  /** Opens this node's replica of a data group from its disk. It catches up with the others while the node runs. */
+  /** Opens this node's replica of a data group from disk. It catches up in the background. */
   openReplica(group: GroupNumber): Promise<void> {
     return this.#own.open(group);
   }
 
-  /** Closes this node's replica of a data group. Its state stays on the disk, and the other replicas go on. */
+  /** Closes this node's replica of a data group. Its state stays on disk, and the other replicas continue. */
   closeReplica(group: GroupNumber): Promise<void> {
     return this.#own.close(group);
   }
@@ -257,7 +257,7 @@ export class RunningCluster implements ClusterFront {
     this.#ownTasks.push(task);
   }
 
-  /** Starts the tick that drives elections, heartbeats and upkeep. */
+  /** Starts the tick that drives elections, heartbeats and maintenance. */
   start(): void {
     this.#ticker.start();
   }
@@ -284,12 +284,12 @@ export class RunningCluster implements ClusterFront {
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();
   }
 
-  /** From now on, calls that begin have these time-outs. */
+  /** Sets the timeouts for calls that start from now on. */
   changeTimeouts(timeouts: Pick<ClusterOptions, "connectTimeoutMs" | "readTimeoutMs" | "writeTimeoutMs">): void {
     Object.assign(this.#start.options, timeouts);
   }
 
-  /** This node's replica of any group. */
+  /** This node's replica of a data group or of the meta group. */
   replica(group: GroupNumber): GroupReplica | undefined {
     return this.#replicas.get(group);
   }
@@ -299,16 +299,16 @@ export class RunningCluster implements ClusterFront {
     return committedMembers(this.#replicas.require(group).raft, withinMs);
   }
 
-  /** Makes this node the only voter of a group that has lost its majority for good. */
+  /** Makes this node the only voter of a group that has permanently lost its majority. */
   async forceHere(group: GroupNumber, termBefore: number): Promise<void> {
     const { logger } = this.#start.options.ports;
     await this.#replicas.require(group).force(termBefore);
-    logger.warn("this node is now the only voter of a group, as ordered", { group: groupName(group) });
+    logger.warn("this node is now the only voter of the group, as requested", { group: groupName(group) });
   }
 
   /**
-   * Lets each of these groups go on with what the named node has. What only lost replicas had is lost for good. The meta
-   * group comes first.
+   * Forces each group to continue from the replica on its named node. Entries that only the lost replicas had are lost
+   * permanently. The meta group comes first.
    */
   async force(groups: readonly LostGroup[]): Promise<void> {
     for (const { group, node, term } of groups) {
@@ -320,17 +320,15 @@ export class RunningCluster implements ClusterFront {
     }
   }
 
-  /** Size of this node's log. */
   get logBytes(): number {
     return this.#start.log.sizeBytes();
   }
 
-  /** Clears the caches of this node's replicas. */
   clearCaches(): void {
     for (const { storage } of this.#replicas) storage?.clearCache();
   }
 
-  /** The replicas of the group are known to have made different states of the same log, on whatever node. */
+  /** Whether any replicas of the group are known to have different states after applying the same log. */
   hasDifference(group: GroupNumber): boolean {
     return this.#states.differing.has(group);
   }
@@ -339,14 +337,14 @@ export class RunningCluster implements ClusterFront {
     return this.#statuses.own();
   }
 
-  /** Status of every member. Undefined for a member that does not answer within a second. */
+  /** The status of every member, or undefined for one that does not respond within 1 s. */
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     return this.#statuses.all();
   }
 
   /**
-   * Hands all leaderships of this node to others, so that clients notice nothing when it stops. Takes none until
-   * `undrain` or the next start. Returns when no other node can take more.
+   * Transfers all of this node's leaderships, so that clients do not notice when it stops. The node accepts none until
+   * `undrain` or a restart. Returns when no more can be transferred.
    */
   async drain(): Promise<void> {
     const { ports, electionMaxMs } = this.#start.options;
@@ -357,7 +355,7 @@ export class RunningCluster implements ClusterFront {
     await Promise.all(leaving);
   }
 
-  /** This node takes leaderships again. */
+  /** Lets this node accept leaderships again. */
   undrain(): void {
     this.#services.health.drains = false;
     for (const { raft } of this.#replicas) raft.declineLeadership(false);
@@ -368,9 +366,9 @@ export class RunningCluster implements ClusterFront {
     this.#own.stop();
     this.#ticker.close();
     diskWatch.stop();
-    // Ends work that waits for a group, such as the installation of a snapshot.
+    // Aborts work that is waiting for a group, such as a snapshot installation.
     for (const { raft } of this.#replicas) raft.stop(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    // Replicas and snapshots wait for their appends to the log. On a full disk that wait would never end.
+    // Replicas and snapshots wait for their log appends, which would never finish on a full disk.
     log.endWaitForRoom();
     await this.#scrub.close();
     await this.jobs.close();

@@ -32,22 +32,22 @@ interface StoreRebuildOptions {
   readonly record: FormationRecord;
   readonly identity: Identity;
   readonly self: NodeId;
-  /** The new store, which is empty. */
+  /** The new, empty store. */
   readonly kv: Kv;
   readonly log: RaftLog;
-  /** What is wrong with the store that the new one replaces. */
+  /** The damage found in the old store. */
   readonly damage: RingtideError;
   readonly connectionTo: (peer: NodeId) => Connection;
-  /** Ends the wait for other nodes. */
+  /** Aborts the wait for other nodes. */
   readonly signal: AbortSignal;
 }
 
-/** A group whose state has to come from another node's replica. */
+/** A group whose state must be fetched from another node. */
 interface MissingGroup {
   readonly group: GroupNumber;
   readonly stored: StoredReplica;
   readonly others: readonly NodeId[];
-  /** A snapshot before this index is useless, because this node's log does not continue from it. */
+  /** A snapshot before this index is useless, because this node's log does not reach back to it. */
   readonly fromIndex: number;
   /** Other nodes that have lost their replica too. */
   readonly lostBy: Set<NodeId>;
@@ -55,14 +55,14 @@ interface MissingGroup {
 
 const RETRY_MS = 1000;
 const REPORT_EVERY_ROUNDS = 10;
-/** Every node has to hear that the others have lost the replica too, before the first of them ends. */
+/** Every node must learn that the others have lost the replica too, before the first one exits. */
 const ROUNDS_BEFORE_GIVING_UP = 5;
 
 /**
- * Fills the new store that replaces a damaged one. This node's log is undamaged and has its votes. A replica lacks only
- * what was cut from the log, and the checkpoints of the other replicas have that. With such a checkpoint the replica
- * has everything that it ever acknowledged, so it may vote at once. The node takes no part in its groups before that.
- * Nodes whose stores were damaged together need no leader to recover.
+ * Fills the store that replaces a damaged one. This node's log is intact and contains its votes. A replica is missing
+ * only the entries that were truncated from the log, and the checkpoints of the other replicas cover those. With such a
+ * checkpoint, the replica has everything that it ever acknowledged, so it may vote immediately. Until then the node
+ * does not take part in its groups. No leader is needed, so several nodes can rebuild at the same time.
  */
 class StoreRebuild {
   readonly #parts: StoreRebuildOptions;
@@ -70,7 +70,7 @@ class StoreRebuild {
   readonly #puller: SnapshotPuller;
   #roomBytes = 0;
 
-  /** DISK_CORRUPT when no other node has a replica of a lost group. */
+  /** Throws DISK_CORRUPT if no other node has a replica of a lost group. */
   constructor(parts: StoreRebuildOptions) {
     this.#parts = parts;
     for (const missing of missingGroups(parts)) this.#missing.set(missing.group, missing);
@@ -79,7 +79,7 @@ class StoreRebuild {
     this.#puller = this.#makePuller();
   }
 
-  /** The groups that this node has lost: other nodes cannot get them here. */
+  /** The groups that this node has lost and cannot provide to other nodes. */
   get lost(): ReadonlySet<GroupNumber> {
     const lost = Array.from(this.#missing.values()).filter(({ fromIndex }) => fromIndex > 0);
     return new Set(lost.map(({ group }) => group));
@@ -111,7 +111,7 @@ class StoreRebuild {
 
   #require(group: GroupNumber): MissingGroup {
     const found = this.#missing.get(group);
-    assert(found !== undefined, `${groupName(group)} is not rebuilt`);
+    assert(found !== undefined, `${groupName(group)} is not being rebuilt`);
     return found;
   }
 
@@ -122,8 +122,8 @@ class StoreRebuild {
   }
 
   /**
-   * Fetches all groups. Waits for other nodes while one of them may have what is lost. DISK_CORRUPT when all of them
-   * have lost it too.
+   * Fetches all missing groups, waiting as long as any other node may have them. Throws DISK_CORRUPT if all other nodes
+   * have lost a group too.
    */
   async run(): Promise<void> {
     const { options, signal } = this.#parts;
@@ -157,7 +157,7 @@ class StoreRebuild {
         if (!this.#missing.has(missing.group)) break;
         reasons.push(`${groupName(missing.group)} from node ${peer}: ${reason}`);
       }
-      // The log of this node has the whole group. A snapshot would only have made the start faster.
+      // This node's log has the group's full history. A snapshot would only have sped up the start.
       if (missing.fromIndex === 0) this.#missing.delete(missing.group);
     }
     return reasons;
@@ -167,11 +167,11 @@ class StoreRebuild {
     try {
       await this.#puller.fetch(group, peer);
       lostBy.delete(peer);
-      return `its checkpoint is not at ${fromIndex} yet, where the log of this node begins`;
+      return `its checkpoint has not reached ${fromIndex}, where this node's log begins`;
     } catch (error) {
       this.#parts.signal.throwIfAborted();
       const known = asRingtideError(error);
-      // A node that runs without a replica is no help either.
+      // NOT_LEADER means that the node is running without a replica, so it cannot help either.
       if (isLostReplica(known, group) || known.code === "NOT_LEADER") lostBy.add(peer);
       return `${known.code}: ${known.message}`;
     }
@@ -179,7 +179,7 @@ class StoreRebuild {
 
   #report(reasons: readonly string[]): void {
     const { damage, options } = this.#parts;
-    options.ports.logger.warn("waiting for other replicas, to rebuild the damaged key-value store from them", {
+    options.ports.logger.warn("waiting for other replicas in order to rebuild the damaged key-value store", {
       code: damage.code,
       damage: damage.message,
       reasons,
@@ -191,16 +191,16 @@ class StoreRebuild {
     const names = groups.map(({ group }) => groupName(group)).join(", ");
     return new RingtideError(
       "DISK_CORRUPT",
-      `${damage.message}. The node does not start: the key-value store cannot be rebuilt, for ${why} of ${names}. It is left as it is; put a copy of all of ${options.dataDirectory} in its place`,
+      `${damage.message}. The node does not start: the key-value store cannot be rebuilt for ${names}, because ${why}. The store is left unchanged; restore all of ${options.dataDirectory} from a copy`,
       { details: damage.details, cause: damage },
     );
   }
 }
 
-/** What is needed to open this node's groups before it runs. */
+/** What a starting node needs to access its stored groups. */
 type RebuildContext = Pick<StoreRebuildOptions, "options" | "record" | "identity" | "self" | "log" | "signal">;
 
-/** Replaces the store when it is damaged, or when it ends before this node's log begins. */
+/** Rebuilds the store if it is damaged, or if it ends before this node's log begins. */
 export async function ensureWholeStore(context: RebuildContext, store: NodeStore, doors: InternalDoors): Promise<void> {
   const gap = store.damage === undefined ? await gapBehind(context, store.kv) : undefined;
   if (gap !== undefined) await store.distrust(gap);
@@ -234,8 +234,8 @@ function connect({ options, record, identity, self }: RebuildContext): ReadonlyM
 }
 
 /**
- * Finds a store that lost its last batches without a damaged byte, because the disk did not keep what it had confirmed.
- * Entries are then missing between the store and the log.
+ * Detects a gap between the store and the log. A store can lose its last batches without any corruption if the disk
+ * discarded writes that it had acknowledged.
  */
 async function gapBehind(context: RebuildContext, kv: Kv): Promise<RingtideError | undefined> {
   const { options, log } = context;
@@ -253,8 +253,8 @@ async function gapBehind(context: RebuildContext, kv: Kv): Promise<RingtideError
 }
 
 /**
- * The replicas that this node has, as its disk and key-value store hold them. `members` may have replicas too: once
- * groups have moved, that is every node.
+ * Lists this node's stored replicas. `members` are the nodes that may also have a replica: once groups have moved, that
+ * is every node.
  */
 function storedReplicas({ options, record, identity, self }: Omit<RebuildContext, "log" | "signal">, kv: Kv) {
   const formed = new MetaState(record, undefined);
@@ -268,7 +268,7 @@ function storedReplicas({ options, record, identity, self }: Omit<RebuildContext
   return [meta, ...data];
 }
 
-/** This node's groups whose log does not reach back to the first entry, or is too long to apply at a start. */
+/** The groups whose log does not reach back to the first entry, or is too long to replay at startup. */
 function missingGroups(parts: StoreRebuildOptions): MissingGroup[] {
   const { options, self, log, kv } = parts;
   return storedReplicas(parts, kv).flatMap(({ group, members, stored }) => {

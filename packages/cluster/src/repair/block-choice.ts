@@ -3,12 +3,12 @@ import { NO_BLOCK } from "@ringtide/tsfile";
 /** The digest of each block of one copy of a file. */
 export type BlockDigests = BigUint64Array;
 
-/** Each attempt reads the whole file. */
+/** Limited, because each attempt reads the whole file. */
 const MOST_ATTEMPTS = 64;
 
 /**
- * Says of which blocks a whole file may be put together, the likeliest way first. The copies may all be damaged, but a
- * block of which several have the same bytes is probably good.
+ * Proposes combinations of blocks from which an intact file may be assembled, the most likely first. All copies may be
+ * damaged, but a block that is identical in several copies is probably good.
  */
 export class BlockChoice {
   readonly #own: BlockDigests;
@@ -29,8 +29,9 @@ export class BlockChoice {
   }
 
   /**
-   * The next way that was not given yet: of each block what most copies have, then the whole of another copy. Once
-   * `hasAll` copies are known, also any other way. Undefined: there is none.
+   * Returns the next untried combination, or undefined if none is left. The first takes the majority's version of each
+   * block, the next ones are the other copies as they are. Further combinations follow only if `hasAll` copies are
+   * known.
    */
   next(hasAll: boolean): BlockDigests | undefined {
     if (this.#tried.size >= MOST_ATTEMPTS) return undefined;
@@ -64,7 +65,7 @@ export class BlockChoice {
     }
   }
 
-  /** The digests that copies have of a block, the commonest first. Of those as common, this node's is the last. */
+  /** The digests of a block in all copies, the most common first. In a tie, this node's comes last. */
   #choicesFor(block: number): readonly Choice[] {
     const votes = new Map<bigint, number>();
     for (const copy of [...this.#others, this.#own]) {
@@ -80,7 +81,7 @@ interface Choice {
   readonly count: number;
 }
 
-/** By how many votes the first choice leads. */
+/** The margin of votes between the first and the second choice. */
 function leadOf([first, second]: readonly Choice[]): number {
   return (first?.count ?? 0) - (second?.count ?? 0);
 }

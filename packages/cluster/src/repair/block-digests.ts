@@ -1,10 +1,10 @@
 import type { Compute } from "@ringtide/common";
 import { type BlockRange, DIGEST_BLOCKS } from "@ringtide/tsfile";
 
-/** A worker thread reads this much at a time. Other tasks get their turns in between. */
+/** The worker thread reads this much per task, so that other tasks can run in between. */
 const STEP_BYTES = 64 * 1024 * 1024;
 
-/** The digests of all blocks of a file, in several parts. A worker thread makes them. */
+/** Computes the digests of all blocks of a file in a worker thread, and yields them in batches. */
 export async function* digestsOf(
   compute: Compute,
   { path, sizeBytes, blockBytes }: Omit<BlockRange, "from" | "to">,

@@ -23,11 +23,11 @@ export interface BlockRepairOptions {
   readonly compute: Compute;
   readonly partTimeoutMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
-  /** Resolves when more may come from other nodes. */
+  /** Resolves when the rate limit allows more bytes from other nodes. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** A damaged file, and where the good one is put together. */
+/** A damaged file. Its replacement is assembled at `newPath`. */
 export interface DamagedFile {
   readonly group: GroupNumber;
   readonly storage: Pick<ReplicaStorage, "replaceFile">;
@@ -36,30 +36,29 @@ export interface DamagedFile {
   readonly newPath: string;
   readonly peers: readonly NodeId[];
   readonly signal: AbortSignal;
-  /** A peer could not help. */
+  /** Called when a request to a peer fails. */
   readonly onFailure: (peer: NodeId, error: unknown) => void;
 }
 
-/** A damaged file of which a copy is made. */
 type CopiedFile = Pick<DamagedFile, "group" | "identity" | "path" | "newPath" | "signal">;
 
-/** What it took to mend a file. */
+/** Statistics of a successful repair. */
 export interface Repaired {
   readonly from: readonly NodeId[];
-  /** Blocks that came from other nodes. */
+  /** The number of blocks fetched from other nodes. */
   readonly blocks: number;
-  /** All that came from other nodes, the digests too. */
+  /** Includes the digests. */
   readonly receivedBytes: number;
 }
 
-/** A peer may be busy for long with merging files before it digests blocks. */
+/** A peer's worker thread may be busy with a long compaction before it can compute digests. */
 const DIGESTS_WAIT_MS = 120_000;
 const DIGEST_BYTES = BigUint64Array.BYTES_PER_ELEMENT;
 
 /**
- * Mends damaged data files. The other replicas tell the digests of their blocks, one after the other, and only blocks
- * that differ are fetched. The engine takes the file if the whole has its digest. So a file that is damaged on all
- * replicas, in different places, becomes whole too.
+ * Repairs damaged data files block by block. It requests the block digests of one replica at a time, and fetches only
+ * the blocks that differ. The engine accepts the result if the digest of the whole file is correct. This also repairs a
+ * file that is damaged at different offsets on all replicas.
  */
 export class BlockRepair {
   readonly #options: BlockRepairOptions;
@@ -68,7 +67,7 @@ export class BlockRepair {
     this.#options = options;
   }
 
-  /** Undefined when the peers do not have all that is missing. */
+  /** Returns undefined if the peers cannot supply all damaged blocks. */
   async repair(damaged: DamagedFile): Promise<Repaired | undefined> {
     const { disk } = this.#options;
     const { newPath, identity, storage, peers, onFailure, signal } = damaged;
@@ -99,8 +98,8 @@ export class BlockRepair {
   }
 
   /**
-   * Makes the copy that one peer has of a damaged file, without what it cannot read. Fetches only blocks that differ from
-   * this node's. False when none does.
+   * Reconstructs a peer's copy of a damaged file, except for the blocks that the peer cannot read. Fetches only blocks
+   * that differ from this node's, and returns false if there are none.
    */
   async copy(damaged: CopiedFile, peer: NodeId): Promise<boolean> {
     const { assembly, own } = await this.#begin(damaged);
@@ -129,7 +128,7 @@ export class BlockRepair {
   }
 }
 
-/** Puts the file in place. False when the whole has another digest. */
+/** Installs the file. Returns false if its digest is wrong. */
 async function isTaken(storage: DamagedFile["storage"], name: string, path: string): Promise<boolean> {
   try {
     await storage.replaceFile(name, path);
@@ -140,7 +139,7 @@ async function isTaken(storage: DamagedFile["storage"], name: string, path: stri
   }
 }
 
-/** A file that is put together of blocks. */
+/** A file that is being assembled from local and fetched blocks. */
 class Assembly {
   readonly #options: BlockRepairOptions;
   readonly #damaged: CopiedFile;
@@ -148,7 +147,7 @@ class Assembly {
   readonly #own: BlockDigests;
   readonly #copies = new Map<NodeId, BlockDigests>();
   readonly #from = new Set<NodeId>();
-  /** The digests of the blocks that the new file has. */
+  /** The digests of the blocks written to the new file so far. */
   readonly #written: BlockDigests;
   #old: DiskFile | undefined;
   #made: DiskFile | undefined;
@@ -167,7 +166,7 @@ class Assembly {
     return { from: Array.from(this.#from), blocks: this.#blocks, receivedBytes: this.#receivedBytes };
   }
 
-  /** Asks a peer for the digests of its copy. */
+  /** Requests the block digests of a peer's copy. */
   async ask(peer: NodeId): Promise<BlockDigests> {
     const { group, identity } = this.#damaged;
     const asked = { group, name: identity.name, blockBytes: this.#blockBytes };
@@ -178,7 +177,7 @@ class Assembly {
     return copy;
   }
 
-  /** Makes the file have these blocks. */
+  /** Writes the blocks with these digests to the new file. */
   async build(way: BlockDigests): Promise<void> {
     const made = await this.#begin();
     const old = this.#old;
@@ -195,7 +194,7 @@ class Assembly {
     await made.datasync();
   }
 
-  /** Opens both files at the first call. Returns the new one. */
+  /** Opens both files on the first call, and returns the new one. */
   async #begin(): Promise<DiskFile> {
     if (this.#made !== undefined) return this.#made;
     const { disk } = this.#options;
@@ -213,7 +212,7 @@ class Assembly {
     const { group, identity } = this.#damaged;
     const [peer] = Array.from(this.#copies).find(([, copy]) => copy[block] === digest) ?? [];
     if (peer === undefined)
-      throw new RingtideError("NET_UNREACHABLE", `no node gives block ${block} of ${identity.name} any more`);
+      throw new RingtideError("NET_UNREACHABLE", `no node can supply block ${block} of ${identity.name}`);
     const length = this.#lengthOf(block);
     const part = { group, snapshotIndex: 0, name: identity.name, offset: block * this.#blockBytes, length };
     try {
@@ -224,7 +223,7 @@ class Assembly {
       this.#blocks++;
       return bytes;
     } catch (error) {
-      this.#copies.delete(peer); // another one may have the block too
+      this.#copies.delete(peer); // another peer may have the block too
       throw error;
     }
   }
@@ -243,10 +242,7 @@ class Assembly {
     let at = 0;
     for await (const part of fromPeer({ ...call, waitMs: Math.max(waitMs, partTimeoutMs) })) {
       if (at + part.length > length)
-        throw new RingtideError(
-          "FRAME_MALFORMED",
-          `node ${peer} sent more than the ${length} bytes that it was asked for`,
-        );
+        throw new RingtideError("FRAME_MALFORMED", `node ${peer} sent more than the requested ${length} bytes`);
       bytes.set(part, at);
       at += part.length;
     }

@@ -19,14 +19,14 @@ import type { GroupReplica } from "../group/group-replica.ts";
 import type { MetaState } from "../meta/state.ts";
 import { askJson } from "../transport/json-call.ts";
 
-/** How the replicas of a group compare at one log position. */
+/** The result of comparing the replicas of a group at one log position. */
 interface ComparedGroup {
-  /** 0: the group has no leader that could choose one, or some nodes are too old. */
+  /** 0 if the group has no leader to choose a position, or some nodes run an older version. */
   readonly index: number;
   readonly replicas: ReadonlyMap<NodeId, ContentStanding>;
 }
 
-/** Asks a node what its replica has at a log position. */
+/** A request for the content digests of a replica at a log position. */
 export interface ContentQuestion {
   readonly group: GroupNumber;
   readonly index: number;
@@ -34,9 +34,9 @@ export interface ContentQuestion {
 }
 
 export interface ContentAnswer {
-  /** Missing: the node does not know it. */
+  /** Absent if the node does not have the digests. */
   readonly content?: Content;
-  /** It never will: its replica was replaced, divided, moved or opened again. */
+  /** True if it never will, because its replica was replaced, split, moved or reopened. */
   readonly isPast?: boolean;
 }
 
@@ -50,29 +50,29 @@ interface ComparisonParts {
   readonly logger: Logger;
 }
 
-/** A node that is down, or starts, is nothing to write of. */
+/** Errors of a node that is down or starting, which are not logged. */
 const AWAY: readonly ErrorCode[] = ["NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"];
-/** A replica may have files to merge first. */
+/** A replica may have to finish compactions first. */
 const ANSWER_MS = 60_000;
 const LOOK_MS = 100;
 const CALL_ROOM_MS = 2000;
-/** A group that splits or moves is compared again so often. */
+/** The comparison is retried if the group splits or moves during it. */
 const ATTEMPTS = 4;
 const PAUSE_MS = 500;
-/** Each comparison closes a file on all replicas of a group. */
+/** Each comparison causes a flush on all replicas of a group. */
 const GROUPS_AT_ONCE = 4;
 
-/** Compares all that the replicas of a group have, at one position of their log, while writes go on. */
+/** Compares the full content of a group's replicas at one log position, while writes continue. */
 export class Comparison {
   readonly #parts: ComparisonParts;
-  /** The log position at which this node's replica of a group was last found to agree. */
+  /** The last log position at which this node's replica agreed with the others, by group. */
   readonly #agreed = new Map<GroupNumber, number>();
 
   constructor(parts: ComparisonParts) {
     this.#parts = parts;
   }
 
-  /** Groups that appear meanwhile, because another one splits, are compared too. `timeoutMs` is for all together. */
+  /** Compares the wanted groups, including those that a split creates meanwhile, all within `timeoutMs`. */
   async all(
     isWanted: (group: GroupNumber) => boolean,
     timeoutMs: number,
@@ -97,7 +97,7 @@ export class Comparison {
     for (let attempt = 0; attempt < ATTEMPTS && !deadline.isOver && knows(metaState, "contentDigests"); attempt++) {
       if (attempt > 0) await sleep(clock, Math.min(PAUSE_MS, deadline.leftMs));
       const members = metaState.membersOf(group);
-      // Without a majority there is no leader, and none will come within the time of this call.
+      // Without a majority, no leader will be elected within the time limit of this call.
       if (members.filter((node) => coordinator.isAlive(node)).length <= members.length / 2) return found;
       try {
         const { index } = await coordinator.digestContents(group);
@@ -109,7 +109,7 @@ export class Comparison {
         if (isSame && Array.from(answers.values()).every(({ isPast }) => isPast !== true)) return found;
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        logger.warn("a group is not compared", { group: groupName(group), code, reason: message });
+        logger.warn("failed to compare the replicas of a group", { group: groupName(group), code, reason: message });
         if (!hasCode(error, "NO_LEADER", "NOT_LEADER", "WRITE_TIMEOUT", "OVERLOADED")) return found;
       }
     }
@@ -133,14 +133,15 @@ export class Comparison {
     } catch (error) {
       const { code, message } = asRingtideError(error);
       if (!AWAY.includes(code))
-        this.#parts.logger.warn("a member does not say what it has", { node, code, reason: message });
+        this.#parts.logger.warn("failed to get the content digests of a member", { node, code, reason: message });
       return {};
     }
   }
 
   /**
-   * How this node's replica compared with those of these nodes last, as far as they know it by now. Undefined when it has not
-   * been compared since it was opened, or was found to agree before.
+   * Returns how this node's replica compares with those on `nodes` at the last compared position, as far as they have
+   * digests for it. Returns undefined if it has not been compared since it was opened, or already agreed at that
+   * position.
    */
   async last(group: GroupNumber, nodes: readonly NodeId[]): Promise<ContentStanding | undefined> {
     const { contentDigests = [] } = this.#parts.replicas.get(group)?.storage ?? {};
@@ -149,7 +150,7 @@ export class Comparison {
     return this.#standing(nodes, { group, index: last.index, withinMs: 0 });
   }
 
-  /** The same at a new log position. Undefined while some nodes are too old to compare that. */
+  /** Like `last`, but compares at a new log position. Returns undefined while some nodes run an older version. */
   async now(group: GroupNumber, nodes: readonly NodeId[], withinMs: number): Promise<ContentStanding | undefined> {
     if (!knows(this.#parts.metaState, "contentDigests")) return undefined;
     const { index } = await this.#parts.coordinator.digestContents(group);
@@ -162,7 +163,7 @@ export class Comparison {
     return standing;
   }
 
-  /** What this node's replica has at a log position. Waits for it. */
+  /** Waits for the content digests of this node's replica at a log position. */
   async own({ group, index, withinMs }: ContentQuestion): Promise<ContentAnswer> {
     const { clock } = this.#parts;
     const deadline = new Deadline(clock, Math.min(withinMs, ANSWER_MS));

@@ -21,7 +21,7 @@ export class DataFileSource {
     this.#options = options;
   }
 
-  /** Serves FilePart for a data file of the open replica. Of a damaged one, only parts of a certain length. */
+  /** Serves FilePart for a data file of an open replica. A damaged file is served only in ranges, never as a whole. */
   part({ group, name, offset, length }: FilePartRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const { replicas, snapshots } = this.#options;
     if (replacedBySalvaged(name) !== undefined)
@@ -40,12 +40,12 @@ export class DataFileSource {
   ): AsyncGenerator<Uint8Array> {
     const { path, sizeBytes } = this.#dataFile(group, name);
     if (blockBytes < SMALLEST_BLOCK_BYTES || blockBytes > LARGEST_BLOCK_BYTES)
-      throw new RingtideError("FRAME_MALFORMED", `nobody mends ${name} in blocks of ${blockBytes} bytes`);
+      throw new RingtideError("FRAME_MALFORMED", `invalid block size for repairing ${name}: ${blockBytes} bytes`);
     for await (const digests of digestsOf(this.#options.compute, { path, sizeBytes, blockBytes }, signal))
       yield new Uint8Array(digests.buffer);
   }
 
-  /** DISK_NOT_FOUND when the open replica has no such data file any more, and NO_CHECKPOINT when not yet. */
+  /** Throws DISK_NOT_FOUND if the replica no longer has the data file, and NO_CHECKPOINT if it does not have it yet. */
   #dataFile(group: GroupNumber, name: string) {
     const { self, replicas } = this.#options;
     const { storage, snapshot } = replicas.requireRunning(group);

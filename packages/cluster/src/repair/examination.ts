@@ -23,28 +23,28 @@ interface ExaminationParts {
   readonly replicas: Replicas;
 }
 
-/** What a node finds when it compares a replica's list of data files with what is on the disk. */
+/** The result of comparing a replica's list of data files with the files on disk. */
 export interface ExaminedReplica {
   readonly group: GroupNumber;
   readonly bytes: number;
-  /** Digests by name. Replicas merge their files at their own time, but one name stands for one content. */
+  /** Digests by name. Replicas compact at different times, but files with the same name have the same content. */
   readonly files: Readonly<Record<string, string>>;
-  /** Files that are missing, cut or damaged. They are fetched from other replicas. */
+  /** Files that are missing, truncated or corrupted. They are fetched from other replicas. */
   readonly damaged: readonly string[];
   /** Files that belong to no replica. The next start removes them. */
   readonly orphaned: readonly string[];
 }
 
 export interface ExamineQuestion {
-  /** Only groups that have devices of it. */
+  /** Limits the check to the groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
 }
 
 const TIMEOUT_MS = 30_000;
-/** Files come and go while rows are written. What is wrong is so in two looks. */
+/** Writes create and remove files, so only a mismatch that two passes both find is reported. */
 const BETWEEN_LOOKS_MS = 1000;
 
-/** Compares lists of data files, on this node and on the others. Reads no data. */
+/** Checks the names and sizes of data files, on this node and on the others, without reading their content. */
 export class Examination {
   readonly #parts: ExaminationParts;
 
@@ -52,7 +52,7 @@ export class Examination {
     this.#parts = parts;
   }
 
-  /** Undefined for a node that does not answer, or is older than this question. */
+  /** The result is undefined for a node that does not respond or does not support this request. */
   async all(question: ExamineQuestion): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
     const { self, logger, membership, transport } = this.#parts;
     const ask = (id: NodeId) =>
@@ -62,7 +62,7 @@ export class Examination {
         return [id, id === self ? await this.own(question) : await ask(id)];
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        logger.warn("a member does not examine its files", { node: id, code, reason: message });
+        logger.warn("failed to check the data files of a member", { node: id, code, reason: message });
         return [id, undefined];
       }
     });
@@ -108,7 +108,7 @@ export class Examination {
       if (stat?.sizeBytes !== sizeBytes) wrong.push(name);
       names.delete(name);
     }
-    // A file that was just written has its name before the list has it.
+    // A newly written file is on disk before it is in the list.
     const isBusy = storage.isFlushing || storage.pendingCompactions > 0;
     return { wrong, orphaned: isBusy ? [] : Array.from(names) };
   }

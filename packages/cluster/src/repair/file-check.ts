@@ -1,14 +1,15 @@
 import { hasCode } from "@ringtide/common";
 import type { GroupReplica } from "../group/group-replica.ts";
 
-/** True when the replica knows that this data file is damaged. */
+/** Whether the replica has already marked this data file as damaged. */
 export function isKnownDamage({ storage }: Pick<GroupReplica, "storage">, name: string): boolean {
   return storage?.damagedFiles().some((file) => file.name === name) === true;
 }
 
 /**
- * Compares a data file with what the replica knows of it. Returns true when it is damaged. It is then marked, so that
- * others answer until it is mended. `digestOf` rejects with DISK_CORRUPT or DISK_NOT_FOUND when it cannot be read.
+ * Checks a data file against its recorded digest, and returns true if it is damaged. A damaged file is marked, so that
+ * other replicas serve reads until it is repaired. `digestOf` rejects with DISK_CORRUPT or DISK_NOT_FOUND if the file
+ * cannot be read.
  */
 export async function findDamage(
   replica: Pick<GroupReplica, "storage" | "snapshot">,
@@ -25,7 +26,7 @@ export async function findDamage(
   } catch (error) {
     if (!hasCode(error, "DISK_CORRUPT", "DISK_NOT_FOUND")) throw error;
   }
-  // A merge may have removed the file meanwhile. The storage knows, and marks the file only if it is damaged.
+  // A compaction may have removed the file meanwhile. The storage knows that, and marks only a damaged file.
   await storage.verify(signal, { name });
   return isKnownDamage(replica, name);
 }

@@ -26,39 +26,39 @@ export interface FileRepairOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly self: NodeId;
-  /** Holds nothing but incoming files. It is emptied at the start. */
+  /** Contains only incoming files, and is emptied at startup. */
   readonly directory: string;
   readonly partTimeoutMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
   readonly replicas: Replicas;
-  /** Resolves when more may come from other nodes. */
+  /** Resolves when the rate limit allows more bytes from other nodes. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Free space that repaired files may use. */
   readonly roomBytes: () => number;
-  /** The other replicas have compacted the damaged file away. A snapshot from the node `by` would replace it. */
+  /** Called when other replicas have compacted the damaged file, so that only a snapshot from `by` can replace it. */
   readonly onMerged: (group: GroupNumber, by: NodeId) => void;
-  /** Why the last snapshot for the group did not come through. Undefined while the next one comes. */
+  /** Returns why the group's last snapshot transfer failed, or undefined while another one is in progress. */
   readonly snapshotTrouble: (group: GroupNumber) => RingtideError | undefined;
 }
 
 const RETRY_MS = 5000;
-const WAY_OUT = ". nodetool repair --accept-loss says which rows are lost, and goes on without them";
-/** No replica has all of a file: all are asked again after this time, and then each time after twice as long. */
+const WAY_OUT = "; nodetool repair --accept-loss lists the lost rows and continues without them";
+/** The first pause before retrying a file that the replicas cannot repair together. It doubles with each attempt. */
 const FIRST_PAUSE_MS = 30_000;
 const LONGEST_PAUSE_MS = 600_000;
 
 /**
- * Repairs damaged data files with the help of other replicas, which have the same bytes under the same name. One file at
- * a time. When they cannot help now, they are asked again later.
+ * Repairs damaged data files, one at a time, from other replicas, whose files of the same name are identical. Failed
+ * repairs are retried later.
  */
 export class FileRepair {
   readonly #options: FileRepairOptions;
   readonly #blockRepair: BlockRepair;
   readonly #receivedBytes: Counter;
   readonly #groups = new Set<GroupNumber>();
-  /** Files of which no replica has some block, as far as is known. */
+  /** Files with a block that no replica is known to have intact. */
   readonly #hopeless = new Map<string, { readonly pauseMs: number; readonly nextMs: number }>();
-  /** Why the last attempt to repair a file did not succeed, by its name. */
+  /** Why the last repair attempt failed, by file name. */
   readonly #troubles = new Map<string, RingtideError>();
   readonly #abort = new AbortController();
   #running: Promise<void> | undefined;
@@ -69,7 +69,7 @@ export class FileRepair {
     this.#blockRepair = new BlockRepair(options);
     this.#receivedBytes = options.metrics.counter({
       name: "ringtide_repair_received_bytes_total",
-      help: "Bytes that other nodes sent to repair damaged data files",
+      help: "Bytes received from other nodes to repair damaged data files",
     });
   }
 
@@ -83,19 +83,19 @@ export class FileRepair {
     this.#nextMs = 0;
   }
 
-  /** Tries again without a pause, and as if for the first time: a person may have put a good copy on another node. */
+  /** Retries immediately and resets the backoff, because an operator may have put a good copy on another node. */
   retry(group: GroupNumber, name: string): void {
     this.#hopeless.delete(name);
     this.#troubles.delete(name);
     this.request(group);
   }
 
-  /** Why a damaged file is not repaired yet. Undefined while that is tried for the first time. */
+  /** Returns why a damaged file is not repaired yet, or undefined during the first attempt. */
   troubleWith(name: string): RingtideError | undefined {
     return this.#troubles.get(name);
   }
 
-  /** Starts a round when a file is damaged and no round is under way. */
+  /** Starts a round of repairs if a file is damaged and no round is running. */
   tick(): void {
     const { clock, logger } = this.#options;
     if (this.#running !== undefined || this.#groups.size === 0 || clock.monotonicMs() < this.#nextMs) return;
@@ -104,7 +104,7 @@ export class FileRepair {
     this.#running = this.#round()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("repair of data files goes on later", { code, reason: message });
+        logger.warn("data file repair failed; retrying", { code, reason: message });
       })
       .finally(() => {
         this.#running = undefined;
@@ -138,8 +138,8 @@ export class FileRepair {
     else {
       const pauseMs = Math.min(LONGEST_PAUSE_MS, before === undefined ? FIRST_PAUSE_MS : 2 * before.pauseMs);
       this.#hopeless.set(name, { pauseMs, nextMs: clock.monotonicMs() + pauseMs });
-      this.#troubles.set(name, new RingtideError("DISK_CORRUPT", `no replica has some part of it${WAY_OUT}`));
-      logger.error(`a data file cannot be repaired: no replica has some part of it${WAY_OUT}`, what);
+      this.#troubles.set(name, new RingtideError("DISK_CORRUPT", `part of it is damaged on all replicas${WAY_OUT}`));
+      logger.error(`a data file cannot be repaired: part of it is damaged on all replicas${WAY_OUT}`, what);
     }
   }
 
@@ -147,15 +147,15 @@ export class FileRepair {
     const failure = this.#options.snapshotTrouble(group);
     if (failure === undefined) this.#troubles.delete(name);
     else {
-      // Not DISK_CORRUPT, which would say that the rows are lost.
+      // Not DISK_CORRUPT, which would mean that the rows are lost.
       const code = failure.code === "DISK_FULL" ? failure.code : "DISK_NOT_FOUND";
-      const text = `node ${from} has merged ${name} with others, and its snapshot does not come through: ${failure.message}`;
+      const text = `node ${from} has compacted ${name}, and the transfer of its snapshot failed: ${failure.message}`;
       this.#troubles.set(name, new RingtideError(code, text));
     }
     this.#options.onMerged(group, from);
   }
 
-  /** Without any result, all peers were asked, and none has what is missing. */
+  /** An empty result means that all peers responded, and none has the missing blocks. */
   async #attempt(
     group: GroupNumber,
     { storage, snapshot }: GroupReplica,
@@ -170,7 +170,7 @@ export class FileRepair {
       return {
         trouble: new RingtideError(
           "DISK_FULL",
-          `${name} needs ${sizeBytes} bytes to be repaired, the disk has ${roomBytes()} above disk_reserve_bytes: make room, it goes on by itself`,
+          `${name} needs ${sizeBytes} bytes to be repaired, but the disk has ${roomBytes()} above disk_reserve_bytes: free some space, and the repair resumes automatically`,
         ),
       };
     const older: NodeId[] = [];
@@ -185,7 +185,7 @@ export class FileRepair {
       trouble = known;
       if (known.code === "DISK_NOT_FOUND") mergedBy = peer;
       const { code, message } = known;
-      logger.warn("a replica could not give a data file", { code, file: name, from: peer, reason: message });
+      logger.warn("failed to fetch a data file from a replica", { code, file: name, from: peer, reason: message });
     };
     const damaged = {
       ...{ group, storage, identity, peers, onFailure, signal: this.#abort.signal },
@@ -196,7 +196,7 @@ export class FileRepair {
     return { ...(repaired && { repaired }), ...(mergedBy !== undefined && { mergedBy }), ...(trouble && { trouble }) };
   }
 
-  /** Nodes of released versions give only whole files. */
+  /** Nodes before cluster version 3 send only whole files. */
   async #fetchWhole(damaged: DamagedFile, peers: readonly NodeId[]): Promise<Repaired | undefined> {
     const { disk } = this.#options;
     const { group, identity, newPath, storage, onFailure, signal } = damaged;

@@ -1,27 +1,27 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 
 /**
- * `verify`: read everything again. `partial`: also wait until what is damaged is mended. `full`: get replicas anew from
- * other nodes.
+ * `verify` reads all data. `partial` also waits until the damage is repaired. `full` replaces replicas from scratch
+ * with those of other nodes.
  */
 type JobKind = "verify" | "partial" | "full";
 export const JOB_KINDS: readonly JobKind[] = ["verify", "partial", "full"];
 
-/** Work on replicas of several nodes that goes on when nobody waits for it. The same on all nodes. */
+/** A verification or repair that runs in the background on several nodes. All nodes have the same description. */
 export interface Job {
   readonly id: string;
-  /** Higher than that of every earlier job that a node remembers. */
+  /** Higher than the number of every earlier job that any node remembers. */
   readonly number: number;
   readonly kind: JobKind;
-  /** The nodes on whose replicas it works. */
+  /** The nodes whose replicas the job works on. */
   readonly nodes: readonly NodeId[];
-  /** Left out: all data groups. */
+  /** All data groups if absent. */
   readonly groups?: readonly GroupNumber[];
-  /** The node whose replicas are good, as a person says. */
+  /** The node whose replicas an operator has declared good. */
   readonly from?: NodeId;
-  /** The most that each node reads or receives in a second. Left out: as much as it can. */
+  /** The rate limit for what each node reads or receives. Unlimited if absent. */
   readonly bytesPerSecond?: number;
-  /** When it began, by the wall clock. */
+  /** The start time, by the wall clock. */
   readonly sinceMs: number;
 }
 
@@ -30,38 +30,38 @@ export interface Finding {
   readonly what: "file" | "store" | "log";
   /** The group of a data file. */
   readonly group?: GroupNumber;
-  /** The name of a data file; else what is wrong, and where. */
+  /** The name of a data file. For the store and the log, a description of the damage and its location. */
   readonly text: string;
-  /** Of store and log: the node has started since, which mends them. */
+  /** For the store and the log: true if the node has restarted since, which repairs them. */
   readonly isMended?: boolean;
 }
 
-/** Damage, and what has become of it by now. */
+/** A finding with its current repair status. */
 export interface Damage extends Finding {
   readonly isMended: boolean;
-  /** Why a data file cannot be mended at the moment. */
+  /** Why a data file cannot be repaired at the moment. */
   readonly trouble?: string;
 }
 
 export type JobState = "runs" | "done" | "stopped";
 
-/** What a node tells of its work for a job. */
+/** A node's report on its part of a job. */
 export interface JobPart {
   readonly job: Job;
   readonly state: JobState;
-  /** Somebody has ended the job, maybe after this part was done. Nobody is to go on with it. */
+  /** True if the job was stopped, possibly after this part had finished. No node may continue it. */
   readonly isEnded: boolean;
-  /** Read or received since the job began. */
+  /** Bytes read or received since the job began. */
   readonly doneBytes: number;
   readonly leftBytes: number;
-  /** 0: not known yet. */
+  /** 0 until it is known. */
   readonly bytesPerSecond: number;
   readonly damages: readonly Damage[];
-  /** Why it stands still at the moment. */
+  /** Why the work is blocked at the moment. */
   readonly waitsFor?: string;
 }
 
-/** A data file, in the order in which a job takes them. Store and log come behind them. */
+/** A position in a job: a data file, ordered by group and name. The store and the log come after all files. */
 export interface Place {
   readonly group: GroupNumber;
   readonly name: string;
@@ -72,16 +72,16 @@ export function isAfter(place: Place, other: Place | undefined): boolean {
   return place.name > other.name;
 }
 
-/** What the steps of a job know of it, and tell. */
+/** The context through which the steps of a job read and report progress. */
 export interface Work {
   readonly job: Job;
   readonly signal: AbortSignal;
-  /** Everything up to here is done. */
+  /** Everything up to this position is done. */
   readonly through: Place | undefined;
-  /** So much is left to do. `begunBytes`: so much is done of the next place. */
+  /** Reports the remaining bytes. `begunBytes` is the finished part of the current file or replica. */
   left(bytes: number, begunBytes?: number): void;
-  /** The work stands still for this reason. Undefined: it goes on. */
+  /** Reports why the work is blocked, or undefined if it continues. */
   waitsFor(reason: string | undefined): void;
-  /** Everything up to this place is done. It is not repeated after a restart. */
+  /** Reports that everything up to this position is done, so that a restart does not repeat it. */
   passed(place: Place, doneBytes: number, found?: Finding): Promise<void>;
 }

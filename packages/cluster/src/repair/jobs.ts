@@ -13,30 +13,29 @@ import { jobRunning, OwnPart, type OwnPartParts } from "./own-part.ts";
 
 interface JobsParts extends OwnPartParts {
   readonly random: Random;
-  /** The other members. */
   readonly membership: { readonly others: readonly NodeId[] };
   readonly transport: Pick<Transport, "bulkConnection">;
 }
 
-/** What nodes ask each other. The answer is the JobPart of the node, or null when it knows of no job. */
+/** A request between nodes. The response is the node's JobPart, or null if it knows of no job. */
 export type JobQuestion =
   | { readonly ask: "part" }
   | { readonly ask: "begin"; readonly job: Job }
   | { readonly ask: "stop"; readonly id: string };
 
-/** What each member tells of its last job. null: it knows of none. Undefined: it does not answer, or is too old for jobs. */
+/** Each member's last job: null if it knows of none, undefined if it does not respond or does not support jobs. */
 export type JobParts = ReadonlyMap<NodeId, JobPart | null | undefined>;
 
 const TIMEOUT_MS = 5000;
 const MEET_EVERY_MS = 1000;
-/** A node that was cut off has not started anew, and may have missed that a job began or was stopped. */
+/** A partitioned node may miss the start or stop of a job without restarting, so nodes keep checking. */
 const MEET_AGAIN_MS = 60_000;
-/** After a start, a node goes on without the others when none of them answers for so long. */
+/** After startup, a node continues on its own if no other node responds for this long. */
 const MEET_WITHIN_MS = 30_000;
 
 /**
- * Jobs of the whole cluster, one at a time. Each node works on its own replicas, and has the job on its disk. So any node
- * can say how far a job is, and it goes on whoever dies.
+ * Coordinates cluster-wide jobs, one at a time. Each node works on its own replicas and stores the job on its disk, so
+ * any node can report the progress, and the job survives the crash of any node.
  */
 export class Jobs {
   readonly #parts: JobsParts;
@@ -52,7 +51,7 @@ export class Jobs {
     this.#startedMs = parts.clock.monotonicMs();
   }
 
-  /** Finds the last job on the disk. It goes on with the first ticks. */
+  /** Loads the last job from disk. It resumes during the first ticks. */
   load(): Promise<void> {
     return this.#own.load();
   }
@@ -61,7 +60,7 @@ export class Jobs {
     return [this.#parts.self, ...this.#parts.membership.others];
   }
 
-  /** True while others get this replica from this node because a person has called it good. */
+  /** True while a running job copies this replica to other nodes because an operator has declared it good. */
   async isCalledGood(group: GroupNumber): Promise<boolean> {
     const own = this.#own.now;
     if (own?.job.from !== this.#parts.self || own.state === "stopped") return false;
@@ -71,14 +70,14 @@ export class Jobs {
     );
   }
 
-  /** What each member says of its part. */
+  /** Requests every member's report on its part. */
   async parts(): Promise<JobParts> {
     return new Map(
       await Promise.all(this.#members.map(async (id) => [id, await this.#tell(id, { ask: "part" })] as const)),
     );
   }
 
-  /** Begins a job on all members that answer. JOB_RUNNING names the one that runs. */
+  /** Starts a job on all members that respond. Throws JOB_RUNNING, naming the job, if one is running. */
   async begin(order: Omit<Job, "id" | "number" | "sinceMs">): Promise<Job> {
     const { clock, random, logger } = this.#parts;
     const parts = await this.parts();
@@ -86,16 +85,16 @@ export class Jobs {
     if (running !== undefined) throw jobRunning(running);
     const number = 1 + Math.max(0, ...Array.from(parts.values(), (part) => part?.job.number ?? 0));
     const job: Job = { ...order, id: randomUuid(random), number, sinceMs: Math.round(clock.wallMs()) };
-    // One after the other, in the same order for all: of two jobs that begin at once, the first node takes one.
+    // Always start in order of node id: of two concurrent jobs, the first node accepts only one.
     const present = Array.from(parts.keys()).filter((id) => parts.get(id) !== undefined);
     for (const id of present.sort((a, b) => a - b))
       try {
         await this.#ask(id, { ask: "begin", job });
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        // A member that has just gone takes part when it is back.
+        // A member that has just gone down joins the job when it returns.
         if (id !== this.#parts.self && code !== "JOB_RUNNING") {
-          logger.warn("a member does not begin a job yet", { node: id, code, reason: message });
+          logger.warn("failed to start the job on a member; it will join later", { node: id, code, reason: message });
           continue;
         }
         await this.stop(job);
@@ -104,24 +103,24 @@ export class Jobs {
     return job;
   }
 
-  /** Ends a job on all members that answer. The others hear of it when they are back. */
+  /** Stops a job on all members that respond. The others find out when they return. */
   async stop({ id }: Job): Promise<void> {
     await Promise.all(this.#members.map((member) => this.#tell(member, { ask: "stop", id })));
   }
 
-  /** Ends the last job of each member. One that was cut off may still be at an earlier job than the others. */
+  /** Stops the last job of every member. A member that was partitioned may still be running an earlier job. */
   async stopAll(): Promise<void> {
     const known = Array.from((await this.parts()).values()).flatMap((part) => part?.job ?? []);
     await Promise.all(Array.from(new Map(known.map((job) => [job.id, job])).values(), (job) => this.stop(job)));
   }
 
-  /** Like `#ask`, but undefined when there is no answer. */
+  /** Like `#ask`, but returns undefined if the request fails. */
   async #tell(member: NodeId, question: JobQuestion): Promise<JobPart | null | undefined> {
     try {
       return await this.#ask(member, question);
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      this.#parts.logger.debug("a member says nothing of its job", { node: member, code, reason: message });
+      this.#parts.logger.debug("job request to a member failed", { node: member, code, reason: message });
       return undefined;
     }
   }
@@ -131,10 +130,10 @@ export class Jobs {
     return askJson(this.#parts.transport.bulkConnection(member), "Job", question, TIMEOUT_MS);
   }
 
-  /** Answers another node. */
+  /** Serves the Job call. */
   async answer(question: JobQuestion): Promise<JobPart | null> {
     const unknown = (what: unknown) =>
-      new RingtideError("UNSUPPORTED", `this node knows no '${String(what)}' of a job`);
+      new RingtideError("UNSUPPORTED", `this node does not support '${String(what)}' for jobs`);
     switch (question.ask) {
       case "part":
         break;
@@ -151,22 +150,21 @@ export class Jobs {
     return this.#own.now ?? null;
   }
 
-  /** Called often. */
   tick(): void {
     const { clock, logger } = this.#parts;
     if (this.#isMeeting || clock.monotonicMs() < this.#nextMeetMs) return;
     this.#nextMeetMs = clock.monotonicMs() + (this.#hasMet ? MEET_AGAIN_MS : MEET_EVERY_MS);
     this.#isMeeting = true;
     this.#meet()
-      .catch((error: unknown) => logger.warn("a job goes on later", { reason: String(error) }))
+      .catch((error: unknown) => logger.warn("job failed; retrying", { reason: String(error) }))
       .finally(() => {
         this.#isMeeting = false;
       });
   }
 
   /**
-   * After a start: goes on with the job that the disk has, unless it was stopped meanwhile. Takes part in a newer one that
-   * began while this node was away. Later it catches up in the same way.
+   * Reconciles this node's job with the other members, at startup and periodically. Resumes the stored job unless it
+   * was stopped meanwhile, and joins a newer job that began while this node was away.
    */
   async #meet(): Promise<void> {
     const { self, clock } = this.#parts;
@@ -177,7 +175,7 @@ export class Jobs {
     const own = this.#own.now?.job;
     const known = others.filter((part) => part !== null);
     const [newest] = known.toSorted((a, b) => b.job.number - a.job.number);
-    // Nodes that were apart may have given two jobs one number. They would swap them for ever.
+    // Partitioned nodes may have given two jobs the same number. Without this check they would swap them forever.
     const isRival = this.#hasMet && newest?.job.number === own?.number && newest?.job.id !== own?.id;
     if (newest !== undefined && newest.job.number >= (own?.number ?? 0) && !isRival) {
       const { job } = newest;

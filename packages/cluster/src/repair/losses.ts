@@ -33,38 +33,38 @@ interface LossesParts {
 
 export interface LossOrder {
   readonly file: string;
-  /** Accepts what an earlier answer named. Undefined: only says what is lost. */
+  /** Accepts the loss that an earlier response reported. If undefined, the loss is only reported. */
   readonly lossId: string | undefined;
-  /** Also if another node may have what is missing. */
+  /** Proceeds even if another node may have the missing data. */
   readonly losesOthers: boolean;
 }
 
-/** Losses as JSON has them. */
+/** The JSON form of a FileLoss. */
 type SentLoss = Omit<FileLoss, "rows"> & {
   readonly rows?: Omit<NonNullable<FileLoss["rows"]>, "from" | "to"> & { readonly from: string; readonly to: string };
 };
 
-/** What a group loses of a file. */
+/** The part of a file that one group loses. */
 export interface GroupLoss extends Omit<SalvageReport, "losses"> {
   readonly group: GroupNumber;
   readonly losses: readonly SentLoss[];
 }
 
-/** What is lost of a file. */
+/** The part of a file that is lost, in all groups that have the file. */
 export interface AcceptedLoss {
-  /** Stands for just these losses. */
+  /** Identifies exactly these losses. */
   readonly lossId: string;
   readonly groups: readonly GroupLoss[];
 }
 
 /**
- * What a replica has of a file. `gone`: it has merged the file with others. `later`: it does not know the file yet.
- * `unknown`: the replica does not run at the moment.
+ * A replica's state of a file. `gone`: it has compacted the file. `later`: it does not have the file yet. `unknown`:
+ * the replica is not running.
  */
 interface Look {
   readonly group: GroupNumber;
   readonly has: "damaged" | "whole" | "gone" | "later" | "unknown";
-  /** The first and the last entry of its log. */
+  /** The first and last index of its log. */
   readonly firstIndex: number;
   readonly lastIndex: number;
 }
@@ -81,36 +81,39 @@ export type LossQuestion =
       readonly losesOthers: boolean;
     };
 
-/** The file may have a gigabyte, and goes to all replicas. */
+/** The file may be a gigabyte in size, and is sent to all replicas. */
 const TIMEOUT_MS = 3_600_000;
-/** Answers for which nobody asks again are forgotten. */
+/** Limits the results that are kept for callers who never return. */
 const MOST_ORDERS = 8;
 const LEADER_WAIT_MS = 10_000;
 const LOOK_AGAIN_MS = 500;
-/** Each loss of an order belongs to one group. */
+/** A loss id consists of one id per group. */
 const BETWEEN_IDS = "-";
 
 export function askOfLosses(connection: Connection, question: LossQuestion): Promise<unknown> {
   return askJson(connection, "Losses", question, TIMEOUT_MS);
 }
 
-/** Data files of which no replica has all: says what is lost of them, and has the groups go on without it. */
+/**
+ * Coordinates `nodetool repair --accept-loss` for a data file that the replicas cannot repair: reports what is lost,
+ * and lets the groups continue without it.
+ */
 export class Losses {
   readonly #parts: LossesParts;
 
-  /** By what was ordered. They stay until somebody has asked for the answer. */
+  /** Running and finished requests, kept until a caller has collected the result. */
   readonly #orders = new Map<string, Promise<AcceptedLoss>>();
 
   constructor(parts: LossesParts) {
     this.#parts = parts;
   }
 
-  /** Like `accept`. Undefined when that takes longer: the same order again then gets the answer. */
+  /** Like `accept`, but returns undefined after `limitMs`. Repeating the same request then collects the result. */
   async acceptWithin(order: LossOrder, limitMs: number): Promise<AcceptedLoss | undefined> {
     const { file, lossId, losesOthers } = order;
     const key = [file, lossId, losesOthers].join();
     const found = this.#orders.get(key) ?? this.accept(order);
-    found.catch(() => undefined); // whoever asks next hears of it
+    found.catch(() => undefined); // the next caller gets the error
     this.#orders.set(key, found);
     for (const [oldest] of this.#orders) if (this.#orders.size > MOST_ORDERS) this.#orders.delete(oldest);
     const isLate = Symbol("late");
@@ -133,8 +136,8 @@ export class Losses {
   }
 
   /**
-   * Says what is lost of a file, or accepts that. LOSS_REFUSED when the file is whole, or while another node may have what is
-   * missing. One file may belong to several groups, after a split.
+   * Reports or accepts the loss in a file. Throws LOSS_REFUSED if the file is intact, or while another node may have
+   * the missing data. After a split, one file may belong to several groups.
    */
   async accept({ file, lossId, losesOthers }: LossOrder): Promise<AcceptedLoss> {
     const { metaState, membership } = this.#parts;
@@ -147,13 +150,13 @@ export class Losses {
     if (groups.length === 0) throw unknownFile(file, looks);
     const ids = lossId?.split(BETWEEN_IDS);
     if (ids !== undefined && ids.length !== groups.length)
-      throw new RingtideError("LOSS_REFUSED", `other groups have ${file} than before, after a split: look again`);
+      throw new RingtideError("LOSS_REFUSED", `a split changed which groups have ${file}: run the command again`);
     const answers: GroupLoss[] = [];
     for (const [i, group] of groups.entries()) {
       const members = metaState.membersOf(group);
       const obstacles = members.flatMap((node) => obstacleOf(node, looks, group, file));
       if (obstacles.length > 0 && !losesOthers)
-        throw new RingtideError("LOSS_REFUSED", `nothing has to be lost yet: ${obstacles.join("; ")}`, {
+        throw new RingtideError("LOSS_REFUSED", `the data may still be recoverable: ${obstacles.join("; ")}`, {
           details: { obstacles },
         });
       const leader = await this.#leaderOf(group);
@@ -164,7 +167,7 @@ export class Losses {
     return { lossId: answers.map((one) => one.lossId).join(BETWEEN_IDS), groups: answers };
   }
 
-  /** Damage makes leaders hand over, so there may be none for a moment. */
+  /** Leaders with damaged files transfer leadership, so the group may briefly have no leader. */
   async #leaderOf(group: GroupNumber): Promise<NodeId> {
     const { statuses, clock } = this.#parts;
     const deadline = new Deadline(clock, LEADER_WAIT_MS);
@@ -175,13 +178,13 @@ export class Losses {
     }
   }
 
-  /** Undefined when the node does not answer. */
+  /** Returns undefined if the node does not respond. */
   async #look(node: NodeId, file: string): Promise<readonly Look[] | undefined> {
     try {
       return (await this.#ask(node, { do: "look", file })) as readonly Look[];
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      this.#parts.logger.warn("a node does not say what it has of a file", { node, file, code, reason: message });
+      this.#parts.logger.warn("failed to get the state of a file from a node", { node, file, code, reason: message });
       return undefined;
     }
   }
@@ -191,7 +194,7 @@ export class Losses {
     return node === self ? this.answer(question) : askOfLosses(transport.bulkConnection(node), question);
   }
 
-  /** Serves questions of other nodes. */
+  /** Serves the Losses call. */
   async answer(question: LossQuestion): Promise<unknown> {
     const { lostFiles } = this.#parts;
     switch (question.do) {
@@ -208,7 +211,7 @@ export class Losses {
     }
   }
 
-  /** Reads the whole file: its damage may not be known yet. */
+  /** Reads the whole file, because its damage may not have been detected yet. */
   async #lookHere(file: string): Promise<readonly Look[]> {
     const looks: Look[] = [];
     for (const { storage, raft } of this.#parts.replicas) {
@@ -238,8 +241,8 @@ function hasFile(look: Look | undefined): boolean {
 }
 
 /**
- * True when a replica that does not know the file yet can make it of the log: of its own, or of what others still have. One
- * that needs a snapshot waits for the file itself.
+ * Whether a replica that does not have the file yet can build it from its own log or from entries that others still
+ * have. A replica that needs a snapshot cannot: it is waiting for the file itself.
  */
 function canMake(look: Look | undefined, looks: Looks, group: GroupNumber, file: string): boolean {
   const lastIndex = look?.lastIndex ?? 0;
@@ -258,29 +261,29 @@ function groupsWith(looks: Looks): readonly GroupNumber[] {
 
 function unknownFile(file: string, looks: Looks): RingtideError {
   const silent = Array.from(looks).flatMap(([node, of]) => (of === undefined ? [node] : []));
-  const others = silent.length === 0 ? "" : ` on the nodes that answer; these do not: ${silent.join(", ")}`;
+  const others = silent.length === 0 ? "" : ` on the nodes that respond; no response from: ${silent.join(", ")}`;
   return new RingtideError(
     "DISK_NOT_FOUND",
-    `no replica has a data file ${file}${others}. It may be merged or replaced by now: nodetool verify names damaged ones`,
+    `no replica has a data file ${file}${others}. It may have been compacted or replaced: nodetool verify lists the damaged files`,
   );
 }
 
-/** Why the file may still be mended with the help of a node. */
+/** Returns why the file may still be repaired with this node's help, if it may. */
 function obstacleOf(node: NodeId, looks: Looks, group: GroupNumber, file: string): readonly string[] {
   const look = lookOf(node, looks, group);
-  if (looks.get(node) === undefined) return [`node ${node} does not answer, and may have a whole copy of ${file}`];
+  if (looks.get(node) === undefined) return [`node ${node} does not answer, and may have an intact copy of ${file}`];
   switch (look?.has) {
     case "damaged":
       return [];
     case "whole":
-      return [`node ${node} has a whole copy of ${file}`];
+      return [`node ${node} has an intact copy of ${file}`];
     case "gone":
-      return [`node ${node} has merged ${file} with others, and has its rows`];
+      return [`node ${node} has compacted ${file} and still has its rows`];
     case "unknown":
-      return [`the replica on node ${node} does not run, and may have a whole copy of ${file}`];
+      return [`the replica on node ${node} is not running, and may have an intact copy of ${file}`];
     case "later":
     case undefined:
-      return canMake(look, looks, group, file) ? [`node ${node} does not know ${file} yet`] : [];
+      return canMake(look, looks, group, file) ? [`node ${node} has not written ${file} yet`] : [];
   }
 }
 

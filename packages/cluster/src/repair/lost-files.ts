@@ -22,12 +22,12 @@ import type { Replicas } from "../group/replicas.ts";
 import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
 import { BlockRepair, type BlockRepairOptions } from "./block-repair.ts";
 
-/** A file that is to take the place of a damaged one. */
+/** A salvaged file that will replace a damaged one. */
 export interface SalvagedFile extends Omit<FileContentIdentity, "points"> {
   readonly group: GroupNumber;
   /** The name of the damaged file. */
   readonly name: string;
-  /** The node that has it. */
+  /** The node that has the salvaged file. */
   readonly from: NodeId;
 }
 
@@ -35,29 +35,29 @@ export interface LostFilesParts extends BlockRepairOptions {
   readonly logger: Logger;
   readonly self: NodeId;
   readonly replicas: Replicas;
-  /** Holds nothing but files that are being made. It is emptied at the start. */
+  /** Contains only temporary files, and is emptied at startup. */
   readonly directory: string;
   /** Free space that new files may use. */
   readonly roomBytes: () => number;
-  /** Has another node take the file over from this one. */
+  /** Makes another node fetch the salvaged file from this one. */
   readonly give: (to: NodeId, spare: SalvagedFile) => Promise<void>;
 }
 
-/** What a person has ordered for a damaged file. */
+/** An operator's request to salvage a damaged file. */
 interface Salvage {
-  /** They may have other parts of the file. */
+  /** Nodes whose copies may have other intact parts. */
   readonly peers: readonly NodeId[];
-  /** Accepts just that loss. Undefined: only says what is lost. */
+  /** Accepts exactly this loss. If undefined, the loss is only reported. */
   readonly lossId?: string | undefined;
-  /** Goes on without the copies of peers that cannot be fetched. */
+  /** Proceeds without the copies that cannot be fetched from peers. */
   readonly losesOthers: boolean;
 }
 
-/** The entry has to be applied, and a memtable be written to a file. */
+/** Covers applying the entry and flushing the memtable. */
 const REPLACE_TIMEOUT_MS = 120_000;
 
 function wholeAgain(name: string): RingtideError {
-  return new RingtideError("LOSS_REFUSED", `${name} is whole again: the replicas had all of it together`);
+  return new RingtideError("LOSS_REFUSED", `${name} is intact again: it was repaired from the other replicas`);
 }
 
 interface Found {
@@ -67,14 +67,14 @@ interface Found {
 }
 
 /**
- * Replaces a damaged file that no replica has whole by what is left of it. The leader of the group makes the new file. The
- * entry in the log that puts it in place comes when a majority has it.
+ * Replaces a data file that the replicas cannot repair with its intact parts. The group's leader builds the salvaged
+ * file, and proposes the log entry that installs it once a majority has the file.
  */
 export class LostFiles {
   readonly #parts: LostFilesParts;
   readonly #blockRepair: BlockRepair;
   readonly #abort = new AbortController();
-  /** What is under way, by group and file. */
+  /** Running salvages, by group and file. */
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(parts: LostFilesParts) {
@@ -83,13 +83,13 @@ export class LostFiles {
   }
 
   /**
-   * Says what is lost of a file. With `lossId`, accepts just that loss: LOSS_REFUSED when it is another one by now. Call it at
-   * the leader of the group.
+   * Reports what is lost in a file. With `lossId`, accepts exactly that loss, and throws LOSS_REFUSED if the loss has
+   * changed. Call it on the group's leader.
    */
   async salvage(group: GroupNumber, name: string, order: Salvage): Promise<SalvageReport> {
     const key = `${group}/${name}`;
     if (this.#running.has(key))
-      throw new RingtideError("OVERLOADED", `somebody looks at ${name} or accepts its loss already: try again`);
+      throw new RingtideError("OVERLOADED", `another request is already salvaging ${name}: retry later`);
     const work = this.#salvage(this.#find(group, name), order);
     this.#running.set(key, work);
     try {
@@ -104,7 +104,7 @@ export class LostFiles {
     const { storage } = replica;
     const identity = storage?.files().find((file) => file.name === name);
     if (storage === undefined || identity === undefined)
-      throw new RingtideError("DISK_NOT_FOUND", `${groupName(group)} has no data file ${name} any more`);
+      throw new RingtideError("DISK_NOT_FOUND", `${groupName(group)} no longer has the data file ${name}`);
     return { replica, storage, identity };
   }
 
@@ -121,7 +121,7 @@ export class LostFiles {
       const report = await storage.salvager.salvage(name, copies, target, this.#abort.signal);
       if (lossId === undefined) return report;
       if (report.lossId !== lossId)
-        throw new RingtideError("LOSS_REFUSED", `more of ${name} is damaged than was shown before: look again`);
+        throw new RingtideError("LOSS_REFUSED", `more of ${name} is damaged than shown: run the command again`);
       if (report.file !== undefined) {
         await storage.salvager.keepSalvaged(name, `${directory}/${made.name}`, report.file);
         await this.#spread(found, report.file);
@@ -133,7 +133,7 @@ export class LostFiles {
     }
   }
 
-  /** LOSS_REFUSED when the copies together are a whole file. */
+  /** Tries a normal repair first, and throws LOSS_REFUSED if it succeeds. */
   async #repair({ replica, storage, identity }: Found, peers: readonly NodeId[]): Promise<void> {
     const { directory, logger } = this.#parts;
     const { name } = identity;
@@ -144,13 +144,13 @@ export class LostFiles {
       newPath: `${directory}/${name}.whole`,
       onFailure: (peer, error) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("a replica could not help with a lost file", { code, file: name, from: peer, reason: message });
+        logger.warn("failed to fetch blocks of a damaged file", { code, file: name, from: peer, reason: message });
       },
     });
     if (repaired !== undefined) throw wholeAgain(name);
   }
 
-  /** Where the peer's copy differs, it may be whole. So LOSS_REFUSED when it cannot be fetched, unless `losesOthers`. */
+  /** The peer's copy may have intact parts, so a failed fetch throws LOSS_REFUSED unless `losesOthers` is set. */
   async #copyFrom(
     { replica, storage, identity }: Found,
     peer: NodeId,
@@ -167,7 +167,7 @@ export class LostFiles {
     } catch (error) {
       signal.throwIfAborted();
       const { code, message } = asRingtideError(error);
-      logger.warn("a replica could not give what it has of a lost file", {
+      logger.warn("failed to fetch a replica's copy of a damaged file", {
         code,
         file: name,
         from: peer,
@@ -177,7 +177,7 @@ export class LostFiles {
         await disk.unlink(newPath);
         throw new RingtideError(
           "LOSS_REFUSED",
-          `nothing has to be lost yet: the copy of ${name} on node ${peer} could not be fetched, and may have what is missing (${message}). Try again`,
+          `the data may still be recoverable: the copy of ${name} on node ${peer} could not be fetched, and may have the missing parts (${message}). Try again`,
         );
       }
     }
@@ -190,17 +190,17 @@ export class LostFiles {
     if (sizeBytes > roomBytes)
       throw new RingtideError(
         "DISK_FULL",
-        `what is left of ${name} needs up to ${sizeBytes} bytes, and the disk has ${roomBytes} above disk_reserve_bytes`,
+        `salvaging ${name} needs up to ${sizeBytes} bytes, but the disk has ${roomBytes} above disk_reserve_bytes`,
       );
   }
 
-  /** Resolves when a majority of the voters has the new file on its disks. */
+  /** Resolves when a majority of the voters has the salvaged file on disk. */
   async #spread({ replica, storage, identity }: Found, file: FileContentIdentity): Promise<void> {
     const { self, give, logger } = this.#parts;
     const { voters, votersOutgoing } = replica.raft.status().configuration;
     const { group } = storage;
     if (votersOutgoing.length > 0)
-      throw new RingtideError("CONFIG_CHANGE_PENDING", `the members of ${groupName(group)} change: try again`);
+      throw new RingtideError("CONFIG_CHANGE_PENDING", `the members of ${groupName(group)} are changing: try again`);
     const { sizeBytes, digest } = file;
     const spare = { group, name: identity.name, from: self, sizeBytes, digest };
     const given = voters.map(async (voter) => {
@@ -210,7 +210,7 @@ export class LostFiles {
         return true;
       } catch (error) {
         const { code, message } = asRingtideError(error);
-        logger.warn("a node did not take what is left of a file", {
+        logger.warn("failed to send the salvaged file to a node", {
           code,
           file: spare.name,
           to: voter,
@@ -223,7 +223,7 @@ export class LostFiles {
     if (count <= voters.length / 2)
       throw new RingtideError(
         "LOSS_REFUSED",
-        `only ${count} of ${voters.length} replicas of ${groupName(group)} have what is left of ${spare.name}: nothing has changed. Try again when a majority answers`,
+        `only ${count} of ${voters.length} replicas of ${groupName(group)} have the salvaged ${spare.name}: nothing has changed. Try again when a majority answers`,
       );
   }
 
@@ -231,7 +231,7 @@ export class LostFiles {
     const { group } = storage;
     const { index } = storage.files().find(({ name }) => name === identity.name) ?? {};
     if (index === undefined) throw new RingtideError("DISK_NOT_FOUND", `${identity.name} was replaced meanwhile`);
-    // It may have been repaired meanwhile.
+    // The file may have been repaired meanwhile.
     if (!storage.damagedFiles().some(({ name }) => name === identity.name)) throw wholeAgain(identity.name);
     const command = { kind: "replaceFile", file: { index, digest: identity.digest }, by } as const;
     const payload = encodeCommand(undefined, command, storage.epoch);
@@ -241,7 +241,7 @@ export class LostFiles {
     await replica.propose(close, REPLACE_TIMEOUT_MS);
   }
 
-  /** Takes over what another node has made of a damaged file, to put it in place later. */
+  /** Fetches the salvaged file that another node has built, and keeps it until the log entry installs it. */
   async take({ group, name, from, sizeBytes, digest }: SalvagedFile): Promise<void> {
     const { disk, directory, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
     const { storage, identity } = this.#find(group, name);

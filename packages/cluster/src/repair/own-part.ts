@@ -22,7 +22,7 @@ export interface OwnPartParts extends ReadingParts, ReplacingParts {
   readonly dataDirectory: string;
 }
 
-/** What the disk has of the last job. */
+/** The content of `job.json`. */
 interface StoredPart {
   readonly format: 1;
   readonly job: Job;
@@ -34,11 +34,11 @@ interface StoredPart {
 }
 
 const FILE = "job.json";
-/** A crash repeats what was done since the last time. */
+/** After a crash, the work since the last save is repeated. */
 const SAVE_MS = 1000;
 const RETRY_MS = 5000;
 
-/** This node's part of the last job. It is on the disk, and goes on after a restart. */
+/** Runs this node's part of the last job. Progress is stored on disk, so the job resumes after a restart. */
 export class OwnPart {
   readonly #parts: OwnPartParts;
   #stored: StoredPart | undefined;
@@ -49,18 +49,18 @@ export class OwnPart {
   #leftBytes = 0;
   #begunBytes = 0;
   #waitsFor: string | undefined;
-  /** Runs after a start. Until it ends, nobody knows whether what was found is mended. */
+  /** The recheck after startup. Until it finishes, it is unknown whether the damaged files are repaired. */
   #lookingAgain: Promise<void> | undefined;
-  /** When the work began or went on, and what was done before. */
+  /** When the work began or resumed, and the bytes done before that. */
   #begun = { atMs: 0, doneBytes: 0 };
-  /** When the last place was passed. */
+  /** When the last position was completed. */
   #passedMs = 0;
 
   constructor(parts: OwnPartParts) {
     this.#parts = parts;
   }
 
-  /** Finds the last job on the disk. */
+  /** Loads the last job from disk. */
   async load(): Promise<void> {
     const { disk, logger } = this.#parts;
     try {
@@ -68,7 +68,7 @@ export class OwnPart {
       if (stored !== undefined && stored.format !== 1)
         throw new RingtideError("FORMAT_UNKNOWN", `${this.#path} has format ${String(stored.format)}`);
       if (stored !== undefined)
-        // This start has mended store and log.
+        // This restart has repaired the store and the log.
         this.#stored = {
           ...stored,
           found: stored.found.map((one) => (one.what === "file" ? one : { ...one, isMended: true })),
@@ -80,17 +80,17 @@ export class OwnPart {
         this.#lookingAgain = undefined;
       });
     } catch (error) {
-      logger.warn("the last job is forgotten: order it anew", { path: this.#path, reason: String(error) });
+      logger.warn("failed to load the last job; start it again", { path: this.#path, reason: String(error) });
     }
   }
 
-  /** The marks of damaged files do not survive the process. Without them, nobody would go on to mend these files. */
+  /** Rechecks the damaged files: their marks are lost in a restart, and unmarked files are not repaired. */
   async #lookAgain(signal: AbortSignal): Promise<void> {
     try {
       await readAgain(this.#stored?.found ?? [], this.#parts, signal);
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      this.#parts.logger.warn("damaged files were not looked at again", { code, reason: message });
+      this.#parts.logger.warn("failed to recheck damaged files", { code, reason: message });
     }
   }
 
@@ -98,7 +98,7 @@ export class OwnPart {
     return `${this.#parts.dataDirectory}/${FILE}`;
   }
 
-  /** Undefined when this node knows of no job. */
+  /** Undefined if this node knows of no job. */
   get now(): JobPart | undefined {
     if (this.#stored === undefined) return undefined;
     const { job, state, isEnded = false, found } = this.#stored;
@@ -126,7 +126,7 @@ export class OwnPart {
     return { ...finding, isMended: false, ...(trouble !== undefined && { trouble }) };
   }
 
-  /** Takes part in a job, which replaces one that has ended. JOB_RUNNING while another one runs. */
+  /** Joins a job, replacing the previous one. Throws JOB_RUNNING if that one is still running. */
   begin(job: Job): Promise<void> {
     return this.#orders.run(async () => {
       const before = this.#stored;
@@ -137,7 +137,7 @@ export class OwnPart {
     });
   }
 
-  /** Does what is left to do of the job. */
+  /** Starts or resumes the work in the background. */
   goOn(): void {
     if (this.#running !== undefined || this.#stored?.state !== "runs" || this.#abort.signal.aborted) return;
     const { clock } = this.#parts;
@@ -147,7 +147,7 @@ export class OwnPart {
     });
   }
 
-  /** Ends the job. Where it has ended by itself, this is noted for nodes that are away. */
+  /** Stops the job. If this part has already finished, the stop is still recorded for nodes that are down. */
   stop(id: string): Promise<void> {
     return this.#orders.run(async () => {
       if (this.#stored?.job.id !== id || this.#stored.isEnded === true) return;
@@ -156,7 +156,7 @@ export class OwnPart {
         this.#abort = new AbortController();
         for (const { raft } of this.#parts.replicas) this.#parts.snapshots.keepState(raft.group);
       }
-      // It may have ended by itself just now.
+      // The job may have just finished on its own.
       const state = this.#stored.state === "runs" ? "stopped" : this.#stored.state;
       await this.#save({ ...this.#stored, state, isEnded: true });
     });
@@ -171,7 +171,7 @@ export class OwnPart {
       } catch (error) {
         if (signal.aborted) return;
         const { code, message } = asRingtideError(error);
-        logger.warn("a job goes on later", { code, reason: message });
+        logger.warn("job failed; retrying", { code, reason: message });
         this.#waitsFor = message;
         await sleep(clock, RETRY_MS, signal).catch(() => undefined);
       } finally {
@@ -238,7 +238,7 @@ export class OwnPart {
     await this.#running;
   }
 
-  /** The job goes on with the next start. */
+  /** The job resumes at the next start. */
   close(): Promise<void> {
     return this.#end(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
   }
@@ -248,6 +248,6 @@ export function jobRunning({ kind, sinceMs }: Job): RingtideError {
   const what = { verify: "verify --deep", partial: "repair", full: "repair --full" }[kind];
   return new RingtideError(
     "JOB_RUNNING",
-    `nodetool ${what} runs since ${new Date(sinceMs).toISOString()}: wait for it, or end it with nodetool repair --stop`,
+    `nodetool ${what} has been running since ${new Date(sinceMs).toISOString()}: wait for it, or stop it with nodetool repair --stop`,
   );
 }

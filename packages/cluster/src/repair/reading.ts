@@ -27,7 +27,7 @@ export interface ReadingParts {
 }
 
 const LOOK_MS = 200;
-/** A node that gives blocks may be starting again. */
+/** Long enough for a node that supplies blocks to restart. */
 const MAX_WAIT_MS = 60_000;
 const BEHIND_ALL_FILES = Number.MAX_SAFE_INTEGER;
 const STORE: Place = { group: BEHIND_ALL_FILES, name: "kv" };
@@ -37,7 +37,7 @@ interface FilePlace extends Place {
   readonly sizeBytes: number;
 }
 
-/** The data files of this node that a job is about, in their order. */
+/** This node's data files that a job covers, in the order of processing. */
 function filesOf(replicas: Replicas, { groups }: Job): readonly FilePlace[] {
   const meant = Array.from(replicas).filter(({ raft }) => groups?.includes(raft.group) !== false);
   return meant
@@ -48,13 +48,13 @@ function filesOf(replicas: Replicas, { groups }: Job): readonly FilePlace[] {
 }
 
 /**
- * Reads everything that the node has of these groups. Damaged data files are marked, so the node mends them, whatever
- * becomes of the job.
+ * Reads and verifies all of this node's data in the job's groups. Damaged data files are marked, so the node repairs
+ * them even if the job is stopped.
  */
 export async function readAll(work: Work, parts: ReadingParts): Promise<void> {
   const { job, signal, through } = work;
   const files = filesOf(parts.replicas, job).filter((place) => isAfter(place, through));
-  // Store and log are for all groups.
+  // The store and the log are shared by all groups, so only a job on all groups reads them.
   const logBytes = job.groups === undefined && isAfter(LOG, through) ? parts.log.sizeBytes() : 0;
   let leftBytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, logBytes);
   work.left(leftBytes);
@@ -79,7 +79,7 @@ export async function readAll(work: Work, parts: ReadingParts): Promise<void> {
   await work.passed(LOG, logBytes, asFinding("log", damage));
 }
 
-/** Marks those of these files again that are still damaged. */
+/** Marks the files among the findings that are still damaged. */
 export async function readAgain(found: readonly Finding[], parts: ReadingParts, signal: AbortSignal): Promise<void> {
   const digestOf = digester(parts, undefined, signal);
   for (const { what, group = META_GROUP, text } of found) {
@@ -88,14 +88,14 @@ export async function readAgain(found: readonly Finding[], parts: ReadingParts, 
   }
 }
 
-/** A worker thread digests at full speed. It would hold up merges if it had to wait, so a limited rate is read here. */
+/** Digests in the worker thread, unless the rate is limited: pausing that thread would delay compactions. */
 function digester({ disk, compute }: ReadingParts, rate: ByteRate | undefined, signal: AbortSignal) {
   if (rate === undefined) return (path: string) => compute.run(DIGEST_WHOLE_FILE, path, { signal });
   const pause = (bytes: number) => rate.passed(bytes, signal);
   return async (path: string) => (await digestFile(disk, path, pause)).digest;
 }
 
-/** Waits until all damaged files are mended, or cannot be. A full disk is waited for, and other nodes for a minute. */
+/** Waits until every damaged file is repaired or cannot be: without limit for disk space, and 1 min for peers. */
 export async function untilRepaired(work: Work, { replicas, fileRepair, clock }: ReadingParts): Promise<void> {
   const waitDeadline = new Deadline(clock, MAX_WAIT_MS);
   const damagedNow = () =>

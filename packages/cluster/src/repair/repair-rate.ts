@@ -9,7 +9,7 @@ export class RepairRate {
     this.#clock = clock;
   }
 
-  /** The most that may come in a second to repair or replace replicas. Undefined: as much as can. */
+  /** Sets the limit, or removes it if `bytesPerSecond` is undefined. */
   limit(bytesPerSecond: number | undefined): void {
     this.#rate = bytesPerSecond === undefined ? undefined : new ByteRate(this.#clock, bytesPerSecond);
   }

@@ -24,7 +24,7 @@ export interface ReplacingParts {
   readonly fitness: Fitness;
   readonly peers: Pick<Peers, "isAlive">;
   readonly clock: Clock;
-  /** Has this node compare its replicas with the others within seconds. */
+  /** Makes this node compare its replicas with the others within seconds. */
   readonly compareSoon: () => void;
   readonly suspects: { readonly calledGood: (group: GroupNumber) => Promise<void> };
   /** The state digests of replicas. */
@@ -36,22 +36,22 @@ export interface ReplacingParts {
 
 const LOOK_MS = 200;
 const COMPARE_MS = 1000;
-/** When a source gives nothing, another one is asked after this time. */
+/** If a source sends nothing for this long, the next one is tried. */
 const SOURCE_MS = 10_000;
-/** A replica that cannot be compared with the good one by then is too far behind, and gets its state too. */
+/** A replica that cannot be compared with the good one within this time lags too far, and is replaced as well. */
 const COMPARABLE_WITHIN_MS = 20_000;
-/** Enough for some comparisons. Without a majority that runs, none of them can tell. */
+/** Long enough for several comparisons. The wait is limited because none can succeed without a running majority. */
 const BACK_WITHIN_MS = 30_000;
 
 /**
- * Gets the replicas of this node anew from others, one after the other. Nothing is compared. The replica keeps its log and
- * its vote, and its old state until the new one is whole.
+ * Replaces this node's replicas from scratch with those of other nodes, one at a time and without comparing them. A
+ * replica keeps its log and its vote, and keeps its old state until the new one is complete.
  */
 export async function replaceAll(work: Work, parts: ReplacingParts): Promise<void> {
   const { job } = work;
   let { through } = work;
   for (;;) {
-    // Looks again each time: a group that splits has new replicas with old files.
+    // List the replicas again each time, because a split creates new replicas with the old files.
     const [replica, ...later] = replicasAfter({ job, through }, parts);
     if (replica === undefined) break;
     const laterBytes = later.reduce((sum, one) => sum + sizeOf(one), 0);
@@ -64,7 +64,7 @@ export async function replaceAll(work: Work, parts: ReplacingParts): Promise<voi
   work.left(0);
 }
 
-/** Called at a start, before other work: what had come of the next replica stays. */
+/** Keeps the files that were already received for the next replica. Call it at startup, before other work. */
 export function expectNext(at: Pick<Work, "job" | "through">, parts: ReplacingParts): void {
   const [next] = replicasAfter(at, parts);
   if (next !== undefined) parts.snapshots.replaceState(next.raft.group, undefined, { isAnew: true });
@@ -95,15 +95,16 @@ async function replace(
   try {
     while (isHere() && (replica.storage === old || !replica.raft.serves)) {
       await sleep(clock, LOOK_MS, work.signal);
-      // A split opens the old state anew.
+      // A split reopens the old state, which must not be mistaken for the new one.
       if (replica.storage?.epoch !== old?.epoch) old = replica.storage;
       const sources = sourcesOf(work, parts, replica);
       const source = sources[Math.floor((clock.monotonicMs() - sinceMs) / SOURCE_MS) % sources.length];
-      // Others lead and answer meanwhile. With the new state, it may call an election: a quiet group tells it nothing else.
+      // Other replicas lead and serve meanwhile. Once it has the new state, the replica may campaign, because a
+      // quiescent group sends it nothing otherwise.
       fitness.note(group, UnfitReason.REPLACED, source !== undefined && replica.storage === old);
       if (replica.storage === old) snapshots.replaceState(group, source, { isAnew: true });
       const { voters } = replica.raft.status().configuration;
-      const tooFew = `${groupName(group)} has no majority of its ${voters.length} replicas whole without this one`;
+      const tooFew = `${groupName(group)} would not have an intact majority of its ${voters.length} replicas without this one`;
       const trouble = replica.raft.stopped ?? snapshots.pullTrouble(group);
       work.waitsFor(source === undefined ? tooFew : trouble?.message);
       onProgress(snapshots.incoming(group)?.missingBytes ?? bytes);
@@ -114,7 +115,7 @@ async function replace(
   work.waitsFor(undefined);
 }
 
-/** The nodes that may give the state of a group. Empty while the group would have no majority of whole replicas left. */
+/** The nodes that may supply a group's state. Empty if the other intact replicas are not a majority. */
 function sourcesOf({ job }: Work, { self, fitness, peers }: ReplacingParts, { raft }: GroupReplica): readonly NodeId[] {
   if (job.from !== undefined) return [job.from];
   const { voters, votersOutgoing } = raft.status().configuration;
@@ -124,8 +125,9 @@ function sourcesOf({ job }: Work, { self, fitness, peers }: ReplacingParts, { ra
 }
 
 /**
- * Waits until the replicas of this node agree with the others, as far as they can be compared. One that differs from the
- * majority gets its state by itself. Without a majority, the state of the node counts that a person called good.
+ * Waits until this node's replicas agree with the others, as far as they can be compared. A replica that differs from
+ * the majority is replaced automatically. Without a majority, the state of the node that the operator declared good
+ * wins.
  */
 export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<void> {
   for (const replica of parts.replicas.all()) {
@@ -140,8 +142,8 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
 }
 
 /**
- * A replica that differed stays out of service until it has another state, and a comparison finds that it agrees. Waits for
- * that, so that a verification right after the job tells what has come of it. State digests alone may not show the difference.
+ * Waits until a replica that differed is back in service, which takes a new state and a comparison that agrees. A
+ * verification right after the job then shows its outcome. State digests alone may not reveal the difference.
  */
 async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }: GroupReplica): Promise<void> {
   const { fitness, snapshots, clock } = parts;
@@ -150,7 +152,7 @@ async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }:
     const trouble = snapshots.pullTrouble(group);
     const isComing = snapshots.incoming(group) !== undefined && trouble === undefined;
     if (isComing) waitDeadline = new Deadline(clock, BACK_WITHIN_MS);
-    work.waitsFor(trouble?.message ?? `${groupName(group)} has differed, and is not in service again yet`);
+    work.waitsFor(trouble?.message ?? `${groupName(group)} differed from the majority and is not back in service yet`);
     parts.compareSoon();
     await sleep(clock, LOOK_MS, work.signal);
   }
@@ -173,7 +175,7 @@ async function isSettled(
   if (difference === undefined) return true;
   if (difference.hasMajority) {
     if (standingOf(self, reported, group, voters).is !== "differs" || aside.isOut(group)) return true;
-    work.waitsFor(`${groupName(group)} gets the state of the majority`);
+    work.waitsFor(`${groupName(group)} is fetching the state of the majority`);
     return false;
   }
   if (from === undefined || from === self) return true;
@@ -183,10 +185,10 @@ async function isSettled(
     work.waitsFor(`${groupName(group)} has no checkpoint yet at which it can be compared with node ${from}`);
     if (!waitDeadline.isOver) return false;
   }
-  // One after the other: with the first one, there may be a majority.
+  // Replace one replica at a time, because the first one may already create a majority.
   const earlier = voters.find((id) => id < self && work.job.nodes.includes(id) && isWrong(id));
   if (earlier !== undefined) {
-    work.waitsFor(`node ${earlier} gets ${groupName(group)} from node ${from} first`);
+    work.waitsFor(`node ${earlier} fetches ${groupName(group)} from node ${from} first`);
     return false;
   }
   await aside.keep(group, replica.snapshot.exporter);

@@ -24,7 +24,7 @@ interface ScrubOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly dataDirectory: string;
-  /** The node reads each data file once in this time. 0: never. */
+  /** The node reads each data file once in this period. 0 disables the scrub. */
   readonly scrubRoundMs: number;
   readonly replicas: Replicas;
   readonly health: Pick<NodeHealth, "proof">;
@@ -44,28 +44,28 @@ interface Turn {
 const FILE = "scrub.json";
 const LOOK_MS = 60_000;
 const SAVE_MS = 3_600_000;
-/** A sync that takes longer, or a longer turn of the main loop, means that other work needs the machine. */
+/** A slower sync or event loop turn means that the machine is busy with other work. */
 const BUSY_MS = 200;
-/** Reading goes on once the machine was not busy for this long. */
+/** The scrub resumes when the machine has not been busy for this long. */
 const PAUSE_MS = 2000;
-/** A small file is read within minutes, even if it is all that the node has. */
+/** The minimum rate, so that a small file is read within minutes even if it is the node's only one. */
 const SLOWEST_BYTES_PER_SECOND = 1024 * 1024;
-/** Makes up for pauses: so many times the rate at which a round would take all of its time. */
+/** To make up for pauses, the scrub reads this many times faster than a round requires. */
 const CATCH_UP = 2;
 
 /**
- * Reads each data file once a round, and has those repaired that differ from the manifest. Disks lose bytes that nobody
- * reads, and a second loss may come before anybody does.
+ * Reads each data file once per round, and triggers a repair of those that do not match the manifest. Disks corrupt
+ * data that is never read, and a second copy could be damaged before a query notices the first.
  *
- * Rounds have no beginning. The digest of a file says at which moment of a round its turn comes. Digests are spread
- * evenly, so the reads are too, whichever files come and go. All that the node has to remember is up to when all turns
- * are done.
+ * Rounds have no start. A file's digest determines the moment in each round at which it is due: its turn. Digests are
+ * evenly distributed, so the reads are too, however the set of files changes. The node only has to remember the time up
+ * to which all turns are done.
  */
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #metrics: ReturnType<typeof metricsIn>;
   readonly #abort = new AbortController();
-  /** Wall time: the turns until then are done. Undefined before the first look. */
+  /** The wall time up to which all turns are done. Undefined before the first pass. */
   #doneMs: number | undefined;
   #nextMs: number;
   #nextSaveMs = 0;
@@ -75,11 +75,10 @@ export class Scrub {
   constructor(options: ScrubOptions) {
     this.#options = options;
     this.#metrics = metricsIn(options.metrics);
-    // A node that starts has other things to do.
+    // Do not compete with the node's startup.
     this.#nextMs = options.clock.monotonicMs() + LOOK_MS;
   }
 
-  /** Called often. */
   tick(): void {
     const { clock, logger, scrubRoundMs } = this.#options;
     if (scrubRoundMs === 0) return;
@@ -89,7 +88,7 @@ export class Scrub {
       .catch((error: unknown) => {
         if (this.#abort.signal.aborted) return;
         const { code, message } = asRingtideError(error);
-        logger.warn("reading all data files goes on later", { code, reason: message });
+        logger.warn("scrub failed; retrying", { code, reason: message });
       })
       .finally(() => {
         this.#running = undefined;
@@ -97,20 +96,20 @@ export class Scrub {
       });
   }
 
-  /** Reads the files whose turn has come. */
+  /** Reads the files that are due. */
   async #look(): Promise<void> {
     const { clock, scrubRoundMs } = this.#options;
     this.#doneMs ??= (await this.#load()) ?? Math.floor(clock.wallMs());
     await this.#whileBusy();
     const nowMs = Math.floor(clock.wallMs());
-    // The node may have been away for longer than a round, or its clock was ahead.
+    // The node may have been down for longer than a round, or its clock may have been ahead.
     this.#doneMs = Math.min(Math.max(this.#doneMs, nowMs - scrubRoundMs), nowMs);
     const { turns, totalBytes } = this.#turns(this.#doneMs, nowMs);
     const evenBytesPerSecond = totalBytes / (scrubRoundMs / 1000);
     const rate = new ByteRate(clock, Math.max(SLOWEST_BYTES_PER_SECOND, CATCH_UP * evenBytesPerSecond));
     for (const [i, turn] of turns.entries()) {
       await this.#read(turn, rate);
-      // Several files may have one turn: it is done after the last of them.
+      // Several files may be due at the same time, which is done only after the last of them.
       this.#doneMs = (turns[i + 1]?.atMs ?? nowMs) - 1;
       await this.#saveNowAndThen();
     }
@@ -118,7 +117,7 @@ export class Scrub {
     await this.#saveNowAndThen();
   }
 
-  /** The turns after `doneMs`, until `nowMs`, in their order. */
+  /** The turns after `doneMs` and up to `nowMs`, in order. */
   #turns(doneMs: number, nowMs: number): { readonly turns: readonly Turn[]; readonly totalBytes: number } {
     const turns: Turn[] = [];
     let totalBytes = 0;
@@ -140,9 +139,9 @@ export class Scrub {
     } catch (error) {
       this.#abort.signal.throwIfAborted();
       const { code, message } = asRingtideError(error);
-      // The replica was closed, or gets a new state. Its files have their next turn.
+      // The replica was closed or is being replaced. Its files are read in the next round.
       if (code === "SHUTTING_DOWN") return;
-      logger.warn("a data file could not be checked", { code, group: groupName(group), file: name, reason: message });
+      logger.warn("scrub failed to check a data file", { code, group: groupName(group), file: name, reason: message });
     }
   }
 
@@ -158,7 +157,7 @@ export class Scrub {
     if (await findDamage(replica, name, digestOf, signal)) this.#metrics.damaged.add(1);
   }
 
-  /** Looks whether disks and main loop have time for this, and the disks have room for a repair. */
+  /** Pauses the scrub if the disks or the event loop are busy, or the disks have no space for a repair. */
   #noteWork(): void {
     const { clock, health } = this.#options;
     const { oldestPendingSyncMs, longestTurnMs, diskLevel } = health.proof();
@@ -172,7 +171,7 @@ export class Scrub {
     for (; leftMs() > 0; this.#noteDelay()) await sleep(clock, leftMs(), this.#abort.signal);
   }
 
-  /** How long ago all files had been read whose turn had come. */
+  /** How far the scrub is behind its schedule. */
   get behindMs(): number {
     const nowMs = this.#options.clock.wallMs();
     return Math.max(0, Math.round(nowMs - (this.#doneMs ?? nowMs)));
@@ -190,15 +189,15 @@ export class Scrub {
       if (text === undefined) return undefined;
       const { format, doneMs } = JSON.parse(text) as Partial<StoredPlace>;
       if (format === 1 && Number.isSafeInteger(doneMs)) return doneMs;
-      throw new RingtideError("DISK_CORRUPT", `${path} has no time, or another format than 1`);
+      throw new RingtideError("DISK_CORRUPT", `${path} has no timestamp, or its format is not 1`);
     } catch (error) {
       const { message } = asRingtideError(error);
-      logger.warn("it is not known which data files were checked: each has its next turn", { path, reason: message });
+      logger.warn("failed to load the scrub progress; continuing from the current time", { path, reason: message });
       return undefined;
     }
   }
 
-  /** A restart repeats what was read since the last time. */
+  /** Saves the progress once per hour. A restart repeats the reads since the last save. */
   async #saveNowAndThen(): Promise<void> {
     this.#noteDelay();
     const { disk, clock, dataDirectory } = this.#options;
@@ -214,7 +213,7 @@ export class Scrub {
   }
 }
 
-/** When the turn of the file with this digest comes after `afterMs`. */
+/** Returns the first time after `afterMs` at which the file with this digest is due. */
 function turnAfter(afterMs: number, digest: string, roundMs: number): number {
   const part = Number.parseInt(digest.slice(0, 8), 16) / 2 ** 32;
   const atMs = afterMs - (afterMs % roundMs) + Math.floor(part * roundMs);
@@ -225,15 +224,15 @@ function metricsIn(metrics: Metrics) {
   return {
     readBytes: metrics.counter({
       name: "ringtide_scrub_read_bytes_total",
-      help: "Size of what the node has read to find damaged data files before anybody needs them",
+      help: "Bytes that the scrub has read to detect damaged data files",
     }),
     damaged: metrics.counter({
       name: "ringtide_scrub_damaged_files_total",
-      help: "Damaged data files that the node has found so",
+      help: "Damaged data files that the scrub has found",
     }),
     behind: metrics.gauge({
       name: "ringtide_scrub_behind_seconds",
-      help: "How long ago the node had read all data files whose turn had come; grows while it pauses",
+      help: "How far the scrub is behind its schedule; grows while it is paused",
     }),
   };
 }

@@ -20,11 +20,11 @@ interface SetAsideParts {
   readonly diskLevel: () => DiskLevel;
 }
 
-/** What happened to the state of a replica that differed from the others. */
+/** The status of a replica that differed from the others. */
 interface Mark {
-  /** `begun`: it is being replaced. `done`: it was. `out`: it differed again, and a person has to look. */
+  /** `begun`: it is being replaced. `done`: it was replaced. `out`: it differed again, and needs operator action. */
   readonly is: "begun" | "done" | "out";
-  /** By the wall clock. */
+  /** Wall clock time. */
   readonly sinceMs: number;
 }
 
@@ -34,13 +34,12 @@ const LOOK_EVERY_MS = 60_000;
 const MARKS = "marks.json";
 
 /**
- * Remembers replicas that differed from the others, and keeps their former states as snapshots: hard links and one small
- * file. The majority may have been wrong. The states go after 7 days, or when the disk needs the room.
+ * Records replicas that differed from the others, and keeps their former states as snapshots (hard links and one small
+ * file), because the majority may have been wrong. A state is removed after 7 days, or when disk space is low.
  */
 export class SetAside {
   readonly #parts: SetAsideParts;
   #marks: ReadonlyMap<GroupNumber, Mark> = new Map();
-  /** How many states are kept. */
   #count = 0;
   #nextLookMs = 0;
   #tidying: Promise<void> | undefined;
@@ -55,28 +54,29 @@ export class SetAside {
       const text = await readTextIfThere(disk, `${directory}/${MARKS}`);
       if (text !== undefined) this.#marks = new Map(JSON.parse(text) as [GroupNumber, Mark][]);
     } catch (error) {
-      this.#parts.logger.warn("marks cannot be read", { reason: String(error) });
+      this.#parts.logger.warn("failed to read the list of replicas that differed", { reason: String(error) });
     }
   }
 
-  /** The groups whose replica must not be used, as far as was known before the start. */
+  /** The groups whose replica must not be used, according to the marks, which survive a restart. */
   get unusable(): readonly GroupNumber[] {
     return Array.from(this.#marks).flatMap(([group, { is }]) => (is === "done" ? [] : [group]));
   }
 
-  /** How many former states of replicas are kept. */
+  /** The number of former states that are kept. */
   get count(): number {
     return this.#count;
   }
 
-  /** The replica stays out until somebody has looked after it. */
+  /** Whether the replica stays out of service until an operator acts. */
   isOut(group: GroupNumber): boolean {
     return this.#marks.get(group)?.is === "out";
   }
 
   /**
-   * Call it before the state of a replica is replaced, and again until that is done. Keeps the present state if it can.
-   * Returns false when the replica has to stay out, because its state was replaced within the last day.
+   * Marks a replica as being replaced, and tries to keep its current state. Call it before the replacement, and
+   * repeatedly until that is done. Returns false if the replica must stay out of service, because it was already
+   * replaced in the last 24 hours.
    */
   async begin(group: GroupNumber, exporter: SnapshotExporter): Promise<boolean> {
     const { clock, logger } = this.#parts;
@@ -86,7 +86,7 @@ export class SetAside {
     const sinceMs = Math.round(clock.wallMs());
     if (mark !== undefined && sinceMs - mark.sinceMs < DAY_MS) {
       await this.#mark(group, { is: "out", sinceMs });
-      logger.error("a replica differs again within a day: it stays out of service, and somebody has to look", {
+      logger.error("a replica differs again within a day; it stays out of service and needs operator action", {
         group: groupName(group),
       });
       return false;
@@ -96,7 +96,7 @@ export class SetAside {
     return true;
   }
 
-  /** Keeps the present state of a replica if it can. */
+  /** Keeps a replica's current state. A failure is only logged. */
   async keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> {
     const { clock, logger, directory } = this.#parts;
     const path = `${directory}/${group}-${Math.round(clock.wallMs())}`;
@@ -121,16 +121,16 @@ export class SetAside {
     }
   }
 
-  /** The replica has the state of the others. */
+  /** Records that the replica has the same state as the others again. */
   async finish(group: GroupNumber): Promise<void> {
     const mark = this.#marks.get(group);
     if (mark === undefined || mark.is === "done") return;
     const { clock, logger } = this.#parts;
     await this.#mark(group, { is: "done", sinceMs: Math.round(clock.wallMs()) });
-    logger.info("a replica that differed has the state of the others", { group: groupName(group) });
+    logger.info("a replica that differed agrees with the others again", { group: groupName(group) });
   }
 
-  /** Forgets the groups of which this node has no replica any more. */
+  /** Forgets the groups of which this node no longer has a replica. */
   async forgetOthers(groups: ReadonlySet<GroupNumber>): Promise<void> {
     for (const group of this.#marks.keys()) if (!groups.has(group)) await this.#mark(group, undefined);
   }
@@ -145,13 +145,12 @@ export class SetAside {
     this.#marks = marks;
   }
 
-  /** Called often. */
   tick(): void {
     const { clock, logger } = this.#parts;
     if (this.#tidying !== undefined || clock.monotonicMs() < this.#nextLookMs) return;
     this.#nextLookMs = clock.monotonicMs() + LOOK_EVERY_MS;
     this.#tidying = this.#tidy()
-      .catch((error: unknown) => logger.warn("states that were kept aside stay longer", { reason: String(error) }))
+      .catch((error: unknown) => logger.warn("failed to remove former states of replicas", { reason: String(error) }))
       .finally(() => {
         this.#tidying = undefined;
       });
@@ -163,7 +162,7 @@ export class SetAside {
     this.#count = names.filter((name) => name !== MARKS).length;
     for (const name of names) {
       const [group = 0, sinceMs = 0] = name.split("-").map(Number);
-      // The one that is being made has its mark already.
+      // A state that is still being exported is already marked `begun`.
       const isUsed = name === MARKS || this.#marks.get(group)?.is === "begun";
       if (isUsed || (diskLevel() === 0 && clock.wallMs() - sinceMs < KEEP_MS)) continue;
       await disk.removeDir(`${directory}/${name}`);

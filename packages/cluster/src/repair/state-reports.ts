@@ -26,8 +26,8 @@ const TIMEOUT_MS = 1000;
 const DIGEST_BYTES = 8;
 
 /**
- * Asks other nodes for the state digests of some groups. That is an eighth of the bytes of their whole status, which has
- * these digests too.
+ * Exchanges the state digests of selected groups with other nodes. The full node status also contains them, but is
+ * eight times as large.
  */
 export class StateReports {
   readonly #parts: StateReportsParts;
@@ -36,7 +36,7 @@ export class StateReports {
     this.#parts = parts;
   }
 
-  /** Leaves out replicas that do not run. */
+  /** Omits replicas that are not running. */
   own(groups: Iterable<GroupNumber>): ReportedStates {
     const replicas = Array.from(groups).flatMap((group) => {
       const { raft, storage } = this.#parts.replicas.get(group) ?? {};
@@ -61,7 +61,7 @@ export class StateReports {
     });
   }
 
-  /** Asks each node for these groups. Undefined for a node that does not answer within a second. */
+  /** Requests each node's digests for these groups. A node that does not respond within 1 s maps to undefined. */
   async ask(groupsOf: ReadonlyMap<NodeId, readonly GroupNumber[]>): Promise<States> {
     const answers = Array.from(groupsOf, async ([node, groups]) => [node, await this.#ask(node, groups)] as const);
     return new Map(await Promise.all(answers));
@@ -82,7 +82,7 @@ export class StateReports {
       };
     } catch (error) {
       if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
-        logger.warn("a member does not tell its state digests", { node, reason: asRingtideError(error).message });
+        logger.warn("failed to get the state digests of a member", { node, reason: asRingtideError(error).message });
       return undefined;
     }
   }
@@ -92,7 +92,7 @@ function digestsIn({ indexes, digests }: StatesResponse["groups"][number], node:
   if (digests.length !== indexes.length * DIGEST_BYTES)
     throw new RingtideError(
       "FRAME_MALFORMED",
-      `node ${node} tells ${indexes.length} states in ${digests.length} bytes`,
+      `node ${node} sent ${indexes.length} state digests in ${digests.length} bytes`,
     );
   return indexes.map((index, i) => ({
     index,

@@ -46,40 +46,41 @@ interface StateWatchParts {
 }
 
 interface Compared {
-  /** `alone`: no majority runs. `late`: it runs, and has not got to the checkpoint. */
+  /** `alone`: no majority is running. `late`: a majority is running but has not reached the checkpoint. */
   readonly is: "agrees" | "alone" | "late";
-  /** How many other voters are not known to be wrong. */
+  /** The number of other voters that are not known to be wrong. */
   readonly witnesses: number;
 }
 
 const INTERVAL_MS = 60_000;
-/** A new leader has other rows to give, so its state is compared soon. Not at once: many groups may change together. */
+/** A new leader serves its own rows, so its state is compared soon. The delay batches groups that change together. */
 const SOON_MS = 2000;
-/** The others write the same checkpoint at the same time. A node that starts answers soon. */
+/** Short, because the other replicas write the same checkpoint at the same time, and a starting node responds soon. */
 const CONFIRM_MS = 3000;
-/** All of a replica is compared within this time before it is in service again. */
+/** The time limit for the full content comparison that returns a replica to service. */
 const AGAIN_MS = 10_000;
-/** Longer each time. */
+/** The first and the longest pause between polls. */
 const CONFIRM_STEPS_MS = { first: 10, last: 200 };
 
 /**
- * Compares the state of this node's replicas with those of the other nodes: once a minute, and after a change of leader.
- * Their files may all have the right checksums, and yet differ by a bug, or by a bit that flipped in memory.
+ * Compares the state of this node's replicas with those on other nodes, once per minute and after a leader change.
+ * Files with correct checksums can still differ because of a bug or a bit flip in memory.
  *
- * A node judges only its own replicas. One that differs from a majority of the voters neither leads nor answers until it
- * has the state of the majority. It goes on voting, because its log is right. Without a majority, all only say so.
+ * A node judges only its own replicas. One that differs from a majority of the voters neither leads nor serves reads
+ * until it has the majority's state. It keeps voting, because its log is correct. Without a majority, the nodes only
+ * report the difference.
  */
 export class StateWatch {
   readonly #parts: StateWatchParts;
   #differing: ReadonlySet<GroupNumber> = new Set();
   readonly #suspects: SuspectReplicas;
-  /** Changes with each change of a leader, and when something new can be compared. */
+  /** Changes with every leader change, and when there are new content digests to compare. */
   #news = 0;
   #nextMs: number;
   #isComparing = false;
-  /** How often a state was asked for. The nodes that have it take turns. */
+  /** Counts the requests for a state, to rotate through the nodes that have it. */
   #attempts = 0;
-  /** When all of a replica that is out may be compared again. */
+  /** The earliest time for the next content comparison of a replica that is out of service. */
   readonly #nextContentMs = new Map<GroupNumber, number>();
 
   constructor(parts: StateWatchParts) {
@@ -89,7 +90,7 @@ export class StateWatch {
     for (const group of parts.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
   }
 
-  /** Groups whose replicas differed when they were last compared, on any node. */
+  /** Groups in which the last comparison found a difference between any replicas. */
   get differing(): ReadonlySet<GroupNumber> {
     return this.#differing;
   }
@@ -99,7 +100,6 @@ export class StateWatch {
     this.#nextMs = Math.min(this.#nextMs, this.#parts.clock.monotonicMs() + SOON_MS);
   }
 
-  /** Called often. */
   tick(): void {
     const { clock, logger, replicas } = this.#parts;
     const nowMs = clock.monotonicMs();
@@ -115,7 +115,7 @@ export class StateWatch {
     this.#compare()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("replicas were not compared", { code, reason: message });
+        logger.warn("failed to compare replicas", { code, reason: message });
       })
       .finally(() => {
         this.#isComparing = false;
@@ -128,7 +128,7 @@ export class StateWatch {
     const groups = new Set(Array.from(replicas, ({ raft }) => raft.group));
     const comparable = Array.from(replicas).flatMap((replica) => {
       const { voters, votersOutgoing } = replica.raft.status().configuration;
-      // While members change, two majorities count. Without a digest, as in older clusters, there is nothing to compare.
+      // Skip groups that are changing members, which have two majorities, and those without digests (older clusters).
       const hasState = (replica.storage?.stateDigests.length ?? 0) > 0;
       return hasState && votersOutgoing.length === 0 ? [{ replica, group: replica.raft.group, voters }] : [];
     });
@@ -139,10 +139,10 @@ export class StateWatch {
       if (this.#report(states, group, voters)) differing.add(group);
       await this.#judge(states, replica, voters).catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("a replica that differs is mended later", { group: groupName(group), code, reason: message });
+        logger.warn("replica state repair failed; retrying", { group: groupName(group), code, reason: message });
       });
     }
-    // Parts that a split has just made are in neither list yet.
+    // The parts of a very recent split are in neither the table nor `replicas` yet, and keep their records.
     for (const { group } of this.#parts.metaState.table.groups)
       if (replicas.get(group) === undefined && !this.#parts.metaState.membersOf(group).includes(this.#parts.self))
         this.#suspects.drop(group);
@@ -151,7 +151,7 @@ export class StateWatch {
     this.#differing = differing;
   }
 
-  /** Asks each node once, for the groups of which both have a replica. Returns the answers by group. */
+  /** Sends one request per node, for the groups that both nodes have. Returns the responses by group. */
   async #ask(comparable: readonly { readonly group: GroupNumber; readonly voters: readonly NodeId[] }[]) {
     const { self, reports } = this.#parts;
     const groupsOf = new Map<NodeId, GroupNumber[]>();
@@ -166,16 +166,16 @@ export class StateWatch {
     return byGroup;
   }
 
-  /** Undefined while this node's replica does not run. */
+  /** Adds this node's state. Returns undefined while its replica is not running. */
   #withOwn(group: GroupNumber, others: States = new Map()): States | undefined {
     const own = this.#parts.reports.own([group]);
     if (own.replicas.length === 0) return undefined;
     const all = new Map([...others, [this.#parts.self, own] as const]);
-    // Each time the same text for people.
+    // Sort by node, so that messages are stable.
     return new Map(Array.from(all).sort(([a], [b]) => a - b));
   }
 
-  /** True when some replicas of the group differ. The log says it once. */
+  /** Returns whether any replicas of the group differ, and logs a new difference. */
   #report(states: States, group: GroupNumber, voters: readonly NodeId[]): boolean {
     const difference = stateDifference(states, group, voters);
     if (difference === undefined) return false;
@@ -188,7 +188,7 @@ export class StateWatch {
     return true;
   }
 
-  /** Takes this node's replica out of service while it differs from the majority, and gets it the right state. */
+  /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
   async #judge(
     states: States,
     { raft: { group }, snapshot }: Pick<GroupReplica, "raft" | "snapshot">,
@@ -212,7 +212,7 @@ export class StateWatch {
     snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length] ?? 0);
   }
 
-  /** The other voters, without those that a majority has found wrong: these say nothing about others. */
+  /** The other voters, except those that a majority has found wrong, whose states prove nothing. */
   #comparablePeers(states: States, group: GroupNumber, voters: readonly NodeId[]): readonly NodeId[] {
     const { self, fitness } = this.#parts;
     const isWrong = (node: NodeId) =>
@@ -221,7 +221,7 @@ export class StateWatch {
     return voters.filter((node) => node !== self && !isWrong(node));
   }
 
-  /** Notes what these states say for and against this node's replica. Returns them without what it had before a doubt. */
+  /** Updates whether this node's replica is suspect, and omits its digests from before the suspect index. */
   #weigh(states: States, group: GroupNumber, voters: readonly NodeId[]): States {
     const { self, fitness } = this.#parts;
     const suspects = this.#suspects;
@@ -231,39 +231,39 @@ export class StateWatch {
     }
     const own = states.get(self)?.replicas.find((replica) => replica.group === group);
     const { stateDigests: all = [] } = own ?? {};
-    // It is out of service, and whoever has contradicted it may not be heard now.
+    // A replica that is out of service stays suspect, even if the nodes that contradicted it are unreachable now.
     if (fitness.differs(group) && suspects.since(group) === undefined) suspects.raise(group, all.at(-1)?.index ?? 0);
     suspects.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
-    // A majority that contradicts it once does so for ever.
+    // A contradiction by a majority is final.
     if (standingOf(self, states, group, voters).is === "differs") return states;
     return ownFrom(suspects.since(group) ?? 0, self, states);
   }
 
   /**
-   * A replica that has applied all as the others may still have lost or changed something later. An advanced verification
-   * finds that: then what this replica had at that log position is compared, too. After a restart that is forgotten, so a
-   * replica that was out of service before is compared again.
+   * A replica that applied the same entries as the others may still have lost or changed data later. `verify
+   * --advanced` detects that, so the content digests at its log position are compared too. A restart loses those
+   * digests, so a replica that was out of service before is compared again.
    */
   async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
     const { self, aside, logger } = this.#parts;
     const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
-    // Copies of one state have the same content too.
+    // Replicas copied from one state also have the same content, so comparing it would prove nothing.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
     const wasOut = aside.unusable.includes(group);
     const content = await this.#content(group, voters, wasOut);
     if (content === undefined) return standing;
     const { is, in: kinds, from } = content;
-    // The state digests may agree, and say nothing of why it is out.
+    // The state digests may agree although the difference that took the replica out of service persists.
     if (wasOut && (is === "unknown" || from.length === 0)) return { is: "unknown" };
     if (is !== "differs" || from.length === 0) return standing;
-    logger.error("a replica has not what the majority has", { group: groupName(group), differs: kinds.join() });
+    logger.error("replica content differs from the majority", { group: groupName(group), differs: kinds.join() });
     return { is, from };
   }
 
   /**
-   * Nodes forget what they had at a log position when they start. So a replica that is out is compared at a new one, while
-   * no majority knows the last. That closes a file: once a minute is enough.
+   * Nodes lose their content digests when they restart. If no majority has those of the last position, a replica that
+   * is out of service is compared at a new one. That causes a flush, so it happens at most once per minute.
    */
   async #content(group: GroupNumber, voters: readonly NodeId[], wasOut: boolean) {
     const { comparison, clock } = this.#parts;
@@ -275,34 +275,34 @@ export class StateWatch {
   }
 
   /**
-   * Compares a replica before a program gets its files: a copy outside would keep what is wrong. False when a majority runs
-   * and has not got to its newest checkpoint within `timeoutMs`. True without a majority that runs, because nobody can tell
-   * then. DISK_CORRUPT while the replica is in doubt.
+   * Compares a replica before a backup, sync or export gets its files, because they would keep wrong data. Returns
+   * false if a majority is running but does not reach the replica's newest checkpoint within `timeoutMs`. Returns true
+   * if no majority is running, since no comparison is possible. Throws DISK_CORRUPT while the replica is suspect.
    */
   async confirm(group: GroupNumber, timeoutMs: number): Promise<boolean> {
     return (await this.#untilCompared(group, timeoutMs)).is !== "late";
   }
 
   /**
-   * Compares a replica before another node gets its snapshot. The group may stand still until then, so the snapshot also
-   * goes when no majority can tell. The two replicas then count as no majority against a third one. DISK_CORRUPT while the
-   * replica is in doubt.
+   * Compares a replica before another node gets its snapshot. The group may be stalled until then, so the snapshot is
+   * sent even if no majority can confirm it. Sender and receiver then do not count as a majority against a third
+   * replica. Throws DISK_CORRUPT while the replica is suspect.
    */
   async beforeSnapshot(group: GroupNumber): Promise<void> {
     const { replicas, logger } = this.#parts;
     const { is, witnesses } = await this.#untilCompared(group, CONFIRM_MS);
-    // With the receiver alone, there is nobody whom the two could outvote wrongly.
+    // If the receiver is the only other voter, there is no third replica that the two could wrongly outvote.
     if (is === "agrees" || witnesses < 2) return;
-    logger.warn("a snapshot goes out that no majority could compare", { group: groupName(group) });
+    logger.warn("sending a snapshot that no majority could verify", { group: groupName(group) });
     this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#suspects.save();
   }
 
-  /** Waits for a majority to have the newest checkpoint of this node's replica. */
+  /** Waits for a majority to reach the newest checkpoint of this node's replica. */
   async #untilCompared(group: GroupNumber, timeoutMs: number): Promise<Compared> {
     const { self, replicas, reports, peers, clock, fitness } = this.#parts;
     const newest = replicas.require(group).storage?.stateDigests.at(-1)?.index;
-    // The meta group, and a state of an older cluster.
+    // The meta group and the states of older clusters have no digests.
     if (newest === undefined) return { is: "agrees", witnesses: 0 };
     const beganMs = clock.monotonicMs();
     for (let stepMs = CONFIRM_STEPS_MS.first; ; stepMs = Math.min(stepMs * 2, CONFIRM_STEPS_MS.last)) {
@@ -317,7 +317,7 @@ export class StateWatch {
       if (this.#suspects.since(group) !== undefined)
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
       const witnesses = this.#comparablePeers(states, group, voters).length;
-      // A digest includes the ones before it, so a later checkpoint says as much.
+      // Each digest covers the earlier ones, so agreement at a later checkpoint is sufficient.
       if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees")
         return { is: "agrees", witnesses };
       const running = voters.filter((node) => (states.get(node)?.replicas.length ?? 0) > 0).length;
@@ -329,7 +329,7 @@ export class StateWatch {
   }
 }
 
-/** The states without what this node had before a log index. */
+/** Returns the states without this node's digests from before the log index `first`. */
 function ownFrom(first: number, self: NodeId, states: States): States {
   const replicas = (states.get(self)?.replicas ?? []).map((replica) => ({
     ...replica,

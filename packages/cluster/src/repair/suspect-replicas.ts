@@ -14,31 +14,31 @@ interface SuspectReplicasParts {
   readonly path: string;
 }
 
-/** A log index for each of some groups. */
+/** Pairs of group and log index. */
 type Indexes = readonly (readonly [GroupNumber, number])[];
 
 /**
- * Remembers what speaks against this node's replicas, until others clear them. It is on the disk: after a restart a wrong
- * replica would else give its state to a third one, and so be the majority.
+ * Records which of this node's replicas are suspect, until other replicas clear them. The record is stored on disk:
+ * otherwise a wrong replica could, after a restart, give its state to a third one and so become the majority.
  */
 export class SuspectReplicas {
   readonly #parts: SuspectReplicasParts;
   /**
-   * From here on, another replica has another state. That one may be away at the next comparison. The rest of the nodes may
-   * still agree at an earlier checkpoint, which proves nothing.
+   * The log index from which another replica has a different state. That replica may be down at the next comparison,
+   * and the remaining nodes may still agree at an earlier checkpoint, which proves nothing.
    */
   readonly #since = new Map<GroupNumber, number>();
-  /** The state up to here went to another node, and no majority could compare it. */
+  /** The log index of a snapshot that was sent to another node although no majority could verify it. */
   readonly #given = new Map<GroupNumber, number>();
   readonly #saving = new Exclusive();
-  /** What the file has. */
+  /** The last content written to the file. */
   #saved = "";
 
   private constructor(parts: SuspectReplicasParts) {
     this.#parts = parts;
   }
 
-  /** A file that cannot be read is taken for an empty one: the next comparisons find what still holds. */
+  /** An unreadable file counts as empty: the next comparisons find the differences that still exist. */
   static async load(parts: SuspectReplicasParts): Promise<SuspectReplicas> {
     const suspects = new SuspectReplicas(parts);
     try {
@@ -56,7 +56,7 @@ export class SuspectReplicas {
     return { since: Array.from(this.#since), given: Array.from(this.#given) };
   }
 
-  /** Writes what has changed. On a full disk, the doubts hold until the node ends, and the next call tries again. */
+  /** Saves any changes. If that fails, as on a full disk, they remain in memory and the next call retries. */
   save(): Promise<void> {
     return this.#saving.run(async () => {
       const stored = this.#stored;
@@ -71,16 +71,16 @@ export class SuspectReplicas {
   }
 
   #warn(what: string, error: unknown): void {
-    this.#parts.logger.warn(`the list of replicas in doubt ${what}`, { reason: asRingtideError(error).message });
+    this.#parts.logger.warn(`the list of suspect replicas ${what}`, { reason: asRingtideError(error).message });
   }
 
-  /** This node has no replica of the group any more. */
+  /** Called when this node no longer has a replica of the group. */
   drop(group: GroupNumber): void {
     this.#since.delete(group);
     this.#given.delete(group);
   }
 
-  /** The parts of a group have the state that it had at the log index of its split. Never rejects. */
+  /** Passes the records of a split group on to its parts, which start from its state at `index`. Never rejects. */
   inherit(parts: readonly GroupNumber[], origin: GroupNumber, index: number): Promise<void> {
     for (const known of [this.#since, this.#given]) {
       const ofOrigin = known.get(origin) ?? Number.POSITIVE_INFINITY;
@@ -89,17 +89,17 @@ export class SuspectReplicas {
     return this.save();
   }
 
-  /** Undefined while the replica is not in doubt. */
+  /** The log index from which the replica is suspect, or undefined if it is not. */
   since(group: GroupNumber): number | undefined {
     return this.#since.get(group);
   }
 
-  /** Only a majority that agrees at this log index or later clears the replica. */
+  /** Marks the replica as suspect. Only a majority that agrees at this log index or later clears it. */
   raise(group: GroupNumber, index: number): void {
     this.#since.set(group, Math.max(index, this.#since.get(group) ?? 0));
   }
 
-  /** A majority agrees with the replica behind the doubt. */
+  /** Clears the replica, because a majority agrees with it at or after the suspect index. */
   forget(group: GroupNumber): void {
     this.#since.delete(group);
   }
@@ -113,15 +113,16 @@ export class SuspectReplicas {
   }
 
   /**
-   * An operator has declared the state that this replica has now as good, so its copies count as a majority again. Waiting for
-   * all voters to agree could last forever: one that is far behind needs a snapshot first, and gets none during a doubt.
+   * Called when an operator declares the replica's current state good, so that its copies count as a majority again.
+   * Waiting for all voters to agree could take forever: one that lags far behind needs a snapshot, and suspect replicas
+   * send none.
    */
   calledGood(group: GroupNumber): Promise<void> {
     this.#given.delete(group);
     return this.save();
   }
 
-  /** All voters have the same state at this log index. So it does not matter who had copied whom before. */
+  /** Called when all voters agree at this log index, so that earlier unverified snapshots no longer matter. */
   allAgreed(group: GroupNumber, index: number): void {
     if (index >= (this.#given.get(group) ?? 0)) this.#given.delete(group);
   }

@@ -11,7 +11,7 @@ import {
 
 const CHUNK_BYTES = 256 * 1024;
 
-/** Limit for sending one file. A sender that is silent is given up long before. */
+/** The time limit for transferring one file. A silent sender times out much earlier. */
 const FILE_TIMEOUT_MS = 24 * 3_600_000;
 
 interface PeerCall {
@@ -19,22 +19,22 @@ interface PeerCall {
   readonly connectionTo: (peer: NodeId) => Connection;
   readonly method: "FilePart" | "BlockDigests";
   readonly request: Uint8Array;
-  /** The name of the file, for the error. */
+  /** The file name, for error messages. */
   readonly name: string;
   readonly clock: Clock;
-  /** Longest wait for the next bytes. */
+  /** The longest wait for the next chunk. */
   readonly waitMs: number;
   readonly signal: AbortSignal;
-  /** Resolves when more may come. Left out: at once. */
+  /** Resolves when the rate limit allows more bytes. Unlimited if absent. */
   readonly passed?: (bytes: number, signal: AbortSignal) => Promise<void> | undefined;
 }
 
-/** What another node sends of a file, or about it. */
+/** Streams a file or its block digests from another node. */
 export async function* fromPeer(call: PeerCall): AsyncGenerator<Uint8Array> {
   const { peer, connectionTo, method, request, name, clock, waitMs, signal, passed } = call;
   const open = (ended: AbortSignal) =>
     connectionTo(peer).serverStream(method, request, { timeoutMs: FILE_TIMEOUT_MS, signal: ended });
-  const what = `node ${peer} did not go on with ${name}`;
+  const what = `node ${peer} sent no more of ${name}`;
   for await (const bytes of eachWithin(open, { clock, timeoutMs: () => waitMs, what, signal })) {
     yield bytes;
     await passed?.(bytes.length, signal);
@@ -43,13 +43,11 @@ export async function* fromPeer(call: PeerCall): AsyncGenerator<Uint8Array> {
 
 export interface FileRange {
   readonly offset: number;
-  /** Left out: up to the end. */
+  /** Up to the end of the file if absent. */
   readonly length?: number;
 }
 
-/**
- * Reads a range of a file, or up to its end, in chunks, no faster than `rate` allows. The file may be unlinked meanwhile.
- */
+/** Reads a range of a file in chunks, no faster than `rate` allows. The file may be unlinked meanwhile. */
 export async function* readChunks(
   disk: Disk,
   rate: ByteRate,
@@ -78,8 +76,8 @@ async function openForAppend(disk: Disk, path: string): Promise<DiskFile> {
 }
 
 /**
- * Receives a file of `sizeBytes` into `path`, which may already hold its beginning. `partFrom` asks the peer for the
- * bytes from an offset on. Durable on return. FRAME_MALFORMED when too many bytes come, NET_CLOSED when too few come.
+ * Receives a file of `sizeBytes` into `path`, which may already contain its beginning, and makes it durable. `partFrom`
+ * requests the bytes from an offset. Throws FRAME_MALFORMED if too many bytes arrive, and NET_CLOSED if too few do.
  */
 export async function receiveFile(
   disk: Disk,
@@ -98,13 +96,13 @@ export async function receiveFile(
     if (at < sizeBytes) {
       for await (const chunk of partFrom(at)) {
         if (at + chunk.length > sizeBytes)
-          throw new RingtideError("FRAME_MALFORMED", `${path}: more than the ${sizeBytes} bytes that it should have`);
+          throw new RingtideError("FRAME_MALFORMED", `${path}: received more than the expected ${sizeBytes} bytes`);
         await file.write([chunk], at);
         at += chunk.length;
       }
     }
     if (at < sizeBytes)
-      throw new RingtideError("NET_CLOSED", `${path}: ${at} of ${sizeBytes} bytes came; the rest is asked for again`);
+      throw new RingtideError("NET_CLOSED", `${path}: received ${at} of ${sizeBytes} bytes; the transfer will resume`);
     await file.datasync();
     return { receivedBytes: at - resumedAt };
   } finally {

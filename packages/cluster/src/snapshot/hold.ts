@@ -9,8 +9,8 @@ interface SnapshotHoldOptions {
 }
 
 /**
- * Makes the sender keep a snapshot, and the log after it, while the receiver reads or installs files. That may take
- * longer than the sender keeps a snapshot from which nobody reads.
+ * Makes the sender keep a snapshot, and the log after it, while the receiver verifies or installs files. That may take
+ * longer than the sender keeps an unread snapshot.
  */
 export class SnapshotHold {
   readonly #options: SnapshotHoldOptions;
@@ -35,10 +35,10 @@ export class SnapshotHold {
       await this.#options.renew(signal);
     } catch (error) {
       if (signal.aborted) return;
-      // The pull continues. The files that are here help with the next snapshot too, and the sender refuses parts of a
-      // snapshot that it no longer has.
+      // The pull continues: the received files can be reused for the next snapshot, and the sender rejects requests for
+      // a snapshot that it no longer has.
       const { code, message } = asRingtideError(error);
-      this.#options.logger.warn("the sender of a snapshot may not keep it", { code, reason: message });
+      this.#options.logger.warn("failed to renew the hold on a snapshot", { code, reason: message });
     }
     if (!signal.aborted) this.#timer = this.#wait();
   }

@@ -4,16 +4,16 @@ import { checkManifest, type SnapshotManifest } from "@ringtide/engine";
 const MANIFEST = "manifest.json";
 
 /**
- * The files of incoming snapshots: one directory for each group, with the manifest of its snapshot. They survive failed
- * attempts and restarts, until the snapshot is installed or useless.
+ * Stores the files of incoming snapshots, in one directory per group together with the manifest. They survive failed
+ * attempts and restarts, until the snapshot is installed or no longer needed.
  */
 export class IncomingFiles {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #logger: Logger;
-  /** The data files of an earlier node in the place of this one, by group. */
+  /** The directory with the data files of the node that this one replaced, by group. */
   readonly #replaced: string;
-  /** Index of the snapshot in each group's directory. 0 when its manifest is missing or damaged. */
+  /** The index of the snapshot in each group's directory, or 0 if its manifest is missing or damaged. */
   readonly #indexes = new Map<GroupNumber, number>();
 
   constructor(disk: Disk, logger: Logger, directory: string, replaced: string) {
@@ -23,7 +23,7 @@ export class IncomingFiles {
     this.#replaced = replaced;
   }
 
-  /** Finds the files that were left before the last restart. */
+  /** Finds the files left over from before the restart. */
   async start(): Promise<void> {
     if ((await this.#disk.stat(this.#directory)) === undefined) return;
     for (const name of await this.#disk.list(this.#directory))
@@ -36,7 +36,7 @@ export class IncomingFiles {
       return checkManifest(JSON.parse(json), group).index;
     } catch (error) {
       const fields = { group: groupName(group), reason: String(error) };
-      this.#logger.warn("what came of a snapshot is not gone on with: it has no manifest", fields);
+      this.#logger.warn("cannot resume a partly received snapshot: its manifest is missing or damaged", fields);
       return 0;
     }
   }
@@ -46,8 +46,8 @@ export class IncomingFiles {
   }
 
   /**
-   * Prepares the directory for a snapshot. Files from the same snapshot are kept. Of another snapshot, only data files
-   * that the new manifest names are kept, because data files of one name are equal.
+   * Prepares the directory for a snapshot, keeping the files of the same snapshot. From a different snapshot it keeps
+   * only the data files that the new manifest lists, because data files with the same name are identical.
    */
   async prepare(manifest: SnapshotManifest): Promise<string> {
     const disk = this.#disk;
@@ -68,8 +68,8 @@ export class IncomingFiles {
   }
 
   /**
-   * Takes those data files that an earlier node in the place of this one has left, and that the snapshot names. They are
-   * checked like those that come. The others make room: the group has newer ones.
+   * Reuses the replaced node's data files that the snapshot lists. They are verified like received files. The others
+   * are obsolete, and are deleted to free space.
    */
   async #takeReplaced({ group, files }: SnapshotManifest, directory: string): Promise<void> {
     const disk = this.#disk;
@@ -83,10 +83,10 @@ export class IncomingFiles {
     }
     await disk.syncDir(directory);
     await disk.removeDir(replaced);
-    this.#logger.info("data files of the replaced node are used again", { group: groupName(group), files: taken });
+    this.#logger.info("reusing data files of the replaced node", { group: groupName(group), files: taken });
   }
 
-  /** A group whose files can be removed, as `isUseless` decides. */
+  /** Returns a group whose files `isUseless` allows to be removed. */
   find(isUseless: (group: GroupNumber, index: number) => boolean): GroupNumber | undefined {
     for (const [group, index] of this.#indexes) if (isUseless(group, index)) return group;
     return undefined;

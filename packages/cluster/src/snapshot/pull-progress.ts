@@ -1,7 +1,7 @@
 import type { Clock, NodeId, RingtideError, Timer } from "@ringtide/common";
 import type { IncomingSnapshot } from "../base/status.ts";
 
-/** How far a pull is. */
+/** Tracks the progress of a snapshot pull. */
 export class PullProgress {
   readonly #clock: Clock;
   readonly #from: NodeId;
@@ -23,7 +23,7 @@ export class PullProgress {
     this.#missingBytes = missingBytes;
   }
 
-  /** Something came, or was read. */
+  /** Records progress: bytes were received, or a local file was read. */
   went(receivedBytes = 0): void {
     this.#lastMs = this.#clock.monotonicMs();
     this.#receivedBytes += receivedBytes;
@@ -44,7 +44,7 @@ export class PullProgress {
 
 /** Aborts work that makes no progress. Work that makes progress may take as long as it needs. */
 export class StallLimit {
-  /** Aborts after too long a time without progress, or with the caller's signal. */
+  /** Aborts after `timeoutMs` without progress, or when the caller's signal does. */
   readonly signal: AbortSignal;
   readonly #start: () => Timer;
   #timer: Timer;

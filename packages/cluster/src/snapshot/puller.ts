@@ -31,46 +31,38 @@ export interface SnapshotPullerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /**
-   * Directory for incoming files, on the file system of the data files. Its content survives a restart, and the pull
-   * resumes.
+   * The directory for incoming files, on the same file system as the data files. Pulls resume from it after a restart.
    */
   readonly directory: string;
-  /** Data files of an earlier node in the place of this one, by group. They need not be pulled if they are still good. */
+  /** The data files of the node that this one replaced, by group. Those that are still valid are not pulled. */
   readonly replacedGroups: string;
-  /** A pull is given up when it makes no progress for this long. */
+  /** A pull is aborted when it makes no progress for this long. */
   readonly timeoutMs: number;
-  /** Longest wait for the next bytes. */
+  /** The longest wait for the next chunk. */
   readonly partTimeoutMs: number;
-  /** Resolves when more may come. Left out: at once. */
+  /** Resolves when the rate limit allows more bytes. Unlimited if absent. */
   readonly passed?: (group: GroupNumber, bytes: number, signal: AbortSignal) => Promise<void>;
   /** How often the sender is told that its snapshot is still needed. */
   readonly renewMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
   /** Free space that incoming snapshots may use. */
   readonly roomBytes: () => number;
-  /** Checkpoint index of this node's replica. 0 before the first checkpoint. */
+  /** The checkpoint index of this node's replica, or 0 before the first checkpoint. */
   readonly checkpointOf: (group: GroupNumber) => number;
   /** Whether the replica still needs a snapshot at this index. */
   readonly isNeeded: (group: GroupNumber, index: number) => boolean;
   /** Whether the files of a snapshot at this index can be removed, because the replica will not need them again. */
   readonly isUseless: (group: GroupNumber, index: number) => boolean;
-  /** Names of the manifest's files that this replica already has. They were read and found good, and are not pulled. */
+  /** Returns the names of the manifest's files that this replica already has and has verified. They are not pulled. */
   readonly present: (manifest: SnapshotManifest, check: FileCheck) => Promise<ReadonlySet<string>>;
-  /**
-   * Reads the pulled files in the directory. DISK_CORRUPT when one is not what the manifest says; `details.file` names
-   * it.
-   */
+  /** Verifies the pulled files. Throws DISK_CORRUPT, with `details.file`, if one does not match the manifest. */
   readonly check: (directory: string, manifest: SnapshotManifest, check: FileCheck) => Promise<readonly FileIdentity[]>;
-  /**
-   * Replaces the replica's state by the snapshot, whose files are all in the directory. `checked` is what `check`
-   * returned.
-   */
+  /** Replaces the replica's state with the snapshot in the directory. `checked` is the result of `check`. */
   readonly install: (directory: string, manifest: SnapshotManifest, checked: readonly FileIdentity[]) => Promise<void>;
 }
 
 const OPEN_TIMEOUT_MS = 60_000;
 
-/** A pull that is under way. */
 interface Pull {
   readonly group: GroupNumber;
   readonly from: NodeId;
@@ -81,17 +73,16 @@ interface Pull {
 }
 
 /**
- * The receiving side of snapshots. It pulls the files of a snapshot that a leader offers, resumes what an earlier
- * attempt left, and installs the snapshot. One pull is under way at a time. For each other group the latest offer
- * waits.
+ * The receiving side of snapshots. It pulls the files of a snapshot that a leader offers, resuming an earlier attempt
+ * if possible, and installs the snapshot. One pull runs at a time; the latest offer of each other group is queued.
  */
 export class SnapshotPuller {
   readonly #options: SnapshotPullerOptions;
   readonly #incoming: IncomingFiles;
-  /** The pull or the removal that is under way. */
+  /** The running pull or removal. */
   #running: Promise<void> | undefined;
   #pulling: Pull | undefined;
-  /** Why the last pull of a group did not come through. */
+  /** Why the last pull of each group failed. */
   readonly #troubles = new Map<GroupNumber, RingtideError>();
   readonly #waiting = new Map<GroupNumber, { readonly from: NodeId; readonly index: number }>();
   readonly #abort = new AbortController();
@@ -105,12 +96,12 @@ export class SnapshotPuller {
     await this.#incoming.start();
   }
 
-  /** Number of snapshots of which files are here and which are not installed. */
+  /** The number of snapshots that are partly or fully received but not installed. */
   get count(): number {
     return this.#incoming.count;
   }
 
-  /** How far the snapshot of that group has come. Undefined when none comes at the moment. */
+  /** The progress of the group's pull, or undefined if none is running. */
   progressOf(group: GroupNumber): IncomingSnapshot | undefined {
     return this.#pulling?.group === group ? this.#pulling.progress.now : undefined;
   }
@@ -119,26 +110,24 @@ export class SnapshotPuller {
     return this.#troubles.get(group);
   }
 
-  /** Called when a leader says that this node's replica needs a snapshot to continue. */
+  /** Called when a leader reports that this node's replica needs a snapshot. */
   offer(group: GroupNumber, from: NodeId, index: number): void {
     if (this.#abort.signal.aborted || !this.#options.isNeeded(group, index)) return;
     if (this.#running !== undefined) {
       this.#waiting.set(group, { from, index });
       return;
     }
-    this.#run(group, this.#pull(group, from), "a snapshot did not come through; it goes on with the next offer");
+    this.#run(group, this.#pull(group, from), "snapshot transfer failed; it resumes at the next offer");
   }
 
-  /** Ends the pull of a group. If the replica still needs a snapshot, the next offer goes on with what has come. */
+  /** Cancels the group's pull. If the replica still needs a snapshot, the next offer resumes it. */
   giveUp(group: GroupNumber): void {
     this.#waiting.delete(group);
     if (this.#pulling?.group === group)
-      this.#pulling.givenUp.abort(new RingtideError("QUERY_CANCELLED", "the snapshot is not needed any more"));
+      this.#pulling.givenUp.abort(new RingtideError("QUERY_CANCELLED", "the snapshot is no longer needed"));
   }
 
-  /**
-   * Pulls and installs a snapshot from that node at once, if it is needed. For a node that does nothing else meanwhile.
-   */
+  /** Pulls and installs a snapshot from this node now, if one is needed. Only for a node that runs no other pulls. */
   fetch(group: GroupNumber, from: NodeId): Promise<void> {
     this.#abort.signal.throwIfAborted();
     const pull = this.#pull(group, from);
@@ -146,12 +135,12 @@ export class SnapshotPuller {
     return pull;
   }
 
-  /** Called regularly. Removes files of a snapshot whose replica has caught up without it. */
+  /** Removes the files of a snapshot whose replica has caught up without it. */
   tick(): void {
     if (this.#abort.signal.aborted || this.#running !== undefined) return;
     const group = this.#incoming.find(this.#options.isUseless);
     if (group !== undefined)
-      this.#run(group, this.#incoming.remove(group), "files of a snapshot that is not needed could not be removed");
+      this.#run(group, this.#incoming.remove(group), "failed to remove the files of an obsolete snapshot");
   }
 
   #run(group: GroupNumber, work: Promise<void>, failure: string): void {
@@ -243,7 +232,7 @@ export class SnapshotPuller {
     try {
       await install(directory, manifest, checked);
     } finally {
-      // The snapshot is installed or unusable: in both cases there is nothing to resume.
+      // The snapshot is either installed or unusable, so there is nothing to resume.
       await this.#incoming.remove(group);
     }
     const ms = Math.round(clock.monotonicMs() - startedMs);
@@ -258,8 +247,8 @@ export class SnapshotPuller {
   }
 
   /**
-   * Returns the size of what is missing. DISK_FULL when that does not fit. The reserve of the disk is left for the
-   * node's own writes.
+   * Returns the size of the missing files. Throws DISK_FULL unless they fit above the disk reserve, which is left for
+   * the node's own writes.
    */
   async #requireRoom(directory: string, { files }: SnapshotManifest, present: ReadonlySet<string>): Promise<number> {
     const { disk, roomBytes } = this.#options;
@@ -270,11 +259,11 @@ export class SnapshotPuller {
     if (missingBytes <= roomBytes()) return missingBytes;
     throw new RingtideError(
       "DISK_FULL",
-      `the snapshot needs ${missingBytes} bytes more, ${directory} has ${roomBytes()} above disk_reserve_bytes: make room, it goes on by itself`,
+      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes()} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
     );
   }
 
-  /** Returns the number of bytes received. A file that its sender calls damaged is removed, and not resumed. */
+  /** Returns the number of bytes received. A file that the sender reports as damaged is removed, not resumed. */
   async #receive(
     pull: Pull,
     directory: string,
@@ -316,7 +305,7 @@ export class SnapshotPuller {
     }
   }
 
-  /** Removes a file that is not what the manifest says: the next attempt pulls it again and keeps the others. */
+  /** Removes a file that does not match the manifest, so that the next attempt pulls only that one again. */
   async #check(directory: string, manifest: SnapshotManifest, check: FileCheck): Promise<readonly FileIdentity[]> {
     try {
       return await this.#options.check(directory, manifest, check);
@@ -326,7 +315,7 @@ export class SnapshotPuller {
     }
   }
 
-  /** Ends the pull under way. Its files stay for the next start. */
+  /** Aborts the running pull, and keeps its files for the next start. */
   async close(): Promise<void> {
     this.#abort.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     await this.#running;
@@ -334,15 +323,14 @@ export class SnapshotPuller {
 }
 
 /**
- * Checks the manifest that a peer sent. Its file names cannot lead out of the snapshot's directory. FRAME_MALFORMED
- * when it is invalid.
+ * Validates a peer's manifest, including that no file name escapes the snapshot's directory. Throws FRAME_MALFORMED.
  */
 function manifestOf(json: string, from: NodeId, group: GroupNumber): SnapshotManifest {
   try {
     return checkManifest(JSON.parse(json), group);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new RingtideError("FRAME_MALFORMED", `node ${from} sent no manifest of a snapshot: ${reason}`, {
+    throw new RingtideError("FRAME_MALFORMED", `node ${from} sent an invalid snapshot manifest: ${reason}`, {
       cause: error,
     });
   }

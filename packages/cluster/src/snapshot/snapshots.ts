@@ -35,22 +35,20 @@ export interface SnapshotsOptions {
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
-  /** A file of a snapshot was sent and is not what the manifest says. */
+  /** Called when a sent file does not match the manifest. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
 
 interface BeyondRepair {
-  /** Every file comes from the other node, also those that the replica has. */
+  /** True if all files are fetched, including those that the replica already has. */
   readonly isAnew: boolean;
-  /** The replica's own log is kept from here on until a snapshot replaces the state. */
+  /** The replica's own log is kept from this index until a snapshot replaces the state. */
   readonly checkpointIndex: number;
-  /** False once that has happened, or is not needed any more. */
+  /** Returns false once the state has been replaced, or no longer needs to be. */
   readonly isStill: (storage: ReplicaStorage) => boolean;
 }
 
-/**
- * A snapshot is dropped when its receiver was not heard of for this long. The receiver then has to ask for a new one.
- */
+/** A snapshot is released when its receiver has been silent for this long. The receiver must then request a new one. */
 const KEEP_MS = 60_000;
 export const RENEW_MS = KEEP_MS / 4;
 
@@ -60,7 +58,7 @@ export class Snapshots {
   readonly #source: SnapshotSource;
   readonly #smallPuller: SnapshotPuller;
   readonly #largePuller: SnapshotPuller;
-  /** Groups whose state only a snapshot can mend, though their log is complete. */
+  /** Groups whose state only a snapshot can repair, although their log is complete. */
   readonly #beyondRepair = new Map<GroupNumber, BeyondRepair>();
 
   constructor(options: SnapshotsOptions) {
@@ -77,7 +75,7 @@ export class Snapshots {
     });
     const incoming = `${dataDirectory}/incoming`;
     this.#largePuller = this.#pullerInto(incoming);
-    // For the meta group, whose snapshot is one small file. The node needs its state, so it does not wait for gigabytes
+    // The meta group's snapshot is one small file that the node needs urgently, so it does not queue behind gigabytes
     // of other groups.
     this.#smallPuller = this.#pullerInto(`${incoming}/meta`);
   }
@@ -123,34 +121,31 @@ export class Snapshots {
     return this.#options.replicas.get(group)?.snapshot.isSmall ? this.#smallPuller : this.#largePuller;
   }
 
-  /** Removes snapshots that were held before the restart, and finds the files that had been received. */
+  /** Removes the snapshots held before the restart, and finds the files already received. */
   async start(): Promise<void> {
     await this.#source.start();
     await this.#smallPuller.start();
     await this.#largePuller.start();
   }
 
-  /** Number of snapshots that go to other nodes, and of those that come to this one. */
+  /** The numbers of outgoing and incoming snapshots. */
   get counts(): { readonly out: number; readonly in: number } {
     return { out: this.#source.count, in: this.#smallPuller.count + this.#largePuller.count };
   }
 
-  /** How far the snapshot is that this node receives for the group. */
+  /** The progress of the group's incoming snapshot. */
   incoming(group: GroupNumber): IncomingSnapshot | undefined {
     return this.#pullerOf(group).progressOf(group);
   }
 
-  /**
-   * Serves OpenSnapshot. A snapshot from before the group's last split is not given any more: it has the data of all
-   * parts.
-   */
+  /** Serves OpenSnapshot. A snapshot from before the group's last split is not served: it has the data of all parts. */
   async open({ group, fromIndex }: OpenSnapshotRequest): Promise<SnapshotManifest> {
     const { raft, snapshot, storage } = this.#options.replicas.requireRunning(group);
     const manifest = await this.#source.open(group, snapshot.exporter, {
       fromIndex: Math.max(fromIndex, storage?.epoch ?? 0),
       firstIndex: raft.status().firstIndex,
     });
-    // Not before: the snapshot may have a newer checkpoint.
+    // Compare only after opening, because the snapshot may have a newer checkpoint.
     await this.#options.beforeGiving(group);
     return manifest;
   }
@@ -170,7 +165,7 @@ export class Snapshots {
     return this.#source.send(path, range, signal);
   }
 
-  /** Entries after this index must stay in the group's log. Undefined: no snapshot needs them. */
+  /** Entries after this index must stay in the group's log. Undefined if no snapshot needs them. */
   pinnedIndex(group: GroupNumber): number | undefined {
     const own = this.#pending(group)?.checkpointIndex;
     const held = this.#source.pinnedIndex(group);
@@ -181,14 +176,14 @@ export class Snapshots {
     this.#pullerOf(group).offer(group, from, index);
   }
 
-  /** Why the last snapshot for the group did not come through. */
+  /** Why the group's last snapshot transfer failed. */
   pullTrouble(group: GroupNumber): RingtideError | undefined {
     return this.#pullerOf(group).troubleWith(group);
   }
 
   /**
-   * Gets the replica the state of another one, which is right where its own is wrong. Call it again until that is done.
-   * Without a node to get it from, what has come already is kept.
+   * Replaces a replica's wrong state with that of the node `from`. Call it repeatedly until that is done. Without
+   * `from`, it only keeps the files already received.
    */
   replaceState(group: GroupNumber, from: NodeId | undefined, { isAnew = false } = {}): void {
     const wrong = this.#options.replicas.get(group)?.storage;
@@ -200,7 +195,7 @@ export class Snapshots {
     this.#replace(group, from, (storage) => storage.damagedFiles().length > 0);
   }
 
-  /** The replica keeps the state that it has, though `replaceState` was called with `isAnew`. */
+  /** Cancels a replacement that `replaceState` started with `isAnew`. */
   keepState(group: GroupNumber): void {
     if (this.#pending(group)?.isAnew !== true) return;
     this.#beyondRepair.delete(group);
@@ -215,7 +210,7 @@ export class Snapshots {
     return undefined;
   }
 
-  /** Gets the replica a snapshot although its log is complete. */
+  /** Fetches a snapshot for the replica although its log is complete. */
   #replace(group: GroupNumber, from: NodeId | undefined, isStill: BeyondRepair["isStill"], isAnew = false): void {
     const checkpointIndex = this.#options.replicas.get(group)?.storage?.checkpointIndex ?? 0;
     const pending = this.#pending(group);
@@ -225,8 +220,8 @@ export class Snapshots {
   }
 
   /**
-   * True for a snapshot that replaces damaged files which no replica has any more, or a wrong state. The replica's own log
-   * has to continue from this snapshot.
+   * Whether a snapshot at this index would replace a wrong state, or damaged files that no other replica still has. The
+   * replica's own log must continue from the snapshot.
    */
   #replacesDamage(group: GroupNumber, index: number): boolean {
     const raft = this.#options.replicas.get(group)?.raft;
@@ -239,7 +234,7 @@ export class Snapshots {
     return raft.status().commit < index || this.#replacesDamage(group, index);
   }
 
-  /** True when the replica has everything that the snapshot would bring, or when this node has no such replica. */
+  /** Whether the replica already has everything in the snapshot, or this node has no such replica. */
   #isUseless(group: GroupNumber, index: number): boolean {
     const raft = this.#options.replicas.get(group)?.raft;
     if (raft === undefined) return true;
@@ -251,13 +246,12 @@ export class Snapshots {
     const { group } = manifest;
     const state = decodeGroupState(hexBytes(manifest.groupState), `snapshot of ${groupName(group)}`);
     const found = this.#options.replicas.requireRunning(group);
-    // The replica may have caught up by its log meanwhile. A snapshot would then throw away entries that it
-    // acknowledged.
+    // The replica may have caught up from the log meanwhile. The snapshot would then discard acknowledged entries.
     const { index } = manifest;
     if (state === undefined) return;
     if (!found.raft.needsSnapshot(index, state.term) && !this.#replacesDamage(group, index)) return;
     await found.snapshot.install(directory, manifest, checked);
-    // This node may hold an older snapshot, from when it was the leader. Its log no longer continues from that.
+    // This node may hold an older snapshot from when it was the leader. Its log no longer continues from that one.
     this.#source.letGo(group);
   }
 

@@ -18,16 +18,13 @@ export interface SnapshotSourceOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Holds nothing but snapshots, on the file system of the data files. It is emptied at the start. */
+  /** Contains only snapshots, and is emptied at startup. It is on the same file system as the data files. */
   readonly directory: string;
-  /** Limit for all files that are being sent, together. */
+  /** The total rate limit for all files being sent. */
   readonly bytesPerSecond: number;
-  /**
-   * A snapshot is removed when nobody has read from it or asked to keep it for this long. The log after it is then free
-   * too.
-   */
+  /** A snapshot that is neither read nor renewed for this long is removed, which unpins the log after it. */
   readonly keepMs: number;
-  /** A file of a snapshot was sent and is not what the manifest says. */
+  /** Called when a sent file does not match the manifest. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
 
@@ -37,20 +34,20 @@ interface Held extends LinkDirectory {
   readers: number;
 }
 
-/** A snapshot is in use when its receiver was heard of within this time. Receivers report every 15 s. */
+/** A snapshot is in use if its receiver has called within this time. Receivers renew every 15 s. */
 const IN_USE_MS = 20_000;
-/** Limit for the files that are sent at a time. More requests are refused (OVERLOADED) and come again. */
+/** The most files sent concurrently. Further requests fail with OVERLOADED and are retried. */
 const MAX_READERS = 8;
 
 /**
- * The sending side of snapshots. It makes a snapshot of a group when a follower asks for it, and sends its files. While
- * a snapshot is held or being made, the log after it must not be cut, because the receiver continues from there
- * (`pinnedIndex`).
+ * The sending side of snapshots. It creates a snapshot of a group when a follower requests one, and sends its files.
+ * While a snapshot is held or being created, the log after it must not be truncated, because the receiver continues
+ * from there (`pinnedIndex`).
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #held: HeldLinks<Held>;
-  /** Snapshots that are being made. They will be at `fromIndex` or later. */
+  /** Snapshots that are being created. Their index will be at least `fromIndex`. */
   readonly #opening = new Map<GroupNumber, { readonly held: Promise<Held>; readonly fromIndex: number }>();
   readonly #rate: ByteRate;
   #readers = 0;
@@ -70,7 +67,7 @@ export class SnapshotSource {
     return this.#held.get(`${this.#options.directory}/${group}`);
   }
 
-  /** Removes snapshots from before the restart. */
+  /** Removes snapshots left over from before the restart. */
   async start(): Promise<void> {
     const { disk, directory } = this.#options;
     await disk.removeDir(directory);
@@ -78,10 +75,10 @@ export class SnapshotSource {
   }
 
   /**
-   * Returns the held snapshot of the group, so that an interrupted receiver can resume, or makes a new one. A held
+   * Returns the group's held snapshot, so that an interrupted receiver can resume, or creates a new one. A held
    * snapshot is useless once the log, which begins at `firstIndex`, no longer continues from it. It is also useless to
-   * a caller that needs one at `fromIndex` or later. Such a caller gets OVERLOADED while another receiver uses the held
-   * one.
+   * a caller that needs one at `fromIndex` or later; that caller gets OVERLOADED while another receiver is using the
+   * held one.
    */
   async open(
     group: GroupNumber,
@@ -100,7 +97,7 @@ export class SnapshotSource {
       if (isOfUse && (held.readers > 0 || nowMs - held.touchedMs < IN_USE_MS))
         throw new RingtideError(
           "OVERLOADED",
-          `an earlier snapshot of ${groupName(group)} is being fetched: ask again later`,
+          `an earlier snapshot of ${groupName(group)} is being fetched: retry later`,
         );
       this.letGo(group);
       const { checkpointIndex } = exporter;
@@ -121,28 +118,29 @@ export class SnapshotSource {
     const manifest = await exporter.exportSnapshot(directory);
     const held = { group, manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
     this.#held.add(held);
-    logger.info("snapshot made", { group: groupName(group), index: manifest.index, files: manifest.files.length });
+    logger.info("snapshot created", { group: groupName(group), index: manifest.index, files: manifest.files.length });
     return held;
   }
 
-  /** DISK_NOT_FOUND when the snapshot is not held. */
+  /** Throws DISK_NOT_FOUND if the snapshot is not held. */
   #require(group: GroupNumber, index: number): Held {
     const held = this.#heldOf(group);
     if (held?.manifest.index === index) return held;
     throw new RingtideError(
       "DISK_NOT_FOUND",
-      `no snapshot of ${groupName(group)} at ${index} is held here: ask for the snapshot again`,
+      `no snapshot of ${groupName(group)} at ${index} is held here: request the snapshot again`,
     );
   }
 
-  /** Keeps the snapshot, because its receiver still needs it. DISK_NOT_FOUND when it is not held. */
+  /** Keeps the snapshot from expiring. Throws DISK_NOT_FOUND if it is not held. */
   renew(group: GroupNumber, index: number): void {
     this.#held.touch(this.#require(group, index));
   }
 
   /**
-   * Sends a file of a held snapshot from `offset` on. DISK_NOT_FOUND when the snapshot is not held, OVERLOADED when too
-   * many files are being sent. DISK_CORRUPT after the last byte when the file is not what the manifest says.
+   * Sends a file of a held snapshot, starting at `offset`. Throws DISK_NOT_FOUND if the snapshot is not held,
+   * OVERLOADED if too many files are being sent, and DISK_CORRUPT after the last byte if the file does not match the
+   * manifest.
    */
   async *part(
     group: GroupNumber,
@@ -160,8 +158,8 @@ export class SnapshotSource {
       );
     held.readers++;
     try {
-      // The digest covers the whole file, so it cannot check a part. The receiver checks everything that it received
-      // anyway.
+      // The digest covers the whole file, so a resumed transfer cannot be checked here. The receiver verifies all
+      // files.
       const digest = offset === 0 ? await createDigest() : undefined;
       for await (const chunk of this.send(`${held.directory}/${name}`, { offset }, signal)) {
         this.#held.touch(held);
@@ -174,20 +172,20 @@ export class SnapshotSource {
     }
   }
 
-  /** Drops the snapshot. The next one is made when the file is repaired. */
+  /** Releases a snapshot that has a damaged file. The next one is created after the file is repaired. */
   #rotten(group: GroupNumber, held: Held, name: string): RingtideError {
     if (this.#held.has(held)) this.letGo(group);
     this.#options.onRotten(group, name);
     return new RingtideError(
       "DISK_CORRUPT",
-      `${held.directory}/${name}, which was just sent, is not what its manifest says: ask for another snapshot`,
+      `${held.directory}/${name}, which was just sent, does not match its manifest: request another snapshot`,
     );
   }
 
-  /** Sends any file that does not change, within the limits of this source. */
+  /** Sends any immutable file, within this source's limits on rate and concurrency. */
   async *send(path: string, range: FileRange, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     if (this.#readers >= MAX_READERS)
-      throw new RingtideError("OVERLOADED", `${MAX_READERS} files are being sent already`);
+      throw new RingtideError("OVERLOADED", `${MAX_READERS} files are already being sent`);
     this.#readers++;
     try {
       yield* readChunks(this.#options.disk, this.#rate, path, range, signal);
@@ -196,26 +194,26 @@ export class SnapshotSource {
     }
   }
 
-  /** Number of snapshots that are held or being made for replicas that catch up. */
+  /** The number of snapshots that are held or being created. */
   get count(): number {
     return this.#held.all.length + this.#opening.size;
   }
 
-  /** Entries after this index must stay in the group's log. Undefined: no snapshot needs them. */
+  /** Entries after this index must stay in the group's log. Undefined if no snapshot needs them. */
   pinnedIndex(group: GroupNumber): number | undefined {
     return this.#heldOf(group)?.manifest.index ?? this.#opening.get(group)?.fromIndex;
   }
 
-  /** Called regularly. Drops snapshots that nobody needs any more. */
+  /** Releases expired snapshots. */
   tick(): void {
     for (const held of this.#held.all) if (held.readers === 0 && this.#held.isExpired(held)) this.letGo(held.group);
   }
 
-  /** Drops the group's snapshot, if there is one. Nobody can read from it any more, and the log after it is free. */
+  /** Releases the group's snapshot, if there is one, which unpins the log after it. */
   letGo(group: GroupNumber): void {
     const held = this.#heldOf(group);
     if (held === undefined) return;
-    this.#options.logger.info("snapshot let go", { group: groupName(group), index: held.manifest.index });
+    this.#options.logger.info("snapshot released", { group: groupName(group), index: held.manifest.index });
     this.#held.drop(held);
   }
 

@@ -15,18 +15,18 @@ interface AssignQueriesParts {
 }
 
 const LOOK_EVERY_MS = 200;
-/** A node that is silent for so long loses its queries. */
+/** A node that is silent for this long loses its queries. */
 const AWAY_MS = 5000;
-/** A node takes queries from others that work once it has been there for so long. */
+/** A node takes over queries from healthy nodes only after it has been up for this long. */
 const STEADY_MS = 60_000;
 
-/** Gives each continuous query to a node, and to another one when that is away. Runs at the meta leader. */
+/** Assigns each continuous query to a node, and reassigns it when that node is down. Runs on the meta leader. */
 export class AssignQueriesTask {
   readonly #parts: AssignQueriesParts;
   readonly #startedMs: number;
-  /** Since when each node has been there, as far as this leader has seen. */
+  /** Since when each node has been up, as seen by this leader. */
   #thereSinceMs = new Map<NodeId, number>();
-  /** The queries and nodes for which there was nothing to do. */
+  /** The last queries and nodes that needed no change. */
   #settled: { readonly queries: readonly ContinuousQuery[]; readonly nodes: string } | undefined;
   #nextMs = 0;
   #isWriting = false;
@@ -65,9 +65,9 @@ export class AssignQueriesTask {
     this.#isWriting = true;
     try {
       await coordinator.writeMeta(undefined, { kind: "assignContinuousQueries", assignments });
-      logger.info("continuous queries are assigned", { queries: assignments.length });
+      logger.info("continuous queries assigned", { queries: assignments.length });
     } catch (error) {
-      logger.warn("continuous queries are assigned later", { reason: asRingtideError(error).message });
+      logger.warn("failed to assign continuous queries; retrying", { reason: asRingtideError(error).message });
     } finally {
       this.#isWriting = false;
     }
@@ -75,8 +75,8 @@ export class AssignQueriesTask {
 }
 
 /**
- * Queries without a node that is `there` go to those that have the fewest. Then `steady` nodes take from those that have
- * two more than they have.
+ * Assigns each query whose node is not `there` to the node with the fewest queries. Then `steady` nodes take over
+ * queries from nodes that have at least two more.
  */
 export function dueAssignments(
   queries: readonly Pick<ContinuousQuery, "place" | "attempt" | "node">[],

@@ -17,30 +17,28 @@ import type { Drop } from "../meta/storage-groups.ts";
 interface DropTaskParts {
   readonly state: MetaState;
   readonly coordinator: Coordinator;
-  /** Status of each member. Undefined for a member that does not answer. */
+  /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const KNOWN_POLL_MS = 20;
-/** A member that answers but needs longer than this to catch up is not waited for. */
+/** The longest wait for a responding member to catch up. */
 const KNOWN_LIMIT_MS = 2000;
-/**
- * Pause after a failure. It keeps attempts rare, because each adds an entry to the log of every group that it reaches.
- */
+/** The pause after a failure. Each attempt adds an entry to the log of every group that it reaches. */
 const RETRY_MS = 500;
 
-/** So many storage groups are dropped side by side at most. */
+/** The most storage groups that are dropped concurrently. */
 const MOST_AT_ONCE = 100;
-/** With many data groups it is fewer: the writes share the ways to the leaders with those of clients. */
+/** Lowers that limit if there are many data groups, because these writes share connections with those of clients. */
 const MOST_WRITES = 1000;
 
 /**
- * Carries deletions of storage groups from the meta group into the data groups. Each data group drops the storage group
- * by an entry of its own log. Then the meta group is told. Runs at the meta leader. A former leader may repeat a step
- * late. The number of the deletion makes such a repeat harmless: it does not drop rows of a storage group that was
- * created again.
+ * Propagates the deletion of storage groups from the meta group to the data groups. Each data group drops the storage
+ * group through an entry in its own log, and then the meta group records the completion. Runs on the meta leader. A
+ * former leader may repeat a step late. The deletion's number makes that harmless: it does not drop the rows of a
+ * storage group that was created again.
  */
 export class DropTask {
   readonly #parts: DropTaskParts;
@@ -50,7 +48,7 @@ export class DropTask {
     this.#parts = parts;
   }
 
-  /** Starts a round when there is a storage group to drop and no round is under way. */
+  /** Starts a round if there is a storage group to drop and no round is running. */
   tick(): void {
     if (this.#running || this.#parts.state.drops.length === 0) return;
     this.#running = true;
@@ -58,7 +56,7 @@ export class DropTask {
       .catch((error: unknown) => {
         const { logger, clock } = this.#parts;
         const known = asRingtideError(error);
-        logger.warn("dropping a storage group is tried again", { code: known.code, reason: known.message });
+        logger.warn("failed to drop a storage group; retrying", { code: known.code, reason: known.message });
         return sleep(clock, RETRY_MS);
       })
       .finally(() => {
@@ -80,8 +78,8 @@ export class DropTask {
   }
 
   /**
-   * Each storage group has an entry and a number of its own. If several shared one, leaders that know of different
-   * deletions would number them differently. `acknowledged`: all up to this number are dropped everywhere.
+   * Each storage group gets its own entry and number. If several shared one, leaders that know of different deletions
+   * would number them differently. All deletions up to `acknowledged` are complete in every group.
    */
   async #drop({ path, number }: Drop, acknowledged: number): Promise<void> {
     const { state, coordinator } = this.#parts;
@@ -95,8 +93,8 @@ export class DropTask {
   }
 
   /**
-   * Waits until every member that answers knows of the deletion. A member that does not would still accept inserts for
-   * the storage group. After the drop, these would create series without a storage group.
+   * Waits until every responding member knows of the deletion. Any other member would still accept inserts for the
+   * storage group, and after the drop these would create series without a storage group.
    */
   async #knownEverywhere(index: number): Promise<void> {
     const { statuses, clock } = this.#parts;

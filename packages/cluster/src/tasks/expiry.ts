@@ -7,11 +7,11 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
 import { RecentTtls } from "./recent-ttls.ts";
 
-/** The smallest bound. One tick is left before it, so that "before the bound" is a valid range. */
+/** The smallest expiry bound. It leaves one tick before it, so that "before the bound" is a valid range. */
 const MIN_FLOOR = MIN_TIME + 1n;
 const DAY_MS = 86_400_000;
 
-/** What has expired at `now`, given the times to live. */
+/** Returns what has expired at `now` under these TTLs. */
 function expiredAt(now: bigint, ttls: readonly Ttl[], precision: Precision): Expired[] {
   return ttls.map(({ path, ttlMs }) => {
     if (ttlMs === FOREVER_MS) return { path, from: MIN_TIME };
@@ -27,7 +27,7 @@ interface ExpiryParts {
   readonly coordinator: Coordinator;
 }
 
-/** What has expired, by the time that a majority of the members agrees on. */
+/** Determines which points have expired, using the time that a majority of the members agrees on. */
 export class Expiry {
   readonly #parts: ExpiryParts;
   readonly #recent: RecentTtls;
@@ -47,23 +47,24 @@ export class Expiry {
     return this.#parts.options.defaultTtlMs;
   }
 
-  /** The time by which reads leave out expired points. Undefined while it is unknown. */
+  /** The time that reads use to hide expired points. Undefined while it is unknown. */
   get nowMs(): number | undefined {
     const { options, time, metaState } = this.#parts;
-    // Nodes of the first release use their own clocks and do not send what these show.
+    // Nodes of release 0.1.0 use their own wall clocks, and do not send them in heartbeats.
     return knows(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
   }
 
-  /** Expired points, which reads leave out. */
+  /** The expired points that reads hide. */
   hidden(): Expired[] {
     const { nowMs } = this;
     return nowMs === undefined ? [] : this.#at(nowMs, this.#parts.metaState.ttls);
   }
 
   /**
-   * Expired points that may be deleted for good. They are deleted `expiryIntervalMs` later than reads leave them out,
-   * and only while all clocks agree. A new or shorter TTL waits as long, unless disk space is short. The times to live
-   * come from the meta state that a majority has, because an outdated one could delete points that should stay.
+   * Returns the expired points that may be deleted permanently. They are deleted `expiryIntervalMs` after reads begin
+   * to hide them, and only while all clocks agree. A new or shorter TTL takes effect after the same delay, unless disk
+   * space is low. The TTLs come from a meta state that a majority has confirmed, because a stale one could delete live
+   * points.
    */
   async deletable(hasRoom: boolean): Promise<readonly Expired[]> {
     const { options, time, coordinator, metaState } = this.#parts;
@@ -74,7 +75,7 @@ export class Expiry {
     return this.#at(nowMs - options.expiryIntervalMs, hasRoom ? this.#recent.longest : metaState.ttls);
   }
 
-  /** Old rows of a backup expire at once. Whoever has restored them gets a day to notice it. */
+  /** Old rows of a restored backup expire immediately. Deletion waits a day, so that the operator can notice it. */
   async #isFirstDay(nowMs: number): Promise<boolean> {
     const { metaState, coordinator } = this.#parts;
     if (metaState.formation.restored === undefined) return false;

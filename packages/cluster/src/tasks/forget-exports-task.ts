@@ -11,11 +11,11 @@ interface ForgetExportsParts {
   readonly logger: Logger;
 }
 
-/** For so long, a task that was deleted can go on exactly. */
+/** For this long, a deleted export task can resume exactly where it stopped. */
 const KEEP_MS = 7 * 24 * 3_600_000;
 const LOOK_EVERY_MS = 60_000;
 
-/** Gives up the feeds of exports that were deleted a week ago. */
+/** Drops the change feeds of export tasks that were deleted a week ago. */
 export class ForgetExportsTask {
   readonly #parts: ForgetExportsParts;
   #nextMs = 0;
@@ -32,7 +32,7 @@ export class ForgetExportsTask {
     for (const { id, endedMs } of state.exports.deleted)
       if (isSure && agreedMs - endedMs >= KEEP_MS)
         coordinator.writeMeta(undefined, { kind: "forgetExport", id }).catch((error: unknown) => {
-          logger.warn("the feed of a deleted export is given up later", { reason: asRingtideError(error).message });
+          logger.warn("failed to drop a deleted export's feed; retrying", { reason: asRingtideError(error).message });
         });
   }
 }

@@ -12,9 +12,9 @@ import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
 import { VersionTask } from "./version-task.ts";
 
-/** Work for the whole cluster, which the leader of the meta group does. A former leader may repeat a step late. */
+/** Cluster-wide work that the leader of the meta group does. A former leader may repeat a step late. */
 export interface LeaderTask {
-  /** Called often. Starts what is due, and does not wait for it. */
+  /** Starts any work that is due, without waiting for it. Called on each tick. */
   tick(): void;
 }
 
@@ -31,7 +31,7 @@ interface LeaderTasksParts {
   readonly logger: Logger;
 }
 
-/** The tasks that each cluster has. */
+/** Creates the built-in leader tasks. */
 export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
   const { options, proofOf } = parts;
   return [

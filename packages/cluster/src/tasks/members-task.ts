@@ -28,18 +28,18 @@ interface MembersTaskParts {
 }
 
 const INTERVAL_MS = 200;
-/** A learner that lacks at most this many entries has caught up. */
+/** A learner that is at most this many entries behind has caught up. */
 export const CAUGHT_UP_ENTRIES = 256;
 
-/** The next configuration of a group. "done": the group has the wanted members. "wait": something is under way. */
+/** A group's next configuration, or "done" if it has the wanted members, or "wait" while a change is in progress. */
 export type MembersStep =
   | "done"
   | "wait"
   | { readonly voters: readonly NodeId[]; readonly learners: readonly NodeId[] };
 
 /**
- * The next step from a group's members to the wanted ones. New members are learners until they have caught up. Then all
- * voters change at once.
+ * Returns the next step from a group's current members to the wanted ones. New members are learners until they have
+ * caught up. Then all voters change in one step.
  */
 export function nextMembers(
   status: Pick<RaftStatus, "configuration" | "configurationIndex" | "commit" | "lastIndex" | "peers">,
@@ -53,27 +53,27 @@ export function nextMembers(
   const hasCaughtUp = (id: NodeId) => {
     const peer = status.peers.find((one) => one.id === id);
     if (peer?.state !== "replicate" || !peer.recentActive) return false;
-    // A new replica has no vote before it has the entry that made it a learner. As a voter it would only be missing.
+    // A new replica cannot vote before it has the entry that made it a learner, so it would be an absent voter.
     return peer.match >= status.configurationIndex && status.lastIndex - peer.match <= CAUGHT_UP_ENTRIES;
   };
   const ready = added.filter(hasCaughtUp);
   if (ready.length === added.length) return { voters: wanted, learners: [] };
-  // A group that only grows does not wait for nodes that are down: each voter makes it safer.
+  // A group that only grows does not wait for nodes that are down, because each added voter makes it safer.
   const grows = voters.every((id) => wanted.includes(id));
   if (!grows || ready.length === 0) return "wait";
   return { voters: [...voters, ...ready], learners: added.filter((id) => !ready.includes(id)) };
 }
 
 /**
- * Leads the members of each group that this node leads to what the plan of the cluster wants, and tells the meta group
- * when that is done. Any later leader continues from the members that it finds.
+ * Changes the members of each group that this node leads to match the cluster plan, and reports completion to the meta
+ * group. A later leader continues from the members that it finds.
  */
 export class MembersTask {
   readonly #parts: MembersTaskParts;
   #nextMs = 0;
-  /** Groups whose news is on its way to the meta group. */
+  /** Groups with a report to the meta group in flight. */
   readonly #telling = new Set<GroupNumber>();
-  /** Groups that this node has tried to hand over since their last change. */
+  /** Groups whose leadership this node has tried to transfer since their last change. */
   readonly #handedOver = new Set<GroupNumber>();
 
   constructor(parts: MembersTaskParts) {
@@ -88,7 +88,7 @@ export class MembersTask {
     for (const { raft } of replicas) if (raft.stopped === undefined && !raft.isSuspended) this.#look(raft);
   }
 
-  /** Tells the meta group that groups have split. Writes wait for that, so it is looked at in each tick. */
+  /** Reports splits to the meta group. Writes are waiting for that, so this runs on every tick. */
   #lookForSplits(): void {
     const { state, replicas } = this.#parts;
     for (const { raft, storage } of replicas) {
@@ -105,7 +105,7 @@ export class MembersTask {
     if (after === undefined) return;
     const isPlanned = after.plan(group)?.parts !== table.plan(group)?.parts;
     if (knows(state, "splitSlots")) this.#tell(group, { kind: "groupSplit", group, index, slots });
-    // Older members take any such message for the split that is planned.
+    // Older members treat any such command as the planned split.
     else if (isPlanned) this.#tell(group, { kind: "groupSplit", group, index });
   }
 
@@ -122,8 +122,8 @@ export class MembersTask {
   }
 
   /**
-   * A leader that is about to leave its group has another member lead first: then clients need not wait for an election.
-   * When that does not succeed at once, the leader goes on by itself.
+   * A leader that is about to leave its group transfers leadership first, so that clients need not wait for an
+   * election. If the first attempt fails, it makes the change itself.
    */
   #handsOver(raft: RaftGroup, status: RaftStatus, voters: readonly NodeId[]): boolean {
     if (voters.includes(status.self) || this.#handedOver.delete(raft.group)) return false;
@@ -138,7 +138,7 @@ export class MembersTask {
     const { plan, table } = this.#parts.state;
     if (group === META_GROUP) return plan.metaMembers;
     const planned = table.plan(group);
-    // A group first splits with the voters that it has. Those that it lacks may never come back.
+    // A group first splits with its current voters, because the missing ones may never return.
     if (planned?.parts !== undefined) return configuration.voters;
     return planned?.wanted ?? planned?.members ?? [];
   }
@@ -153,7 +153,7 @@ export class MembersTask {
     }
   }
 
-  /** A node that is in no group any more is no member of the cluster. */
+  /** Removes a leaving node from the cluster once it is in no group. */
   #forgetGone({ configuration, configurationIndex, commit }: RaftStatus): void {
     const { plan } = this.#parts.state;
     const { voters, votersOutgoing, learners } = configuration;
@@ -165,7 +165,7 @@ export class MembersTask {
       this.#tell(META_GROUP, { kind: "forgetNode", node: gone.id });
   }
 
-  /** The group has its wanted members: the plan is told, if it does not know yet. */
+  /** Reports a finished move to the meta group, unless the plan already has it. */
   #moved(group: GroupNumber, members: readonly NodeId[]): void {
     if (this.#parts.state.table.plan(group)?.wanted !== undefined)
       this.#tell(group, { kind: "groupMoved", group, members });
@@ -179,7 +179,7 @@ export class MembersTask {
       .writeMeta(undefined, command)
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("the meta group is told again of changed members", {
+        logger.warn("failed to report a group change to the meta group; retrying", {
           code,
           group: groupName(group),
           reason: message,

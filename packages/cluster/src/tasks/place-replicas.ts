@@ -1,13 +1,12 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 
-/** A node as the placement sees it. */
 export interface PlaceableNode {
   readonly id: NodeId;
-  /** It can take new replicas: it is up, has room on its disk, and stays in the cluster. */
+  /** Whether the node can take new replicas: it is up, has disk space, and is not leaving. */
   readonly isOpen: boolean;
-  /** All its replicas have to move away. */
+  /** Whether all its replicas must move away. */
   readonly isLeaving: boolean;
-  /** Where the node stands: `site/rack/machine`, or only the first of them. What stands in one place may fail together. */
+  /** The node's location: `site/rack/machine`, or a prefix of that. Nodes in one location may fail together. */
   readonly place: string;
 }
 
@@ -15,7 +14,7 @@ export interface PlaceableGroup {
   readonly group: GroupNumber;
   readonly home: NodeId;
   readonly members: readonly NodeId[];
-  /** How much has to be copied for a new replica. */
+  /** The bytes to copy for a new replica. */
   readonly sizeBytes: number;
 }
 
@@ -30,9 +29,9 @@ export const PLACE_PARTS = 3;
 const MORE_THAN_MEMBERS = 1000;
 
 /**
- * Says on which nodes the replicas of each group should be, and which node should lead it. Replicas stay where they are
- * unless a move is needed: because their node leaves, because a group has too few or too many, because two of them stand
- * in one place, or because a node has at least two more than another. The cheapest move is taken first.
+ * Decides which nodes should have the replicas of each group, and which should be its preferred leader. A replica moves
+ * only if its node is leaving, its group has too few or too many, two replicas share a location, or its node has at
+ * least two more than another. The cheapest move is chosen first.
  */
 export function placeReplicas(
   groups: readonly PlaceableGroup[],
@@ -43,12 +42,12 @@ export function placeReplicas(
   for (const group of groups) placing.fill(group, replicas);
   for (const group of groups) placing.spread(group);
   while (placing.balanceOnce()) {
-    // Each step makes the loads more even, so this ends.
+    // Each step makes the loads more even, so the loop terminates.
   }
   return placing.result();
 }
 
-/** `a/b/c` → `a`, `a/b`, `a/b/c`. A place with fewer parts stands for all below it. */
+/** `a/b/c` → `a`, `a/b`, `a/b/c`. A location with fewer parts repeats its last level. */
 export function placesIn(place: string): readonly string[] {
   const parts = place.split("/");
   return Array.from({ length: PLACE_PARTS }, (_, i) => parts.slice(0, i + 1).join("/"));
@@ -57,7 +56,7 @@ export function placesIn(place: string): readonly string[] {
 class Placing {
   readonly #groups: readonly PlaceableGroup[];
   readonly #nodes: readonly PlaceableNode[];
-  /** Site, rack and machine of each node, each with what is above it. */
+  /** The site, rack and machine of each node, as `placesIn` returns them. */
   readonly #places: ReadonlyMap<NodeId, readonly string[]>;
   readonly #members = new Map<GroupNumber, readonly NodeId[]>();
   /** The number of replicas on each node. */
@@ -84,7 +83,7 @@ class Placing {
     return this.#loads.get(node) ?? 0;
   }
 
-  /** How far apart the members stand: first the number of sites counts, then that of racks, then that of machines. */
+  /** Scores how widely the members are spread: by the number of sites first, then racks, then machines. */
   #spreadOf(members: readonly NodeId[]): number {
     let spread = 0;
     for (let part = 0; part < PLACE_PARTS; part++) {
@@ -94,7 +93,7 @@ class Placing {
     return spread;
   }
 
-  /** The nodes that can take a replica of the group: first those far from its members, then those with few replicas. */
+  /** The nodes that can take a replica of the group, ordered by distance from its members and then by load. */
   #candidates(members: readonly NodeId[]): readonly PlaceableNode[] {
     const spreadWith = new Map(this.#nodes.map(({ id }) => [id, this.#spreadOf([...members, id])]));
     const farther = (a: NodeId, b: NodeId) => (spreadWith.get(b) ?? 0) - (spreadWith.get(a) ?? 0);
@@ -104,8 +103,8 @@ class Placing {
   }
 
   /**
-   * Gives the group its number of replicas, none of them on a node that leaves. While no other node can take a replica,
-   * it stays on the node that leaves.
+   * Gives the group the right number of replicas. A replica stays on a leaving node only while no other node can take
+   * it.
    */
   fill({ group }: PlaceableGroup, replicas: number): void {
     const leaving = new Set(this.#nodes.filter(({ isLeaving }) => isLeaving).map(({ id }) => id));
@@ -123,8 +122,8 @@ class Placing {
   }
 
   /**
-   * Gives up the replica that is needed least: first one on a node that is down or has no room, then one whose place has
-   * another, on the node with the most replicas.
+   * Removes the least useful replica. It prefers a node that is down or out of space, then one that shares its location
+   * with another member, then the one with the most replicas.
    */
   #without(members: readonly NodeId[]): readonly NodeId[] {
     const rest = (id: NodeId) => members.filter((other) => other !== id);
@@ -139,7 +138,7 @@ class Placing {
     return rest(worst as NodeId);
   }
 
-  /** Moves replicas that stand in one place to a place that has none. */
+  /** Moves replicas that share a location to a location that has none. */
   spread({ group }: PlaceableGroup): void {
     for (;;) {
       const members = this.#of(group);
@@ -173,7 +172,7 @@ class Placing {
       if (!members.includes(from) || members.includes(to)) return false;
       return this.#spreadOf([...members.filter((id) => id !== from), to]) >= this.#spreadOf(members);
     });
-    // A replica that moves anyway costs nothing more.
+    // A replica that is already moving adds no cost.
     const costOf = ({ members, sizeBytes }: PlaceableGroup) => (members.includes(from) ? sizeBytes : 0);
     return fits.sort((a, b) => costOf(a) - costOf(b) || a.group - b.group)[0]?.group;
   }
@@ -183,7 +182,7 @@ class Placing {
     return this.#groups.map(({ group }) => ({ group, home: homes.get(group) as NodeId, members: this.#of(group) }));
   }
 
-  /** Every group keeps its home if it can. No node leads two groups more than another member of one of them. */
+  /** Chooses preferred leaders. A group keeps its own unless that node leads two groups more than another member. */
   #homes(): ReadonlyMap<GroupNumber, NodeId> {
     const homes = new Map<GroupNumber, NodeId>();
     const counts = new Map<NodeId, number>();

@@ -10,7 +10,7 @@ import { type Placement, placeReplicas } from "./place-replicas.ts";
 interface PlacementTaskParts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
-  /** Status of each member. Undefined for a member that does not answer. */
+  /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   readonly minGroupsPerNode: number;
   readonly clock: Clock;
@@ -22,14 +22,14 @@ const INTERVAL_MS = 1000;
 const SETTLE_MS = 2000;
 /** Replicas move when all groups have split, or when none has split for this long. */
 const LONGEST_SPLIT_MS = 60_000;
-/** Groups split into enough for so many times the nodes. Each split holds up writes, so not every join may need one. */
+/** A split creates enough groups for this many times the nodes, because a split on every join would stall writes. */
 const GROWTH = 1.5;
-/** More groups than this do not move at a time. */
+/** The most groups that move concurrently. */
 export const MAX_MOVES = 2;
 
 /**
- * Plans where the replicas of the data groups should be, and starts a few moves at a time. Runs at the meta leader. A
- * new leader continues from the plan as it is.
+ * Plans where the replicas of the data groups should be, and starts a few moves at a time. Runs on the meta leader. A
+ * new leader continues from the current plan.
  */
 export class PlacementTask {
   readonly #parts: PlacementTaskParts;
@@ -37,7 +37,7 @@ export class PlacementTask {
   #running = false;
   #nodes = "";
   #changedMs = Number.NEGATIVE_INFINITY;
-  /** How many groups are to split. */
+  /** Tracks how long the number of pending splits has been unchanged. */
   readonly #splits: Unchanged;
 
   constructor(parts: PlacementTaskParts) {
@@ -54,7 +54,7 @@ export class PlacementTask {
     this.#round()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("replicas are planned again later", { code, reason: message });
+        logger.warn("replica placement failed; retrying", { code, reason: message });
       })
       .finally(() => {
         this.#running = false;
@@ -65,7 +65,7 @@ export class PlacementTask {
     const { state } = this.#parts;
     const nodes = JSON.stringify([state.plan.replicas, state.members]);
     if (nodes !== this.#nodes) {
-      // A new leader need not wait: nothing has changed that it knows of.
+      // A new leader need not wait, because it has seen no change.
       if (this.#nodes !== "") this.#changedMs = nowMs;
       this.#nodes = nodes;
     }
@@ -82,7 +82,7 @@ export class PlacementTask {
     }
     if (this.#moving() >= MAX_MOVES || isEverywhere(state)) return;
     const statuses = await this.#parts.statuses();
-    // The plan may have changed while the nodes were asked.
+    // The plan may have changed during the status requests.
     const { plan, table } = state;
     if (plan.isPaused) return;
     let free = MAX_MOVES - this.#moving();
@@ -117,7 +117,7 @@ export class PlacementTask {
     return Math.min(MAX_PARTS, Math.ceil((needed * GROWTH) / table.groups.length));
   }
 
-  /** The number of groups that move, without those that cannot end their move. */
+  /** The number of moving groups, except those whose move is stuck. */
   #moving(): number {
     const { plan, table } = this.#parts.state;
     return table.groups.filter((group) => group.wanted !== undefined && !isStuck(group, plan.nodes)).length;
@@ -138,7 +138,7 @@ export interface PlannedCluster {
   readonly groups: readonly DataGroupPlan[];
 }
 
-/** Each group is on all nodes, and none of them leaves. Then nothing can move, whatever the nodes would tell. */
+/** Whether every group is on all nodes and none is leaving. Nothing can move then, whatever the nodes report. */
 function isEverywhere({ plan: { nodes, replicas }, table }: Pick<MetaState, "plan" | "table">): boolean {
   if (nodes.length > replicas || nodes.some(({ isLeaving }) => isLeaving === true)) return false;
   return table.groups.every(({ wanted, members, home }) => {
@@ -147,14 +147,14 @@ function isEverywhere({ plan: { nodes, replicas }, table }: Pick<MetaState, "pla
   });
 }
 
-/** True when the group moves to a node that leaves or is lost. The move might never end, and has to go elsewhere. */
+/** Whether the group is moving to a leaving or lost node. Such a move may never finish, and must be redirected. */
 function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): boolean {
   return nodes.some(({ id, isLeaving }) => isLeaving === true && wanted.includes(id));
 }
 
 /**
- * The groups that should be elsewhere or have another home, without those that move already. Leaderships are spread evenly only while
- * replicas move: at rest the groups keep the homes that the operator gave them.
+ * Returns the groups that need other members or another preferred leader, except those already moving. Leadership is
+ * rebalanced only while replicas move; otherwise groups keep the preferred leaders that the operator chose.
  */
 export function duePlacements(
   { nodes, replicas, groups }: PlannedCluster,
@@ -187,10 +187,10 @@ export function duePlacements(
 }
 
 /**
- * False until a majority has carried out the group's last split, and all that run have cleaned their files. So only the
- * group's own data crosses the network, and no replica is removed that parts of the group still need. A replica that has
- * stopped does neither any more, and one on a nearly full disk may lack the room to clean. After `force-quorum`, a group
- * has fewer voters than the plan names.
+ * False until a majority has applied the group's last split, and all running replicas have cleaned the other parts'
+ * data from their files. Thus only the group's own data crosses the network, and no replica is removed that the parts
+ * still need. Stopped replicas are not waited for, nor is the cleaning on a nearly full disk. After `force-quorum`, a
+ * group has fewer voters than the plan lists.
  */
 function mayMove(plan: DataGroupPlan | undefined, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): boolean {
   if (plan?.epoch === undefined) return true;
@@ -207,7 +207,7 @@ function mayMove(plan: DataGroupPlan | undefined, statuses: ReadonlyMap<NodeId, 
   return isDone && replicas.length * 2 > Math.min(voters.length, members.length);
 }
 
-/** The size of the group's data files, as the replica says that has the most. */
+/** The largest total size of data files that any replica of the group reports. */
 function sizeOf(group: GroupNumber, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): number {
   return Math.max(0, ...Array.from(statuses.values(), (status) => replicaIn(status, group)?.fileBytes ?? 0));
 }

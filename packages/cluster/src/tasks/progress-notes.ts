@@ -8,16 +8,16 @@ interface ProgressNotesParts {
   readonly logger: Logger;
 }
 
-/** A node that takes a query over repeats the runs of about this time. */
+/** A node that takes over a query repeats about this much of its runs. */
 const SAVE_EVERY_MS = 10_000;
 
 /**
- * How far the continuous queries of this node have come since the meta group was told. It is told of all in one command,
- * and seldom: so its log grows with the time, and not with the number of runs.
+ * Buffers the progress of this node's continuous queries, and periodically saves all of it to the meta group in one
+ * command. The meta log therefore grows with time, not with the number of runs.
  */
 export class ProgressNotes {
   readonly #parts: ProgressNotesParts;
-  /** By place. */
+  /** Keyed by the query's `place`. */
   readonly #unsaved = new Map<number, ProgressNote>();
   #nextMs = 0;
 
@@ -44,7 +44,7 @@ export class ProgressNotes {
       await coordinator.writeMeta(undefined, { kind: "noteContinuousProgress", notes });
       for (const note of notes) if (this.#unsaved.get(note.place) === note) this.#unsaved.delete(note.place);
     } catch (error) {
-      logger.warn("the progress of continuous queries is saved later", { reason: asRingtideError(error).message });
+      logger.warn("failed to save continuous query progress; retrying", { reason: asRingtideError(error).message });
     } finally {
       this.#nextMs = clock.monotonicMs() + SAVE_EVERY_MS;
     }

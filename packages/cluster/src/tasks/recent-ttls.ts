@@ -4,8 +4,8 @@ import { FOREVER_MS, type Ttl, ttlFinder, ttlTopOf } from "@ringtide/common";
 const STEPS = 8;
 
 /**
- * The TTLs that were in force during the last `periodMs`. Points are deleted only if they are expired by all of them, so
- * an operator who has set a TTL too short can still undo it.
+ * Keeps the TTLs that were in force during the last `periodMs`. Points are deleted only if they have expired under all
+ * of them, so an operator can still undo a TTL that was set too short.
  */
 export class RecentTtls {
   readonly #periodMs: number;
@@ -28,7 +28,7 @@ export class RecentTtls {
     this.#current = ttls;
   }
 
-  /** Gives each device the longest TTL that it had in the period. */
+  /** TTLs that give each device the longest one that it had during the period. */
   get longest(): readonly Ttl[] {
     return this.#replaced.values().reduce(longestOf, this.#current);
   }

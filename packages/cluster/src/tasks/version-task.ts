@@ -4,12 +4,12 @@ import type { MetaCommand } from "../meta/command.ts";
 import type { MetaState } from "../meta/state.ts";
 
 interface VersionTaskParts<Version extends number> {
-  /** What has the version, for log messages. */
+  /** What is versioned, for log messages. */
   readonly name: string;
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly current: (state: MetaState) => Version;
-  /** The newest version that a member knows. Undefined before its first heartbeat. */
+  /** The newest version that a member supports. Undefined before its first heartbeat. */
   readonly knownBy: (member: NodeId) => Version | undefined;
   readonly command: (version: Version) => MetaCommand;
   readonly clock: Clock;
@@ -19,8 +19,8 @@ interface VersionTaskParts<Version extends number> {
 const RETRY_MS = 500;
 
 /**
- * Switches the cluster to a newer version of something once all members know it. So nodes can be updated to a newer
- * release one after the other. Runs at the meta leader.
+ * Switches the cluster to a newer encoder or cluster version once all members support it, which makes rolling upgrades
+ * possible. Runs on the meta leader.
  */
 export class VersionTask<Version extends number> {
   readonly #parts: VersionTaskParts<Version>;
@@ -38,10 +38,10 @@ export class VersionTask<Version extends number> {
     this.#running = true;
     coordinator
       .writeMeta(undefined, command(version))
-      .then(() => logger.info(`all members know a newer ${name}: it is used from now on`, { version }))
+      .then(() => logger.info(`switched to a newer ${name}, which all members support`, { version }))
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn(`switching to a newer ${name} is tried again`, { code, reason: message });
+        logger.warn(`failed to switch to a newer ${name}; retrying`, { code, reason: message });
         return sleep(clock, RETRY_MS);
       })
       .finally(() => {

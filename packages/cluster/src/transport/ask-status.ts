@@ -5,7 +5,7 @@ import type { Transport } from "./transport.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 
-/** The status of another node. Undefined when it does not answer within a second. */
+/** Requests another node's status. Returns undefined if it does not respond within 1 s. */
 export async function askStatus(transport: Transport, node: NodeId, logger: Logger): Promise<NodeStatus | undefined> {
   try {
     const reply = await transport
@@ -14,7 +14,7 @@ export async function askStatus(transport: Transport, node: NodeId, logger: Logg
     return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
   } catch (error) {
     if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
-      logger.warn("a member refuses status", { node, reason: asRingtideError(error).message });
+      logger.warn("failed to get the status of a member", { node, reason: asRingtideError(error).message });
     return undefined;
   }
 }

@@ -2,12 +2,11 @@ import { type NodeId, seedText } from "@ringtide/common";
 import { MAX_BODY_BYTES } from "@ringtide/raftlog";
 import type { ClusterOptions } from "../base/options.ts";
 
-/** Room for the framing of an entry, and for several entries in a batch. */
+/** Headroom for the framing of an entry, and for several entries in a batch. */
 const BATCH_ROOM_BYTES = 4 * 1024 * 1024;
 
 /**
- * Largest message on the internal ports. It does not depend on the configured size of entries, so that all nodes agree
- * on it.
+ * The largest message on the internal ports. It is independent of the configured entry size, so all nodes agree on it.
  */
 export const MAX_MESSAGE_BYTES = MAX_BODY_BYTES + BATCH_ROOM_BYTES;
 

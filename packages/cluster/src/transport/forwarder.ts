@@ -21,14 +21,11 @@ interface Pending {
   readonly timer: Timer;
 }
 
-/**
- * Limits for one peer: requests that wait for an answer, and bytes that have not left. Above either, writes are
- * refused.
- */
+/** Limits per peer on unanswered requests and on unsent bytes. Above either, writes are rejected. */
 const MAX_PENDING = 4096;
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 
-/** Sends requests to one peer over one stream, and matches the answers. */
+/** Forwards requests to one peer over a single stream, and matches the responses to them. */
 export class Forwarder {
   readonly #open: () => MessageStream;
   readonly #clock: Clock;
@@ -44,14 +41,14 @@ export class Forwarder {
   /** Rejects with the leader's error, or NET_TIMEOUT, NET_CLOSED (outcome unknown), NET_UNREACHABLE, OVERLOADED. */
   send(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     if (this.#pending.size >= MAX_PENDING) {
-      return Promise.reject(new RingtideError("OVERLOADED", `${MAX_PENDING} writes wait for the leader already`));
+      return Promise.reject(new RingtideError("OVERLOADED", `${MAX_PENDING} writes are waiting for the leader`));
     }
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
       const stream = this.#ensureStream();
       const { queuedBytes } = stream;
       if (queuedBytes > MAX_QUEUED_BYTES)
-        throw new RingtideError("OVERLOADED", `${queuedBytes} bytes of writes wait for the way to the leader already`);
+        throw new RingtideError("OVERLOADED", `${queuedBytes} bytes of writes are already queued for the leader`);
       const timer = this.#clock.setTimer(timeoutMs, () => {
         this.#pending.delete(id);
         reject(new RingtideError("NET_TIMEOUT", `the leader did not answer a write within ${msText(timeoutMs)}`));
@@ -75,7 +72,7 @@ export class Forwarder {
 
   #answer(response: ForwardResponse): void {
     const pending = this.#pending.get(response.id);
-    if (pending === undefined) return; // timed out before
+    if (pending === undefined) return; // already timed out
     this.#pending.delete(response.id);
     pending.timer.cancel();
     const { index, affected, declined } = response;
@@ -93,13 +90,13 @@ export class Forwarder {
     }
   }
 
-  /** The peer no longer leads the group: requests of that group that wait there fail with LEADERSHIP_LOST. */
+  /** Fails the group's pending requests with LEADERSHIP_LOST, because the peer no longer leads it. */
   failGroup(group: GroupNumber): void {
     for (const [id, pending] of this.#pending) {
       if (pending.group !== group) continue;
       this.#pending.delete(id);
       pending.timer.cancel();
-      pending.reject(new RingtideError("LEADERSHIP_LOST", "the group has another leader than the node that was asked"));
+      pending.reject(new RingtideError("LEADERSHIP_LOST", "the group's leader changed while the request was pending"));
     }
   }
 
@@ -109,7 +106,7 @@ export class Forwarder {
   }
 }
 
-/** One unreadable message ends the whole stream. The outcome of the other requests on it is unknown: NET_CLOSED. */
+/** One malformed message closes the whole stream. The other requests on it get NET_CLOSED: their outcome is unknown. */
 function streamLost(error: Error | undefined): Error {
   if (error === undefined) return new RingtideError("NET_CLOSED", "the peer ended the stream");
   if (!hasCode(error, "FRAME_MALFORMED")) return error;
@@ -128,7 +125,7 @@ async function served(
   return serve({ group, kind: requestKindOf(kind), session, sequence, payload, aliasesCount });
 }
 
-/** The leader's side: answers each request of a peer's stream. A request that cannot be decoded ends the stream. */
+/** Serves a peer's forwarded requests on the leader. A request that cannot be decoded closes the stream. */
 export function serveForward(stream: MessageStream, serve: (request: GroupRequest) => Promise<Applied>): void {
   let running = 0;
   const answer = (response: Init<ForwardResponse>) => {

@@ -1,7 +1,7 @@
 import type { Connection } from "@ringtide/common";
 import { decodeMessage, encodeMessage, JsonText } from "@ringtide/proto";
 
-/** Asks another node a question that both write as JSON. */
+/** Calls a method of another node with a JSON request and response. */
 export async function askJson<Answer>(
   connection: Pick<Connection, "unary">,
   method: string,
@@ -10,15 +10,15 @@ export async function askJson<Answer>(
 ): Promise<Answer> {
   const request = encodeMessage(JsonText, { json: JSON.stringify(question) });
   const reply = await connection.unary(method, request, { timeoutMs });
-  return JSON.parse(decodeMessage(JsonText, reply, `answer to ${method}`).json) as Answer;
+  return JSON.parse(decodeMessage(JsonText, reply, `${method} response`).json) as Answer;
 }
 
-/** Serves such a question. */
+/** Serves a call made with `askJson`. */
 export async function answerJson<Question>(
   bytes: Uint8Array,
   method: string,
   answer: (question: Question) => Promise<unknown>,
 ): Promise<Uint8Array> {
-  const { json } = decodeMessage(JsonText, bytes, `question to ${method}`);
+  const { json } = decodeMessage(JsonText, bytes, `${method} request`);
   return encodeMessage(JsonText, { json: JSON.stringify(await answer(JSON.parse(json) as Question)) });
 }

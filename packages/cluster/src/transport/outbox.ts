@@ -8,51 +8,51 @@ import {
 } from "@ringtide/common";
 
 export interface OutboxOptions<T> {
-  /** Opens the stream. After a break it is called again, after a pause that grows with each break. */
+  /** Opens the stream. If the stream breaks, this is called again with exponential backoff. */
   readonly open: () => MessageStream;
   readonly encode: (items: readonly T[]) => Uint8Array;
   readonly sizeOf: (item: T) => number;
   readonly groupOf: (item: T) => GroupNumber;
-  /** True for an item that nobody waits for. It may stay for GATHER_MS, and leave with later ones. */
+  /** Whether an item is not urgent. It may be delayed for GATHER_MS, and sent with later ones. */
   readonly mayWait: (item: T) => boolean;
-  /** Items leave in batches of up to this size. A larger item leaves alone. */
+  /** The size limit of a batch. A larger item is sent on its own. */
   readonly maxBatchBytes: number;
   /** While more than this is queued, new items are refused. */
   readonly maxQueuedBytes: number;
-  /** The stream broke, with this error if there is one. What was on it is lost. */
+  /** Called when the stream breaks. The items on it are lost. */
   readonly onLoss: (error: Error | undefined) => void;
-  /** The queue is full: this item is not sent. */
+  /** Called with an item that is dropped because the queue is full. */
   readonly onRefusal: (item: T) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** What is on its way for one group. */
+/** The unsent data of one group. */
 interface Leaving {
-  /** Number of its items in the queue. */
+  /** The number of its items in the queue. */
   queued: number;
-  /** Position in the stream at which its last item ends. */
+  /** The stream offset at which its last item ends. */
   endBytes: number;
 }
 
-/** Queues a microtask at less cost than Node's `queueMicrotask`, which makes a context for each. */
+/** Queues a microtask more cheaply than Node's `queueMicrotask`, which creates an async context for each. */
 const NOW = Promise.resolve();
 
 const GATHER_MS = 10;
-/** To gather more would save little of what the peer has to do. */
+/** Larger batches would save the peer little work. */
 const GATHER_BYTES = 16 * 1024;
 
 const REOPEN_MIN_MS = 50;
 const REOPEN_MAX_MS = 1000;
 /**
- * After a stream that lived this long, the next pause is short again. Age is the only sign that a stream worked: the
- * peer sends nothing on it.
+ * A stream that lived this long resets the backoff. Its age is the only sign that it worked, because the peer sends
+ * nothing on it.
  */
 const PROVEN_MS = 5000;
 
 /**
- * The sending half of a link to one peer: a bounded queue and one stream. Items that queue up during one turn of the
- * main loop, or while the peer is slow, leave as one batch. Items may be lost: the consensus core repeats what matters.
+ * The sending half of a connection to one peer: a bounded queue and one stream. Items that accumulate during one turn
+ * of the event loop, or while the peer is slow, are sent as one batch. Items may be lost; Raft resends what matters.
  */
 export class Outbox<T> {
   readonly #options: OutboxOptions<T>;
@@ -68,7 +68,7 @@ export class Outbox<T> {
   #writtenBytes = 0;
   readonly #leaving = new Map<GroupNumber, Leaving>();
   #pause: Timer | undefined;
-  /** Set while all items of the queue may wait. */
+  /** Set while no queued item is urgent. */
   #gathering: Timer | undefined;
 
   constructor(options: OutboxOptions<T>) {
@@ -81,9 +81,9 @@ export class Outbox<T> {
   }
 
   /**
-   * True while something that was sent for this group has not left. Other groups do not count: their steady traffic
-   * must not keep the core from repeating a lost message of this group. Nor do items that are being gathered: they say
-   * nothing of the link.
+   * Whether any item of this group is still unsent. Other groups do not count, because their steady traffic must not
+   * keep Raft from resending a lost message of this group. Deliberately delayed items do not count either, because they
+   * say nothing about the connection.
    */
   isSending(group: GroupNumber): boolean {
     const leaving = this.#leaving.get(group);
@@ -91,7 +91,7 @@ export class Outbox<T> {
     return leaving !== undefined && ((leaving.queued > 0 && this.#flushing) || leaving.endBytes > leftBytes);
   }
 
-  /** The peer is up: ends the pause, so that the next item opens a stream at once. */
+  /** Called when the peer is known to be up. Ends the backoff, so that the next item opens a stream immediately. */
   peerIsThere(): void {
     if (this.#pause === undefined) return;
     this.#pause.cancel();
@@ -99,7 +99,7 @@ export class Outbox<T> {
     this.#reopenMs = REOPEN_MIN_MS;
   }
 
-  /** Sends a message without items, unless items are leaving already. It only shows that this node lives. */
+  /** Sends an empty message to show that this node is alive, unless items are already being sent. */
   sendEmpty(): void {
     if (this.#closed || this.#pause !== undefined || this.#flushing) return;
     this.#write(this.#ensureStream(), []);
@@ -129,10 +129,9 @@ export class Outbox<T> {
 
   send(item: T): void {
     if (this.#closed) return;
-    if (this.#pause !== undefined) return; // the peer is down; the core sends again when it answers a heartbeat
+    if (this.#pause !== undefined) return; // the peer is down; Raft resends when it answers a heartbeat
     if (this.#queuedBytes > this.#options.maxQueuedBytes) {
-      // What is queued still goes. If it were dropped too, a burst above the limit would fail again each time it is
-      // repeated.
+      // Keep the queued items. If they were dropped too, a burst above the limit would fail on every retry.
       this.#options.onRefusal(item);
       return;
     }
@@ -206,7 +205,7 @@ export class Outbox<T> {
     this.#options.onLoss(error);
     if (error !== undefined) {
       const { code, message } = asRingtideError(error);
-      this.#options.logger.debug("link broke", { code, reason: message });
+      this.#options.logger.debug("stream to a peer broke", { code, reason: message });
     }
     if (this.#options.clock.monotonicMs() - this.#openedMs > PROVEN_MS) this.#reopenMs = REOPEN_MIN_MS;
     this.#pause = this.#options.clock.setTimer(this.#reopenMs, () => {

@@ -3,7 +3,7 @@ import { type Init, type RaftMessage, RaftMessageType as Type } from "@ringtide/
 import type { Entry, Message } from "@ringtide/raft";
 import { decodeEntry, encodeEntryParts } from "@ringtide/raftlog";
 
-/** Encodes a message of the core. Entries travel as the records of the sender's log. */
+/** Encodes a Raft message. Entries are sent in the record format of the log. */
 export function toWire(message: Message): Init<RaftMessage> {
   const { group, from, to, term } = message;
   switch (message.type) {
@@ -37,7 +37,7 @@ export function toWire(message: Message): Init<RaftMessage> {
   }
 }
 
-/** Messages that do not come with each entry, and can afford to spread their envelope. */
+/** Encodes the messages that are not sent for every entry, and can afford the cost of an object spread. */
 function otherToWire(message: Exclude<Message, { type: "append" | "appendResponse" }>): Init<RaftMessage> {
   const envelope = { group: message.group, from: message.from, to: message.to, term: message.term };
   switch (message.type) {
@@ -85,7 +85,7 @@ function otherToWire(message: Exclude<Message, { type: "append" | "appendRespons
 }
 
 /**
- * Decodes a message of the core and verifies the checksums of its records. FRAME_MALFORMED for anything that a sound
+ * Decodes a Raft message and verifies the checksums of its records. Throws FRAME_MALFORMED for anything that a correct
  * peer would not send.
  */
 export function fromWire(wire: RaftMessage): Message {

@@ -24,13 +24,13 @@ import { Forwarder } from "./forwarder.ts";
 import { Outbox } from "./outbox.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 
-/** What the nodes know of each other's ages; see `Ages`. */
+/** What the nodes know of each other's generations; see `Ages`. */
 export interface PeerAges {
   readonly own: number;
-  /** While false, no message of a core counts. */
+  /** While false, all Raft messages are ignored. */
   readonly mayTakePart: boolean;
   heardOf(peer: NodeId): number;
-  /** A heartbeat came, with the peer's age and what it has heard of this node's. */
+  /** Called for each heartbeat, with the peer's generation and the latest one that it has seen of this node. */
   exchange(peer: NodeId, age: number, heardOfThis: number): void;
 }
 
@@ -46,23 +46,23 @@ export interface TransportOptions {
   readonly maxMessageBytes: number;
   readonly maxQueuedBytesPerPeer: number;
   readonly proofOfLife: () => ProofOfLife;
-  /** Notes what the heartbeats of the peers say. */
+  /** Receives the liveness reports in the peers' heartbeats. */
   readonly peers: Peers;
   readonly ages: PeerAges;
   readonly onMessage: (message: Message) => void;
-  /** Called with what the peer's wall clock shows, as its heartbeats say. */
+  /** Called with the wall clock time in a peer's heartbeat. */
   readonly onWallTime: (peer: NodeId, wallMs: number) => void;
-  /** Messages to a peer were lost at that port. */
+  /** Called when messages to a peer were lost on this port. */
   readonly onLoss: (peer: NodeId, port: GroupPort) => void;
-  /** A message of this group was not sent, because too much is queued for the peer. */
+  /** Called when a message of this group was dropped because the peer's queue is full. */
   readonly onRefusal: (peer: NodeId, group: GroupNumber) => void;
-  /** A peer says that this node was removed from the cluster. */
+  /** Called when a peer reports that this node was removed from the cluster. */
   readonly onRemoved: (error: Error) => void;
 }
 
 const MAX_BATCH_BYTES = 1024 * 1024;
 
-/** The links to one internal port of a peer, and to the heartbeat port beside it. */
+/** The connections to one internal port of a peer, and to the heartbeat port next to it. */
 interface PortChannels {
   readonly connection: Connection;
   readonly raft: Outbox<Message>;
@@ -71,17 +71,16 @@ interface PortChannels {
   readonly close: () => void;
 }
 
-/** The links to one peer. Each kind of traffic has its own connection, so that big messages never delay heartbeats. */
+/** The connections to one peer. Each kind of traffic has its own, so that large messages never delay heartbeats. */
 interface PeerChannels {
-  /** The addresses as text. */
   readonly address: string;
   readonly ports: Readonly<Record<GroupPort, PortChannels>>;
   /**
-   * For reads, at the data port. Node's HTTP/2 does not read while it cannot write. Two nodes that both send much over
-   * one connection would wait for each other.
+   * For reads, on the data port. Node's HTTP/2 does not read while it cannot write, so two nodes that both send a lot
+   * over one connection would deadlock.
    */
   readonly reads: Connection;
-  /** For snapshots and repair, at the data port. */
+  /** For snapshots and repair, on the data port. */
   readonly bulk: Connection;
   readonly close: () => void;
 }
@@ -89,8 +88,7 @@ interface PeerChannels {
 const SERVICES: Readonly<Record<GroupPort, string>> = { meta: META_SERVICE, data: DATA_SERVICE };
 
 /**
- * Carries messages of the consensus cores between nodes: appends on the meta and data ports, heartbeats and elections
- * on the heartbeat ports.
+ * Carries Raft messages between nodes: appends on the meta and data ports, heartbeats and votes on the heartbeat ports.
  */
 export class Transport {
   readonly #options: TransportOptions;
@@ -103,11 +101,11 @@ export class Transport {
     this.#options = options;
     this.#malformed = options.metrics.counter({
       name: "ringtide_peer_messages_malformed_total",
-      help: "Messages of peers that could not be decoded; their stream was closed.",
+      help: "Messages from peers that could not be decoded; each closed its stream",
     });
   }
 
-  /** Keeps links to exactly these members. A member with other addresses gets new links. */
+  /** Maintains connections to exactly these members, and reconnects to those whose addresses have changed. */
   setMembers(members: readonly NodeRecord[]): void {
     const others = members.filter(({ id, isLost }) => id !== this.#options.self && isLost !== true);
     const addresses = new Map(others.map(({ id, addresses }) => [id, addressText(addresses)]));
@@ -124,7 +122,7 @@ export class Transport {
     }
   }
 
-  /** Queues a message. Heartbeats and votes leave for the heartbeat port. */
+  /** Queues a message. Heartbeats and votes go to the heartbeat port. */
   send(message: Message): void {
     const channels = this.#peers.get(message.to)?.ports[portOf(message.group)];
     if (channels === undefined) return;
@@ -132,17 +130,16 @@ export class Transport {
     else channels.raft.send(message);
   }
 
-  /** True while appends of this group have not left for the peer. */
+  /** Whether appends of this group are still waiting to be sent to the peer. */
   isSending(peer: NodeId, group: GroupNumber): boolean {
     return this.#peers.get(peer)?.ports[portOf(group)].raft.isSending(group) ?? false;
   }
 
-  /** Connection for reads, to the peer's data port. */
   readConnection(peer: NodeId): Connection {
     return this.#require(peer).reads;
   }
 
-  /** Connection for snapshots and repair, to the peer's data port. */
+  /** The connection for snapshots and repair. */
   bulkConnection(peer: NodeId): Connection {
     return this.#require(peer).bulk;
   }
@@ -151,7 +148,7 @@ export class Transport {
     return this.#require(peer).ports.meta.connection;
   }
 
-  /** Carries requests for the group to the peer. */
+  /** Returns the forwarder for the group's requests to the peer. */
   forwarder(peer: NodeId, group: GroupNumber): Forwarder {
     return this.#require(peer).ports[portOf(group)].forwarder;
   }
@@ -159,20 +156,20 @@ export class Transport {
   #require(peer: NodeId): PeerChannels {
     const channels = this.#peers.get(peer);
     if (channels === undefined)
-      throw new RingtideError("NET_UNREACHABLE", `node ${this.#options.self} knows no address of node ${peer}`);
+      throw new RingtideError("NET_UNREACHABLE", `node ${this.#options.self} has no address for node ${peer}`);
     return channels;
   }
 
   /**
-   * The group has a new leader. Requests that wait at any other node get no answer there: they fail now, with an
-   * unknown outcome.
+   * Fails the group's requests that are pending on any node but the new leader, since they would get no response. Their
+   * outcome is unknown.
    */
   leaderChanged(group: GroupNumber, leader: NodeId): void {
     if (leader === 0) return;
     for (const [peer, { ports }] of this.#peers) if (peer !== leader) ports[portOf(group)].forwarder.failGroup(group);
   }
 
-  /** Sends an empty heartbeat to each peer that got none at a port for this long. Quiet groups rely on these. */
+  /** Sends an empty heartbeat on each peer port that got none for this long. Quiescent groups rely on these. */
   heartbeatIfSilent(intervalMs: number): void {
     const dueMs = this.#options.clock.monotonicMs() - intervalMs;
     for (const { ports } of this.#peers.values())
@@ -298,8 +295,8 @@ export class Transport {
   }
 
   /**
-   * Serves a peer's stream and closes its earlier one of the same kind. What the earlier stream still holds may come
-   * from a process that is gone and whose log was damaged since. Its acknowledgements must not count any more.
+   * Serves a peer's stream, and closes its earlier stream of the same kind. Unread messages on that one may come from a
+   * dead process whose log has since been damaged, so their acknowledgments must not count.
    */
   #accept(
     stream: MessageStream,
@@ -311,7 +308,7 @@ export class Transport {
     this.#peerIsThere(from);
     const earlier = this.#accepted.get(kind)?.stream;
     this.#accepted.set(kind, { from, stream });
-    earlier?.close(new RingtideError("NET_CLOSED", "a later stream of the same node has taken its place"));
+    earlier?.close(new RingtideError("NET_CLOSED", "the stream was replaced by a newer one from the same node"));
     stream.onMessage((bytes) => {
       if (this.#accepted.get(kind)?.stream !== stream) return;
       try {
@@ -332,7 +329,7 @@ export class Transport {
     });
   }
 
-  /** A node that came back waits for its leaders: ends the pauses of the links to it. */
+  /** Ends the reconnect backoff for a node that has returned, because it is waiting to hear from its leaders. */
   #peerIsThere(peer: NodeId): void {
     const ports = this.#peers.get(peer)?.ports;
     for (const channels of [ports?.meta, ports?.data]) {
@@ -362,14 +359,14 @@ function isHeartbeat(message: Message): boolean {
 }
 
 /**
- * True for entries of a data group on their way to a follower that the last commit did not need. The quicker ones will
- * most likely commit these too. So it may get several rounds as one, which saves it messages and syncs. If a quicker one
- * stalls, this one overtakes it, and they change places.
+ * Whether the message carries entries of a data group to a follower that the last commit did not need. The faster
+ * followers will most likely commit these entries too, so this one may get several rounds in one batch, which saves it
+ * messages and syncs. If a faster follower stalls, this one overtakes it and they swap roles.
  */
 export function isForLaggard(message: Message): boolean {
   if (message.type !== "append" || message.entries.length === 0 || portOf(message.group) === "meta") return false;
   const { acknowledged = 0, commit } = message;
-  // A new leader has heard from nobody yet, and waits for all.
+  // A new leader has no acknowledgments yet, and waits for all followers.
   return acknowledged > 0 && acknowledged < commit;
 }
 

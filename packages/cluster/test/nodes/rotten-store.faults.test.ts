@@ -49,7 +49,7 @@ it("refuses to start when every replica is damaged, and names the damage", async
   const errors = await Promise.all([1, 2, 3].map((id) => nodes.start(id).catch((error: unknown) => error)));
   for (const [i, error] of errors.entries()) {
     expect(error).toMatchObject({ code: "DISK_CORRUPT" });
-    expect(String(error)).toMatch(/is damaged at byte \d+.*every replica is damaged of .*data\(1,0\)/s);
+    expect(String(error)).toMatch(/is damaged at byte \d+.*rebuilt for .*data\(1,0\).*every replica is damaged/s);
     expect(String(error)).toContain(files[i]);
   }
 });

@@ -10,7 +10,7 @@ it("does not pull a snapshot that would use the disk's reserve, and pulls it onc
     await writeLarge(nodes.node(1), 0);
     await leaveBehind(nodes, 1, 50);
     let freeBytes = 50_000;
-    const refusals = () => nodes.logged("a snapshot did not come through");
+    const refusals = () => nodes.logged("snapshot transfer failed");
     const disk = (inner: Disk) => wrapDisk(inner, { space: async () => ({ freeBytes, totalBytes: 1e9 }) });
     await nodes.start(3, { disk });
     await nodes.until("the snapshot is refused", () => refusals().length > 0);

@@ -55,7 +55,7 @@ async function withOneBehind() {
 }
 
 function failures({ world }: VirtualNodes) {
-  return world.logs.lines.filter(({ message }) => message.startsWith("a snapshot did not come through"));
+  return world.logs.lines.filter(({ message }) => message.startsWith("snapshot transfer failed"));
 }
 
 /** A disk that needs long to read a whole data file of the group. */

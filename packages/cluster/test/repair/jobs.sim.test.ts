@@ -83,7 +83,7 @@ it("refuses a second job and names the first, until that is stopped at any node"
   const second = nodes.during(node(2).cluster.jobs.begin(order));
   await expect(second).rejects.toMatchObject({
     code: "JOB_RUNNING",
-    message: expect.stringMatching(/nodetool verify --deep runs since/),
+    message: expect.stringMatching(/nodetool verify --deep has been running since/),
   });
   nodes.kill(3);
   await nodes.during(node(2).cluster.jobs.stop(first));
@@ -163,7 +163,7 @@ it("waits for room for the repaired file, says so, and goes on by itself", async
   await nodes.during(node(1).cluster.jobs.begin(order));
   await nodes.pass(30_000);
   const waitsFor = expect.stringMatching(
-    new RegExp(`^${file} needs \\d+ bytes to be repaired, the disk has 100 above`),
+    new RegExp(`^${file} needs \\d+ bytes to be repaired, but the disk has 100 above`),
   );
   expect((await parts(1)).get(3)).toMatchObject({ state: "runs", waitsFor, damages: [{ isMended: false }] });
   freeBytes = 1e9;
@@ -196,7 +196,7 @@ it("says why the snapshot does not come that replaces a file which the others ha
   await nodes.during(nodes.start(3, { disk: diskOf }));
   await nodes.during(node(1).cluster.jobs.begin(order));
   await nodes.pass(20_000);
-  const waitsFor = expect.stringMatching(/^node \d has merged .* and its snapshot does not come through: .*bytes/);
+  const waitsFor = expect.stringMatching(/^node \d has compacted .* and the transfer of its snapshot failed: .*bytes/);
   expect((await parts(1)).get(3)).toMatchObject({ state: "runs", waitsFor });
   freeBytes = 1e9;
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);

@@ -110,7 +110,7 @@ it("refuses while another node may have what is missing, unless that is lost on 
     const order = { file, lossId: undefined, losesOthers: false };
     await expect(losses.accept(order)).rejects.toMatchObject({
       code: "LOSS_REFUSED",
-      message: expect.stringContaining("whole copy"),
+      message: expect.stringContaining("intact copy"),
     });
     await expect(losses.accept({ ...order, file: "16-1.tsfile" })).rejects.toMatchObject({ code: "DISK_NOT_FOUND" });
     await nodes.stop(3);

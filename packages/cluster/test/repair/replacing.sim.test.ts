@@ -105,7 +105,7 @@ it("waits while the group has no majority of whole replicas without this one", a
   await nodes.pass(20_000);
   expect(await part(1, 2)).toMatchObject({
     state: "runs",
-    waitsFor: expect.stringMatching(/no majority of its 3 replicas whole/),
+    waitsFor: expect.stringMatching(/would not have an intact majority of its 3 replicas/),
   });
   await nodes.during(nodes.start(3));
   await ended(1, [2]);
