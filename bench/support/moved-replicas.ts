@@ -74,9 +74,9 @@ export function snapshotsSince(logFile: string, sinceMs: number): readonly Insta
   }));
 }
 
-/** How many snapshots did not come through. The log does not say how much of them was received. */
+/** How many snapshot transfers failed. The log does not say how much of them was received. */
 export function brokenSnapshotsSince(logFile: string, sinceMs: number): number {
-  return linesSince(logFile, "a snapshot did not come through", sinceMs).length;
+  return linesSince(logFile, "snapshot transfer failed", sinceMs).length;
 }
 
 function linesSince(logFile: string, message: string, sinceMs: number) {

@@ -122,7 +122,7 @@ async function whileSplitting(watch: Watch, random: SeededRandom): Promise<Momen
 }
 
 async function whileSending(watch: Watch): Promise<Moment> {
-  const { node, group } = await watch.logged("snapshot made");
+  const { node, group } = await watch.logged("snapshot created");
   return { node, when: `it had made a snapshot of ${group}` };
 }
 

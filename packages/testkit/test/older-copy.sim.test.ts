@@ -3,7 +3,7 @@ import { SimCluster } from "../src/index.ts";
 import { DiskImage } from "../src/ports/disk/disk-image.ts";
 
 const ROWS = 120;
-const AGAIN = "data files of the replaced node are used again";
+const AGAIN = "reusing data files of the replaced node";
 
 async function rowsAt(cluster: SimCluster, host: string): Promise<number> {
   const { session } = await cluster.runFor(cluster.connect({ addresses: [`${host}:55560`] }), 20_000);

@@ -62,7 +62,7 @@ it("a repair goes on after kill -9 of the program, of the node that it asked, an
   await eventually("it has begun", async () => program.err.includes("--status"), { limitMs: 20_000 });
   expect(await nodetool(3, "repair")).toMatchObject({
     code: 1,
-    err: expect.stringMatching(/JOB_RUNNING: nodetool repair runs since/),
+    err: expect.stringMatching(/JOB_RUNNING: nodetool repair has been running since/),
   });
   await program.end();
   await killNode(state.directory, 1);

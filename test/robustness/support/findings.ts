@@ -47,7 +47,7 @@ const REPAIRED: Readonly<Record<string, (line: Line) => string>> = {
   "data file repaired": ({ blocks = 0 }) => (blocks > 0 ? "blocks of other replicas" : "another replica's file"),
   "the key-value store was rebuilt": () => "snapshots of the others",
   "this replica has caught up, and may vote": () => "the log of the leader",
-  "a replica that differed has the state of the others": () => "a snapshot of the majority",
+  "a replica that differed agrees with the others again": () => "a snapshot of the majority",
 };
 
 /** Reads from the nodes' logs what they find and mend, from now on. */
@@ -74,7 +74,7 @@ export class Findings {
         const line = JSON.parse(text) as Line;
         const atMs = Date.parse(line.time);
         if (line.message === "log recovered") this.#upSinceMs.delete(log.node);
-        if (line.message === "node runs") this.#upSinceMs.set(log.node, atMs);
+        if (line.message === "node started") this.#upSinceMs.set(log.node, atMs);
         const sinceMs = this.#upSinceMs.get(log.node);
         const by = FOUND[line.message]?.(line, sinceMs === undefined ? undefined : atMs - sinceMs);
         if (by !== undefined) this.found.push({ by, atMs });

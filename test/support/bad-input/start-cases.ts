@@ -214,14 +214,14 @@ export const START_CASES: readonly StartCase[] = [
   identity(
     "a data directory of another cluster",
     "DATA_DIR_FOREIGN",
-    /cluster_name is 'default', the configuration says 'mine'/,
+    /cluster_name is 'default', but the configuration says 'mine'/,
     (target) => identityOf(target, 2),
     { cluster_name: "mine" },
   ),
   identity(
     "a copy of the data directory of a running node",
     "DATA_DIR_IN_USE",
-    /runs at 127\.0\.0\.1:.*a copy/,
+    /is already running at 127\.0\.0\.1:.*a copy/,
     (target) => identityOf(target, 2),
     { default_replica_num: "3" },
   ),
@@ -237,7 +237,7 @@ export const START_CASES: readonly StartCase[] = [
   add(
     "a data directory of another cluster",
     "DATA_DIR_FOREIGN",
-    /belongs to cluster other-uuid, .*seed_nodes to/,
+    /belongs to cluster other-uuid, .*seed_nodes belongs to/,
     (place, target) => {
       const identity = JSON.parse(identityOf(target, 1));
       identity.nodeUuid = "other-node";

@@ -3,19 +3,19 @@ import type { Coverage } from "./coverage.ts";
 
 /** Maps log messages of the nodes to events in the coverage table. */
 const EVENTS: Readonly<Record<string, string>> = {
-  "snapshot made": "snapshot made",
+  "snapshot created": "snapshot made",
   "snapshot installed": "snapshot installed",
   "compaction finished": "files merged",
   "log segments unlinked": "log segment removed",
   "torn tail of the log cut": "torn tail cut",
   "torn segment removed": "torn tail cut",
-  "a replica has moved away and is removed here": "replica deleted",
+  "removed a replica that has moved to another node": "replica deleted",
   "data file repaired": "data file repaired",
-  "a replica that differed has the state of the others": "differing replica mended",
+  "a replica that differed agrees with the others again": "differing replica mended",
   "the key-value store was rebuilt": "store rebuilt",
-  "all members know a newer encoder: it is used from now on": "newer encoder used",
-  "little free space: inserts are refused": "disk nearly full",
-  "hardly any free space: no writes are taken": "disk nearly full",
+  "switched to a newer encoder, which all members support": "newer encoder used",
+  "disk space is low; inserts are rejected": "disk nearly full",
+  "disk is almost full; all writes are rejected": "disk nearly full",
   "this replica has caught up, and may vote": "damaged log recovered",
 };
 

@@ -11,7 +11,7 @@ export interface Difference {
 }
 
 const FOUND = "replicas differ, though they have applied the same log";
-const UNCOMPARED = "a snapshot goes out that no majority could compare";
+const UNCOMPARED = "sending a snapshot that no majority could verify";
 const REPLACED = /^the state of a replica (is kept aside|cannot be kept)$/;
 
 /**
