@@ -35,7 +35,7 @@ const mostMb = (script: Script) =>
 async function startBoth(programs: ExportPrograms, { directory }: LocalClusterState) {
   const collector = programs.collector(0, "--data_dirs", directory);
   const tool = programs.tool(1, { commit_interval_ms: String(INTERVAL_MS) });
-  await eventually("both run", async () => collector.out.includes("collecting") && tool.out.includes("works on"), {
+  await eventually("both run", async () => collector.out.includes("collecting") && tool.out.includes("now active"), {
     limitMs: PATIENCE_MS,
   });
   return { collector, tool };

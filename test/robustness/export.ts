@@ -71,7 +71,7 @@ class Site {
 
   /** The SyncTool that works. One that is killed is missed only after a while, and so is often none. */
   get workingTool(): number | undefined {
-    return TOOLS.find((position) => this.#running.get(position)?.out.includes("task taken"));
+    return TOOLS.find((position) => this.#running.get(position)?.out.includes("task started"));
   }
 
   /** Returns false when there is nothing to kill. */

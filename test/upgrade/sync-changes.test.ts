@@ -105,7 +105,7 @@ const HELD_BACK = DEVICES.map(() => 2);
 it("a centre of 0.3.0 keeps its older rows, and the tags of series that the edge does not alter", async () => {
   const { said, ...left } = await story(today, older, "a");
   expect(left).toEqual({ counts: LIMITED, tags: [OWN, OWN, '{"unit":"rpm"}'] });
-  expect(said).toContain("the series stays, because a 0.3.0 centre cannot check");
+  expect(said).toContain("the series is kept, because a 0.3.0 target cannot check");
 });
 
 it("a cluster with nodes of both releases logs nothing that 0.3.0 cannot apply", async () => {

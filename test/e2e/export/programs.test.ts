@@ -38,13 +38,13 @@ it("has a table follow the cluster, by the scripts, while a collector and a Sync
   const { lake } = programs;
   const [collector, tool] = [programs.collector(0, "--data_dirs", state.directory), programs.tool(1)];
   await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 1)');
-  await Promise.all([says(collector, "collecting"), says(tool, "works on the tasks")]);
+  await Promise.all([says(collector, "collecting"), says(tool, "is now active")]);
   const [otherCollector, otherTool] = [programs.collector(2, "--data_dirs", state.directory), programs.tool(3)];
   expect(await programs.helper("create", "-t", 'root.plant."<b>"', "-m", "2", "-d", lake)).toMatchObject({
     code: 0,
     out: expect.stringContaining(`to file://${lake}, mode 2 FULL_AND_CONTINUOUS`),
   });
-  await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "stands by"), says(otherTool, "stands by")]);
+  await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "stands by"), says(otherTool, "on standby")]);
   await expect.poll(() => outputOf("status")).toMatch(/data\(1,0\).*table scope.*0 of 1/s);
 
   const page = (position: number, accept = "*/*") =>

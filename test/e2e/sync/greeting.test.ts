@@ -84,7 +84,7 @@ it("refuses clusters that cannot send here, and says why", async () => {
     [{ feed: 3, targetPath: "root.f7", storageGroups: ["root.f8"] }, "PATH_INVALID", "root.f8"],
     [{ targetPath: "root.f8" }, "SOURCE_MISMATCH", "not to root.f8"],
     [{ targetPath: "root.*" }, "PATH_INVALID", "root.*"],
-    [{ clusterUuid: "another", clusterName: "other" }, "SOURCE_MISMATCH", "cluster edge sends its rows"],
+    [{ clusterUuid: "another", clusterName: "other" }, "SOURCE_MISMATCH", "cluster edge already uses"],
   ] as const;
   for (const [greeting, code, part] of refused) {
     const message = expect.stringContaining(part) as string;

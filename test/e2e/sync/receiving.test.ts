@@ -97,9 +97,9 @@ it("refuses what is not as it was sent, and takes nothing that follows it", asyn
     [chunkOf(flipped(block)), "BLOCK_MALFORMED", ""],
     [chunkOf(bytes.subarray(0, 40)), "FRAME_MALFORMED", ""],
     [{ ...chunkOf(bytes), decompressedBytes: 100 }, "FRAME_MALFORMED", ""],
-    [{ ...(await compressedChunk(good(2))), decompressedBytes: 2 ** 31 }, "FRAME_MALFORMED", "at most"],
+    [{ ...(await compressedChunk(good(2))), decompressedBytes: 2 ** 31 }, "FRAME_MALFORMED", "the limit is"],
     [chunkOf(encodeItems([])), "FRAME_MALFORMED", "without items"],
-    [chunkOf(encodeItems(good(1))), "FRAME_MALFORMED", "place"],
+    [chunkOf(encodeItems(good(1))), "FRAME_MALFORMED", "item position"],
     [chunkOf(encodeItems([rowsOf(at(2), "root.elsewhere", [1n], { s: ["DOUBLE", [1]] })])), "PATH_INVALID", "below"],
   ] as const;
   for (const [chunk, code, part] of wrong) {
@@ -128,8 +128,8 @@ it("widens columns where nothing is lost, leaves out the others, and names them 
   const { error, refused } = await from.items([item(1)]);
   expect(error).toBeNull();
   expect(refused.map(({ path, reason }) => [path, reason])).toEqual([
-    ["root.types.d.exact", "it is DOUBLE at the centre, and INT64 at the edge"],
-    ["root.types.d.flag", "it is BOOLEAN at the centre, and INT32 at the edge"],
+    ["root.types.d.exact", "it is DOUBLE on the target, but INT64 on the source"],
+    ["root.types.d.flag", "it is BOOLEAN on the target, but INT32 on the source"],
   ]);
   expect((await from.items([item(2)])).refused).toEqual([]);
   expect(await rows("SELECT long, real, exact, flag, fine FROM root.types.d")).toEqual([

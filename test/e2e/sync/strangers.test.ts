@@ -27,7 +27,7 @@ it.each([
   socket.resume();
   socket.write(Uint8Array.from(bytes));
   await once(socket, "close");
-  await expect.poll(() => log().slice(before)).toContain("as the sync client and the pipes of Apache IoTDB do");
+  await expect.poll(() => log().slice(before)).toContain("like Apache IoTDB's sync client and pipes");
 });
 
 it("closes a caller whose address is not in the white list, and the log names it", async () => {

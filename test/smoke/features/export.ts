@@ -20,7 +20,7 @@ export function exportScenarios(cluster: Cluster): void {
       "INSERT INTO root.exported.skipped(time, other) VALUES (1, 99)",
     );
     const [collector, tool] = [programs.collector(0, "--data_dirs", cluster.directory), programs.tool(1)];
-    await Promise.all([printed(collector, "collecting"), printed(tool, "works on the tasks")]);
+    await Promise.all([printed(collector, "collecting"), printed(tool, "is now active")]);
     const task = ["-t", "root.exported.*.s"];
     expect(await programs.helper("create", ...task, "-m", "2", "-d", programs.lake)).toMatchObject({ code: 0 });
     // Tables have microseconds.
