@@ -314,7 +314,7 @@ it("reports which cluster is not running", async () => {
   writeFileSync(`${edge.dataDirectory}/owner-door.json`, door);
   await expect(sendOnce(settings)).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
-    message: expect.stringContaining(`the node of ${edge.dataDirectory} does not run`),
+    message: expect.stringContaining(`the node of ${edge.dataDirectory} is not running`),
   });
 });
 
