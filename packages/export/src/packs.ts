@@ -14,7 +14,6 @@ export interface SlotBatchEnd {
   readonly kind: "end";
   /** The batch is complete for the slots before this one. */
   readonly untilSlot: number;
-  /** True for the last batch of the range. */
   readonly isLast: boolean;
   /** The number of entries before this one. */
   readonly entries: number;

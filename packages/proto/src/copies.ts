@@ -124,7 +124,6 @@ export interface CopyNext {
 
 export interface Collecting {
   readonly node: number;
-  /** A warning for the collector's operator. */
   readonly warning?: string;
 }
 

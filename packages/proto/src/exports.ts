@@ -120,7 +120,6 @@ export interface TaskProgress {
   readonly tables: readonly TableProgress[];
 }
 
-/** The status that a SyncTool reports. */
 export interface ToolProgress {
   /** A random number that changes with each start. */
   readonly id: number;
@@ -182,7 +181,6 @@ export interface ExportsReport {
   readonly collectors: readonly { readonly endpoint: string; readonly nodes: readonly number[] }[];
 }
 
-/** The fields common to all collector calls. */
 export interface CollectorCall {
   readonly token: string;
   readonly task: number;

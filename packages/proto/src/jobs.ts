@@ -36,7 +36,6 @@ export interface JobReport {
   /** `none`: the nodes have no record of a job. */
   readonly state: "none" | "runs" | "done" | "stopped";
   readonly kind?: JobKind;
-  /** The start time. */
   readonly since?: string;
   readonly nodes: readonly {
     readonly node: number;
@@ -52,7 +51,6 @@ export interface JobReport {
   /** The damage that the job found. */
   readonly damages: readonly {
     readonly node: number;
-    /** A data file, the key-value store, or the log. */
     readonly what: "file" | "store" | "log";
     /** The group of a data file. */
     readonly group?: string;

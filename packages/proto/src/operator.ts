@@ -79,7 +79,6 @@ export interface Changed {
 export interface GroupsReport {
   readonly groups: readonly {
     readonly group: string;
-    /** The nodes that have a replica. */
     readonly members: readonly number[];
     /** 0 if there is currently none. */
     readonly leader: number;
@@ -124,7 +123,6 @@ export interface MovesReport {
   readonly waiting: readonly PlannedMove[];
   /** Groups that must split first, so that their replicas can be spread evenly. */
   readonly splitting: readonly string[];
-  /** Nodes that are being removed. */
   readonly leaving: readonly number[];
   readonly missingBytes: number;
   /** An estimate for all moves together. */
@@ -194,7 +192,6 @@ export interface LogsReport {
     readonly commitIndex: number;
     readonly appliedIndex: number;
     readonly checkpointIndex: number;
-    /** The oldest entry that is in memory. */
     readonly memoryFirstIndex: number;
     readonly memoryBytes: number;
     readonly voters: readonly number[];
@@ -212,9 +209,7 @@ export interface DrainReport {
 }
 
 export interface ForceReport {
-  /** The nodes that do not respond. */
   readonly silent: readonly number[];
-  /** The groups that have lost their majority. */
   readonly groups: readonly {
     readonly group: string;
     /** The node with the most up-to-date replica. */

@@ -5,7 +5,6 @@ import type { SenderSettings } from "./settings.ts";
 interface RuleParts extends Pick<SenderSettings, "sendsDeletions"> {
   /** The negotiated protocol. It is 1 while any target node runs release 0.3.0. */
   readonly protocol: number;
-  /** True for a range of the ahead feed. */
   readonly isAhead: boolean;
   readonly reader: Pick<RangeReader, "seriesWithRows">;
   readonly holdBack: (series: readonly CopyRefusal[]) => void;

@@ -5,7 +5,6 @@ import type { SyncSums } from "@ringtide/proto";
 export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest"> &
   Partial<Pick<SyncSums, "firstTime">>;
 
-/** All days of the series of one device. */
 export interface DeviceSums {
   readonly device: string;
   readonly days: readonly DaySum[];

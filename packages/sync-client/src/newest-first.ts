@@ -25,7 +25,6 @@ export class NewestFirst {
     this.#nextMs = parts.clock.monotonicMs() + parts.periodMs;
   }
 
-  /** Returns the interruption for a group's range. */
   of(group: number): Interruption {
     const { clock } = this.#parts;
     return {

@@ -1,7 +1,6 @@
 import type { Clock } from "@ringtide/common";
 import type { CopyRefusal } from "@ringtide/proto";
 
-/** The progress of a round. */
 export interface Progress {
   /** How many of this node's groups have been processed. */
   readonly doneGroups: number;
@@ -26,7 +25,6 @@ export function timeLeft(clock: Clock): (doneBytes: number, totalBytes: number) 
   };
 }
 
-/** The result of a round. */
 export interface RoundReport {
   /** Rows that were new on the target. */
   readonly rows: number;

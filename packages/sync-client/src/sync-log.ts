@@ -19,7 +19,6 @@ export interface Place {
   readonly cut?: number;
   /** The target has everything up to this position. Absent if it has nothing yet. */
   readonly place?: RangePlace | undefined;
-  /** The target has the entire range. */
   readonly isWhole?: boolean;
 }
 

@@ -15,7 +15,6 @@ export interface VerificationParts {
   /** The sums of the source and of the target, both with source paths. */
   readonly here: Sums;
   readonly there: Sums;
-  /** Returns true for devices that are synced. */
   readonly isSent: (device: string) => boolean;
   /** Returns true if the target may have older rows of the device than the source. */
   readonly keepsOlder: (device: string) => boolean;

@@ -26,7 +26,6 @@ export interface SumsOptions {
   readonly perform: (statement: Statement, text: string) => Promise<StatementResult>;
 }
 
-/** Some series of one device. */
 interface OfDevice {
   readonly device: string;
   readonly series: readonly { readonly measurement: string; readonly isNumber: boolean }[];

@@ -145,7 +145,6 @@ export class RejectedColumns {
     return view.times().offsets.findIndex((offset) => base + BigInt(offset) > (this.#lastTime ?? 0n));
   }
 
-  /** Rejects all series of an item. */
   leaveOutItem({ device, measurements }: ImportItem, reason: string, leftOut: SyncRefused[]): void {
     for (const measurement of measurements) this.#leaveOut(`${device}.${measurement}`, reason, leftOut);
   }

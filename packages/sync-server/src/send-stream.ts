@@ -30,9 +30,7 @@ export interface SendStreamOptions {
   readonly memory: SharedMemory;
   readonly windows: Windows;
   readonly retryTimeoutMs: number;
-  /** The maximum decompressed size of a chunk. */
   readonly chunkBytes: number;
-  /** Queued items are batched up to this size. */
   readonly joinedBytes: number;
 }
 

@@ -11,7 +11,6 @@ export interface CollectorSettings {
   readonly packBytes: number;
   /** The memory budget of all streams together. */
   readonly unwrittenBytes: number;
-  /** The timeout for requests to nodes. */
   readonly requestTimeoutMs: number;
 }
 
@@ -66,7 +65,6 @@ export class Collector {
     };
   }
 
-  /** Serves requests until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     for (const { directories } of this.#nodes) await this.#ports.disk.removeDir(directories.links);
     const listener = await this.#listen();

@@ -12,7 +12,6 @@ export class Changes {
     this.spool = spool;
   }
 
-  /** The total size of the blocks. */
   get sizeBytes(): number {
     return this.spool.sizeBytes;
   }

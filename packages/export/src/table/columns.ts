@@ -20,7 +20,6 @@ type ColumnType = Exclude<SeriesTypeName, "STRING">;
 
 /** A column that holds the values of a measurement. */
 interface SeriesColumn {
-  /** The column name in the table. */
   readonly name: string;
   readonly measurement: string;
   readonly type: ColumnType;
@@ -126,7 +125,6 @@ export class TableColumns {
     return place;
   }
 
-  /** Returns all columns of a measurement. */
   numbersOf(measurement: string): readonly number[] {
     return this.#columns.flatMap((column, i) => (column.measurement === measurement ? [i] : []));
   }
@@ -157,7 +155,6 @@ export class TableColumns {
     ];
   }
 
-  /** The schema in Delta's JSON format. */
   get schemaString(): string {
     return JSON.stringify({
       type: "struct",

@@ -18,7 +18,6 @@ export interface FileWriterOptions {
   readonly precision: Precision;
   readonly columns: TableColumns;
   readonly month: string;
-  /** The prefix of new file names. */
   readonly prefix: string;
   readonly wallMs: () => number;
   readonly groupValues?: number;
@@ -39,7 +38,6 @@ export class MonthWriter {
   readonly #options: FileWriterOptions;
   readonly #added: AddedFile[] = [];
   #open: Open | undefined;
-  /** The total across all files. */
   rows = 0;
 
   constructor(options: FileWriterOptions) {

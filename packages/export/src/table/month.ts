@@ -16,7 +16,6 @@ export interface MonthChange {
   readonly month: Month;
   readonly files: readonly AddedFile[];
   readonly spool: Spool;
-  /** Keyed by device. */
   readonly deletions: ReadonlyMap<string, readonly Deletion[]>;
   readonly columns: TableColumns;
   readonly precision: Precision;

@@ -62,7 +62,6 @@ export class TableExport {
   readonly #table: DeltaTable;
   readonly #writer: number;
   readonly #columns: TableColumns;
-  /** The number of columns in the committed schema. */
   #committedColumns: number;
   #hasLeftovers = true;
   #mayHaveOldBounds = true;
