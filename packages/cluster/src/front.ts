@@ -19,23 +19,23 @@ export interface ClusterData {
   /** Missing storage groups are created first, if that is allowed. */
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written>;
   delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written>;
-  /** Calls `ask` again when a group has split before the query began there. */
+  /** Calls `ask` again if a group split before the query started on it. */
   read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>): Promise<T>;
   placeOf(device: string): DevicePlace;
-  /** Returns 1. STORAGE_GROUP_EXISTS when there is one at, above or below the path. */
+  /** Returns 1. Throws STORAGE_GROUP_EXISTS if a storage group exists at, above or below the path. */
   createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
-  /** For a device that lies in none, as an insert does. */
+  /** Creates the storage group for a device that is in none, as an insert would. */
   createStorageGroupFor(device: string): Promise<void>;
-  /** Closes all memtables. */
+  /** Flushes all memtables. */
   flush(): Promise<void>;
-  /** Starts merging data files: those that are due, or all. */
+  /** Starts compacting data files: those that are due, or all. */
   compactFiles(all: boolean): Promise<void>;
 }
 
-/** What sessions and doors see of the cluster. */
+/** The interface through which sessions and listeners use the cluster. */
 export interface ClusterFront {
   readonly data: ClusterData;
-  /** The state that all nodes share, as this node has it. */
+  /** This node's copy of the state that all nodes share. */
   readonly metaState: MetaState;
   /** Changes that state, or brings this node's copy up to date. */
   readonly coordinator: Pick<
@@ -48,16 +48,16 @@ export interface ClusterFront {
   readonly queries: NodeQueries;
   readonly self: NodeId;
   readonly record: FormationRecord;
-  /** Doors tell it of the clusters that send rows to this node. */
+  /** Records the source clusters that sync rows to this node. */
   readonly sourceContacts: Pick<SourceContacts, "heard">;
-  /** Undefined for a node that does not answer within a second. */
+  /** Returns the status of every member; undefined for a node that does not respond within 1 s. */
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   /** Clears the caches of this node. */
   clearCaches(): void;
-  /** From now on, the task ticks while this node leads the meta group. */
+  /** Registers a task that ticks while this node leads the meta group. */
   whileLeading(task: LeaderTask): void;
-  /** From now on, the task ticks on this node: five times a second, or more often. */
+  /** Registers a task that ticks on this node, at least five times per second. */
   whileRunning(task: LeaderTask): void;
-  /** Takes what the continuous queries of this node have done. */
+  /** Receives the progress of this node's continuous queries. */
   readonly progressNotes: Pick<ProgressNotes, "add">;
 }

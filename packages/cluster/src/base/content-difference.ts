@@ -1,21 +1,21 @@
 import type { NodeId } from "@ringtide/common";
 import type { Content } from "@ringtide/engine";
 
-/** What each replica of a group has at one log position. Undefined for one that does not say. */
+/** The content digests of a group's replicas at one log position. Undefined for a replica that reported none. */
 export type Contents = ReadonlyMap<NodeId, Content | undefined>;
 
-/** How what a replica has compares with what a majority has at the same log position. */
+/** How a replica's content compares with the majority's at the same log position. */
 export interface ContentStanding {
   readonly is: "agrees" | "differs" | "unknown";
-  /** In what it differs from the majority, or without one, from any other. */
+  /** The parts that differ from the majority or, if there is no majority, from any other replica. */
   readonly in: readonly (keyof Content)[];
-  /** Nodes that have what the majority has. Empty: there is no majority. */
+  /** The nodes in the majority. Empty if there is none. */
   readonly from: readonly NodeId[];
 }
 
 const KINDS: readonly (keyof Content)[] = ["files", "schema", "deletions", "records"];
 
-/** Judges one replica. All of the group count for a majority, also those that do not say what they have. */
+/** Compares one replica with the rest. A majority is counted over all replicas, even those that reported nothing. */
 export function contentStanding(node: NodeId, contents: Contents): ContentStanding {
   const own = contents.get(node);
   const known = Array.from(contents).flatMap(([id, content]) => (content === undefined ? [] : [{ id, content }]));

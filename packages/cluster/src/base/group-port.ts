@@ -4,7 +4,7 @@ import { type GroupNumber, META_GROUP } from "@ringtide/common";
 export const GROUP_PORTS = ["meta", "data"] as const;
 export type GroupPort = (typeof GROUP_PORTS)[number];
 
-/** The port at which the members of a group talk to each other. */
+/** Returns the port on which the members of a group communicate. */
 export function portOf(group: GroupNumber): GroupPort {
   return group === META_GROUP ? "meta" : "data";
 }
@@ -13,10 +13,8 @@ export const META_SERVICE = "ringtide.v1.Meta";
 export const DATA_SERVICE = "ringtide.v1.Data";
 export const HEARTBEAT_SERVICE = "ringtide.v1.Beat";
 
-/**
- * Version of the protocol on the internal ports. When nodes meet, each names the oldest and the newest that it knows.
- */
+/** The protocol version of the internal ports. In Hello, each node states the range of versions that it supports. */
 export const PROTOCOL_VERSION = 1;
 
-/** Largest message without log entries, fragments or results. */
+/** The size limit of messages that carry no log entries, fragments or results. */
 export const MAX_CONTROL_BYTES = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import type { GroupNumber, NodeId, Precision, SlotStrategy } from "@ringtide/common";
 import type { SlotRun, SplitPart } from "@ringtide/engine";
 
-/** Where a node's doors are reached. Host names are kept as written. */
+/** The host and ports of a node. Host names are kept unresolved. */
 export interface NodeAddresses {
   readonly host: string;
   readonly metaPort: number;
@@ -19,13 +19,13 @@ export interface MemberRecord {
 export interface NodeRecord extends MemberRecord {
   /** The node is being removed: its replicas move to other nodes. */
   readonly isLeaving?: true;
-  /** Where the node stands: `site/rack/machine`, or only the first of them. What stands in one place may fail together. */
+  /** The node's failure domain: `site/rack/machine`, or a prefix of it. Nodes in one location may fail together. */
   readonly location?: string;
-  /** The data directory is gone, and another node has the addresses. */
+  /** The node's data directory is lost, and another node has taken over its addresses. */
   readonly isLost?: true;
 }
 
-/** What the nodes agree on when the cluster forms. Every member keeps it in its data directory. */
+/** The settings that the nodes agree on when the cluster forms. Every member stores them in its data directory. */
 export interface FormationRecord {
   readonly clusterUuid: string;
   readonly clusterName: string;
@@ -34,22 +34,21 @@ export interface FormationRecord {
   readonly groupsPerHeader: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
-  /** The newest cluster version that the first node knew. Missing where release 0.2 or an earlier one formed the cluster. */
+  /** The newest cluster version that the first seed supported. Absent if release 0.2 or earlier formed the cluster. */
   readonly formedAtVersion?: number | undefined;
-  /** The cluster began with the rows of a backup. `formedAtVersion` is then that of the cluster which had them first. */
+  /** Set if the cluster was restored from a backup. `formedAtVersion` is then that of the original cluster. */
   readonly restored?: Restored;
 }
 
-/** What a cluster takes over from a backup when it forms. */
+/** The state that a new cluster inherits from a backup. */
 export interface Restored {
-  /** The UUID of the cluster that had the rows first. */
+  /** The UUID of the cluster in which the data originated. */
   readonly firstUuid: string;
   readonly groups: readonly StoredGroup[];
-  /** The last group that split off from another. Missing before the first. */
+  /** The last group created by a split. Absent if no group has split. */
   readonly lastPart?: GroupNumber | undefined;
 }
 
-/** The member with this node UUID. Undefined when there is none. */
 export function memberOf<M extends MemberRecord>(members: readonly M[], nodeUuid: string): M | undefined {
   return members.find((member) => member.uuid === nodeUuid);
 }
@@ -58,29 +57,29 @@ export function addressText(addresses: NodeAddresses): string {
   return `${addresses.host}:${addresses.metaPort}:${addresses.dataPort}:${addresses.clientPort}`;
 }
 
-/** What the meta group has planned for a data group. */
+/** The meta group's plan for one data group. */
 export interface DataGroupPlan {
   readonly group: GroupNumber;
   /** The preferred leader. */
   readonly home: NodeId;
   /** The nodes that have a replica. */
   readonly members: readonly NodeId[];
-  /** The nodes that will have one. Undefined while the group does not move. */
+  /** The members after the current move. Undefined unless replicas are being moved. */
   readonly wanted?: readonly NodeId[];
-  /** The log index of the group's last split. Undefined while it has never split. */
+  /** The log index of the group's last split. Undefined if it has never split. */
   readonly epoch?: number;
-  /** The group is to split: it keeps the slots of the first part, which has its number. */
+  /** The parts of a planned split. The first part keeps the group's number. */
   readonly parts?: readonly SplitPart[];
   /** The group from which this one split off, the log index of the split, and the members at that time. */
   readonly origin?: { readonly group: GroupNumber; readonly index: number; readonly members: readonly NodeId[] };
 }
 
-/** A data group as a checkpoint of the meta state stores it: its plan, and its slots as runs [first, after the last]. */
+/** A data group as stored in a meta checkpoint: its plan, and its slots as half-open ranges [first, end). */
 export interface StoredGroup extends DataGroupPlan {
   readonly slots: readonly SlotRun[];
 }
 
-/** All nodes that have a replica of the group or get one. */
+/** Returns the nodes that have a replica of the group or are about to receive one. */
 export function holdersOf({ members, wanted = [] }: DataGroupPlan): readonly NodeId[] {
   return [...new Set([...members, ...wanted])];
 }

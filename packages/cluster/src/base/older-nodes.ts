@@ -6,7 +6,10 @@ interface Asked {
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
 }
 
-/** UNSUPPORTED, with the nodes that are in the way, until all members know the feature. `what`: "rows can be exported". */
+/**
+ * Throws UNSUPPORTED, naming the nodes that block the feature, unless all members support it. `what` starts the
+ * message, for example "rows can be exported".
+ */
 export async function requireFeature(
   cluster: Asked,
   feature: Parameters<typeof knows>[1],
@@ -19,6 +22,6 @@ export async function requireFeature(
     if (status === undefined) return [`node ${node} does not answer`];
     return status.version === VERSION ? [] : [`node ${node} runs ${status.version ?? "0.1.0"}`];
   });
-  const reason = others.length > 0 ? others.join(", ") : "they have, and agree on that in a moment";
+  const reason = others.length > 0 ? others.join(", ") : "all nodes have it, and the cluster will enable it shortly";
   throw new RingtideError("UNSUPPORTED", `${what} once all nodes have version ${VERSION}: ${reason}`);
 }

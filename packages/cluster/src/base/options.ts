@@ -16,7 +16,7 @@ import type { NodeAddresses } from "./members.ts";
 import type { DoorAddresses, NodeSettings } from "./status.ts";
 import type { ClusterVersion } from "./version.ts";
 
-/** The interfaces through which a node uses its machine. */
+/** The environment interfaces, through which a node accesses its machine. */
 export interface Ports {
   readonly clock: Clock;
   readonly random: Random;
@@ -34,30 +34,30 @@ export interface ClusterOptions {
   readonly logDirectory: string;
   readonly clusterName: string;
   readonly addresses: NodeAddresses;
-  /** Where the node stands; see NodeRecord. */
+  /** The node's failure domain; see NodeRecord. */
   readonly location?: string | undefined;
   readonly bindHost: string;
-  /** Where callers reach the doors that this node has now. */
+  /** Returns the addresses of the node's open ports. */
   readonly doorAddresses?: () => DoorAddresses;
   readonly seeds: readonly NodeAddresses[];
   /**
-   * The node joins a running cluster, of which `seeds` are members. `replace`: it takes the place of the member with the
-   * same addresses. Undefined: it forms a cluster with the seeds. Matters only while the data directory is empty.
+   * Makes the node join the running cluster of `seeds` instead of forming a new one with them. With `replace`, it
+   * replaces the member that has the same addresses. Ignored unless the data directory is empty.
    */
   readonly join?: { readonly replace: boolean } | undefined;
   /** Configuration keys that must have the same value on every node, as text. */
   readonly agreement: Readonly<Record<string, string>>;
   readonly internalSecret: string;
-  /** Only reported: the network port does TLS. */
+  /** For the node's status only; the `Net` interface implements TLS. */
   readonly tls?: NodeSettings["tls"];
   readonly replicas: number;
   readonly groupsPerHeader: number;
-  /** When nodes join, groups split until there are so many for each node. 0: never. */
+  /** When nodes join, groups split until there are this many per node. 0 disables splitting. */
   readonly minGroupsPerNode: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
   readonly autoCreateSchema: boolean;
-  /** Time to live of new storage groups. Left out: their points do not expire. */
+  /** The TTL of new storage groups. If absent, their points do not expire. */
   readonly defaultTtlMs?: number | undefined;
   /** Accept rows with times after the year 9999. */
   readonly allowLateTimes: boolean;
@@ -66,18 +66,18 @@ export interface ClusterOptions {
   readonly heartbeatMs: number;
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
-  /** A leader steps down when a disk has not answered for longer than this. */
+  /** A leader steps down when a disk has not responded for longer than this. */
   readonly diskStallLimitMs: number;
-  /** A leader steps down when its main loop was blocked for longer than this. */
+  /** A leader steps down when its event loop was blocked for longer than this. */
   readonly loopStallLimitMs: number;
 
   readonly connectTimeoutMs: number;
   readonly writeTimeoutMs: number;
-  /** Longest wait for the next part of a read's answer. */
+  /** The longest wait for the next message of a read's result. */
   readonly readTimeoutMs: number;
-  /** Inserts are refused when data or log have less free space than this. */
+  /** Inserts are rejected when the data or log disk has less free space than this. */
   readonly diskLowWaterBytes: number;
-  /** All commands are refused when data or log have less free space than this. */
+  /** All commands are rejected when the data or log disk has less free space than this. */
   readonly diskReserveBytes: number;
   readonly maxConnections: number;
   readonly maxEntryBytes: number;
@@ -90,41 +90,41 @@ export interface ClusterOptions {
   readonly logCloseBytes: number;
   /** Memory for the indexes of data files. */
   readonly indexCacheBytes: number;
-  /** How many files of about one size are compacted into one. */
+  /** The number of similarly sized files that are compacted into one. */
   readonly compactionFiles: number;
   readonly compactionMaxBytes: number;
   readonly compactionBytesPerSecond: number;
   /** How often expired points are deleted from the disk. */
   readonly expiryIntervalMs: number;
-  /** Each data file is read once in this time, to see whether it is still good. 0: never. */
+  /** The scrub reads every data file once in this period. 0 disables it. */
   readonly scrubRoundMs: number;
   readonly logRetainBytes: number;
   readonly logRetainEntries: number;
-  /** A catch-up by snapshot is given up when it makes no progress for this long. */
+  /** A snapshot transfer is aborted when it makes no progress for this long. */
   readonly catchUpTimeoutMs: number;
-  /** Limit for all snapshot files that the node sends, together. */
+  /** The rate limit for all snapshot files that the node sends. */
   readonly snapshotBytesPerSecond: number;
-  /** A group with nothing to do for this long becomes quiet: it sends no heartbeats of its own. 0: never. */
+  /** A group that is idle for this long becomes quiescent and stops sending its own heartbeats. 0 disables this. */
   readonly quiesceAfterMs: number;
-  /** Leaders answer strong reads under a lease. This needs clocks that run at most 10 % too fast or too slow. */
+  /** Leaders serve strong reads under a lease. This requires a clock drift of at most 10%. */
   readonly leaseReads: boolean;
-  /** The newest block encoder that this node knows. The cluster uses it once all members know it. */
+  /** The newest block encoder that this node supports. The cluster uses it once all members do. */
   readonly encoderVersion: EncoderVersion;
-  /** The newest cluster version that this node knows. The cluster uses it once all members know it. */
+  /** The newest cluster version that this node supports. The cluster uses it once all members do. */
   readonly clusterVersion: ClusterVersion;
   readonly shutdownGraceMs: number;
-  /** How often the age of the running node rises, for tests. Default: every hour. */
+  /** For tests: how often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number;
 
   /** Runs a query fragment on a replica. The query package implements this function. */
   readonly runFragment: (fragment: Uint8Array, reader: EngineReader, signal: AbortSignal) => AsyncIterable<Uint8Array>;
-  /** Called repeatedly while the node waits for other seeds. The node awaits the promise before it goes on. */
+  /** Called repeatedly, and awaited, while the node waits for other seeds. */
   readonly onWait?: (wait: SeedWait) => Promise<void>;
-  /** The host names of these seeds that do not resolve yet. A node that joins waits for them, until this throws. */
+  /** Returns the seed host names that do not resolve yet. A joining node waits for them until this function throws. */
   readonly unresolvedOf?: (seeds: readonly NodeAddresses[]) => Promise<readonly string[]>;
-  /** The node was removed from the cluster: the process should stop cleanly. */
+  /** Called when the node has been removed from the cluster. The process should shut down cleanly. */
   readonly onRemoved?: (error: Error) => void;
-  /** The node cannot go on, for example because a disk failed: the process has to end. */
+  /** Called when the node cannot continue, for example after a disk failure. The process must exit. */
   readonly onFatal: (error: Error) => void;
 }
 

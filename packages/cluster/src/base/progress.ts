@@ -1,26 +1,26 @@
-/** How far a continuous query is. The points of all runs up to `last` are written. Times are in ticks. */
+/** The progress of a continuous query. All runs up to `last` have written their points. Times are in ticks. */
 export interface ContinuousProgress {
-  /** The border of the next run. Missing: the first one is still to come. */
+  /** The scheduled time of the next run. Absent before the first run. */
   readonly next?: string;
-  /** The border of the last run that was done. */
+  /** The scheduled time of the last completed run. */
   readonly last?: string;
-  /** Runs that were left out. */
+  /** The number of skipped runs. */
   readonly skipped: number;
-  /** Of the last run that had something to compute. Missing before that run, and before cluster version 4. */
+  /** The output of the last run that had something to compute. Absent before that run, and before cluster version 4. */
   readonly output?: {
     readonly points: number;
-    /** The series to which it would have written any values. */
+    /** The number of target series, whether or not they received values. */
     readonly targets: number;
-    /** The number of such runs while none of them has written a point. 0 once one has. */
+    /** The number of such runs so far, as long as none has written a point. After that it is 0. */
     readonly emptyRuns: number;
   };
-  /** Why a run has last failed. */
+  /** The most recent error of a run. */
   readonly error?: string;
-  /** The next run has failed, for a reason that passes by itself, or for one that a person has to remove. */
+  /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";
 }
 
-/** What a node tells of a query that it runs. `serial` rises with each note of an attempt. */
+/** A node's progress report for a query that it runs. `serial` increases with each report of an attempt. */
 export interface ProgressNote {
   readonly place: number;
   readonly attempt: number;

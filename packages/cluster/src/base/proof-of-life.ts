@@ -2,25 +2,25 @@ import type { GroupNumber } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ClusterVersion } from "./version.ts";
 
-/** What a heartbeat says about its sender's disks, main loop and versions. */
+/** The liveness report in a heartbeat: the state of the sender's disks and event loop, and its versions. */
 export interface ProofOfLife {
-  /** Age of the oldest write or sync that a disk has not finished, in ms. */
+  /** The age of the oldest unfinished disk write or sync. */
   readonly oldestPendingSyncMs: number;
-  /** Longest recent turn of the main loop, in ms. */
+  /** The longest recent iteration of the event loop. */
   readonly longestTurnMs: number;
   readonly diskLevel: DiskLevel;
-  /** The newest block encoder that the sender knows. The receiver lowers it to the newest one that it knows itself. */
+  /** The newest block encoder that the sender supports. The receiver caps it at its own newest. */
   readonly encoderVersion: EncoderVersion;
-  /** The newest cluster version that the sender knows, lowered by the receiver in the same way. */
+  /** The newest cluster version that the sender supports, capped in the same way. */
   readonly clusterVersion: ClusterVersion;
-  /** The sender hands its leaderships to others, and takes none. */
+  /** The sender is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains: boolean;
-  /** The sender's replicas that are not fit, each with the sum of its flaws. Left out: all are fit. */
+  /** The sender's unfit replicas, each with the sum of its `UnfitReason` values. Absent if all are fit. */
   readonly unfitReasons?: ReadonlyMap<GroupNumber, number>;
 }
 
 /**
- * 0: there is room. 1: less free space than disk_low_water_bytes. 2: less than disk_reserve_bytes, or a write did not
- * fit.
+ * How full a disk is. 0: enough free space. 1: less than disk_low_water_bytes. 2: less than disk_reserve_bytes, or a
+ * write failed for lack of space.
  */
 export type DiskLevel = 0 | 1 | 2;

@@ -1,4 +1,4 @@
-/** Where a data directory has what an earlier node in its place has left. */
+/** Returns the directory to which `--replace` moves the files of the previous node. */
 export function replacedIn(dataDirectory: string): string {
   return `${dataDirectory}/replaced`;
 }

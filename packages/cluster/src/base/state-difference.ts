@@ -1,12 +1,12 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import type { ReplicaStatus } from "./status.ts";
 
-/** What a node tells of the states of its replicas. Its status has that too. */
+/** The state digests that a node reports for its replicas; a subset of `NodeStatus`. */
 export interface ReportedStates {
   readonly replicas: readonly Pick<ReplicaStatus, "group" | "stateDigests" | "gaveUncompared">[];
 }
 
-/** Undefined for a node that did not answer. */
+/** The reports by node. The value is undefined for a node that did not respond. */
 export type States = ReadonlyMap<NodeId, ReportedStates | undefined>;
 
 function reportIn(reported: ReportedStates | undefined, group: GroupNumber) {
@@ -17,7 +17,10 @@ function digestsIn(reported: ReportedStates | undefined, group: GroupNumber) {
   return reportIn(reported, group)?.stateDigests ?? [];
 }
 
-/** Others may agree with these nodes only because they have copied them. A party with one of them outvotes nobody. */
+/**
+ * Returns the nodes that sent snapshots which could not be compared. Other replicas may agree with them only because
+ * they copied their state, so a party that includes one cannot outvote another.
+ */
 function copiedAmong(nodes: readonly NodeId[], states: States, group: GroupNumber): readonly NodeId[] {
   return nodes.filter((node) => reportIn(states.get(node), group)?.gaveUncompared === true);
 }
@@ -28,7 +31,7 @@ interface Party {
   readonly nodes: readonly NodeId[];
 }
 
-/** The largest party first. Replicas without that checkpoint are in none. */
+/** Groups the nodes by their digest at a checkpoint, largest party first. Replicas without it are omitted. */
 function partiesAt(index: number, states: States, group: GroupNumber, nodes: Iterable<NodeId>): readonly Party[] {
   const byDigest = new Map<string, NodeId[]>();
   for (const node of nodes) {
@@ -39,21 +42,21 @@ function partiesAt(index: number, states: States, group: GroupNumber, nodes: Ite
   return parties.sort((x, y) => y.nodes.length - x.nodes.length);
 }
 
-/** Replicas of one group with another state after the same log. */
+/** Describes replicas of one group that reached different states from the same log. */
 export interface StateDifference {
   /** The first log index at which they are known to differ. */
   readonly since: number;
-  /** The nodes by what their replicas have, the largest party first. */
+  /** The nodes, grouped by the state of their replicas, largest party first. */
   readonly parties: readonly (readonly NodeId[])[];
-  /** The first party is a majority of the voters. Otherwise nobody can say who is right. */
+  /** The first party is a majority of the voters. Otherwise the correct state is unknown. */
   readonly hasMajority: boolean;
-  /** Nodes of the first party that gave snapshots which nobody could compare. Missing when there are none. */
+  /** The nodes of the first party that sent snapshots which could not be compared. Absent if there are none. */
   readonly copied?: readonly NodeId[];
 }
 
 /**
- * Compares the state digests that nodes report for a group. Replicas that have no checkpoint in common are not compared.
- * A digest includes the ones before it, so replicas that differ once do so for ever.
+ * Compares the state digests that nodes report for a group. Replicas without a common checkpoint are not compared.
+ * Digests are chained, so replicas that differ once differ from then on.
  */
 export function stateDifference(
   states: States,
@@ -67,7 +70,7 @@ export function stateDifference(
     .filter(({ parties }) => parties.length > 1);
   const [first] = differing;
   if (first === undefined) return undefined;
-  // The checkpoint that most replicas have says most.
+  // The checkpoint that most replicas share is the most informative.
   const [{ parties } = first] = differing.toSorted((a, b) => b.parties.flat().length - a.parties.flat().length);
   const votes = voters.filter((id) => parties[0]?.includes(id));
   const copied = copiedAmong(votes, states, group);
@@ -78,12 +81,12 @@ export function stateDifference(
 /** How the state of one replica compares with that of a majority. */
 export type Standing =
   | { readonly is: "agrees" }
-  /** These nodes have what the majority has. */
+  /** `from` lists the nodes in the majority. */
   | { readonly is: "differs"; readonly from: readonly NodeId[] }
-  /** Too few have a checkpoint in common with it, or there is no majority. */
+  /** Too few replicas share a checkpoint with this one, or there is no majority. */
   | { readonly is: "unknown" };
 
-/** `isInDoubt`: another replica has contradicted this one before, whether or not it is heard now. */
+/** `isInDoubt` means that another replica has contradicted this one before, even if it is unreachable now. */
 export function standingOf(
   node: NodeId,
   states: States,
@@ -101,19 +104,19 @@ export function standingOf(
   return { is: "unknown" };
 }
 
-/** The first log index at which two nodes have different states. */
+/** Returns the first log index at which two nodes have different states. */
 export function firstContradiction(nodes: readonly [NodeId, NodeId], states: States, group: GroupNumber) {
   const own = digestsIn(states.get(nodes[0]), group);
   return own.find(({ index }) => partiesAt(index, states, group, nodes).length > 1)?.index;
 }
 
-/** The last log index at which all of these nodes have the same state. */
+/** Returns the last log index at which all of these nodes have the same state. */
 export function lastAgreement(nodes: readonly NodeId[], states: States, group: GroupNumber): number | undefined {
   const first = digestsIn(states.get(nodes[0] ?? 0), group);
   return first.findLast(({ index }) => partiesAt(index, states, group, nodes)[0]?.nodes.length === nodes.length)?.index;
 }
 
-/** For log messages and people: "node 3 differs from nodes 1, 2". */
+/** Formats a difference for messages, for example "nodes 1, 2 against node 3". */
 export function differenceText({ parties, copied }: StateDifference): string {
   const named = (nodes: readonly NodeId[]) => `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`;
   const text = parties.map(named).join(" against ");

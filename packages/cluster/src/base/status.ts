@@ -3,191 +3,189 @@ import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ToolProgress } from "@ringtide/proto";
 import type { ProgressNote } from "./progress.ts";
 
-/** What a node reports about its replica of one group. */
+/** A node's report on its replica of one group. Older nodes may omit the optional fields. */
 export interface ReplicaStatus {
   readonly group: GroupNumber;
   readonly name: string;
   readonly role: string;
-  /** 0: unknown. */
+  /** 0 if unknown. */
   readonly leader: NodeId;
   readonly term: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
   readonly durableIndex: number;
-  /** Everything up to this index is in files, so the log up to here may be cut. */
+  /** Everything up to this index is in files, so the log can be truncated up to it. */
   readonly checkpointIndex: number;
-  /** Size of its data files. Nodes before 0.2 do not send it. */
+  /** The total size of the data files. Nodes before 0.2 do not send it. */
   readonly fileBytes?: number;
-  /** The oldest entry in its log. Fields with a `?` are missing when the node is older. */
+  /** The index of the oldest entry in the log. */
   readonly firstIndex?: number;
-  /** How often it saw another node lead the group, since the node started. */
+  /** The number of leader changes that the replica has seen since the node started. */
   readonly leaderChanges?: number;
-  /** Data files that were found damaged and are not repaired yet. */
+  /** The number of damaged data files that are not repaired yet. */
   readonly damagedFiles?: number;
   /**
-   * It has another state than the majority. `mending`: it gets theirs. `out`: it has differed again within a day, and stays
-   * out of service until a person has looked. Missing while it is not known to differ.
+   * Set if the state is known to differ from the majority's. `mending`: the replica is being repaired. `out`: it
+   * differed again within a day, and stays out of service until an operator acts.
    */
   readonly differs?: "mending" | "out";
-  /** Entries of an earlier leader that it has dropped since its node started, because no majority had them. */
+  /** The number of uncommitted entries of earlier leaders that the replica has dropped since the node started. */
   readonly droppedEntries?: number;
-  /** The digests of its state at its last checkpoints. Missing while no checkpoint has one. */
+  /** The state digests of the most recent checkpoints. Absent while no checkpoint has one. */
   readonly stateDigests?: readonly StateDigest[];
-  /** It gave a snapshot that no majority could compare, and not all voters have agreed with it since. */
+  /** The replica sent a snapshot that no majority could compare, and not all voters have agreed with it since. */
   readonly gaveUncompared?: boolean;
-  /** The snapshot that it receives at the moment. */
+  /** The snapshot that the replica is receiving. */
   readonly incoming?: IncomingSnapshot;
-  /** The term of its last entry. */
   readonly lastTerm?: number;
-  /** The voters, by the last configuration in its log. */
+  /** The voters according to the last configuration in the log. */
   readonly voters?: readonly NodeId[];
-  /** While the voters change: those before the change, whose majority is needed too. */
+  /** During a membership change: the previous voters, whose majority is also required. */
   readonly votersOutgoing?: readonly NodeId[];
-  /** False while its log may lack entries that it acknowledged. */
+  /** False while the log may be missing entries that the replica acknowledged. */
   readonly mayVote?: boolean;
-  /** The log index of the group's last split that this replica has carried out. Missing when there was none. */
+  /** The log index of the last split that this replica has carried out. Absent if there was none. */
   readonly epoch?: number;
-  /** Data files that still have data of groups that have split off. Missing when there are none. */
+  /** The number of data files that still contain data of groups that split off. Absent if 0. */
   readonly filesToClean?: number;
-  /** Its memtable is being written into a file. Missing otherwise. */
+  /** Set while the memtable is being flushed. */
   readonly isClosing?: boolean;
-  /** Compactions that have begun and are not done. Missing when there are none. */
+  /** The number of unfinished compactions. Absent if 0. */
   readonly compactions?: number;
-  /** How far the copies of the group's rows outside of the cluster are. Only the leader tells, and only if there are any. */
+  /** The progress of the group's change feeds. Only the leader reports it, and only if there are feeds. */
   readonly feeds?: readonly FeedStatus[];
-  /** The replica has caught up since its start and answers reads. */
+  /** The replica has caught up since its start and serves reads. */
   readonly serves: boolean;
   /** Why the group stopped on this node; empty while it runs. */
   readonly stopped: string;
 }
 
-/** How far a copy of a group's rows is. */
+/** The progress of one change feed of a group. Its consumer is a sync target or an export. */
 export interface FeedStatus {
   /** The `id` of a `CopyFeed`. */
   readonly feed: number;
-  /** The copy has everything up to this border. Missing: it has nothing yet. */
+  /** The consumer has everything up to this feed position. Absent if it has nothing yet. */
   readonly done?: CopyBorder;
-  /** Where the range ends that it is getting. Missing: there is none. */
+  /** The end of the change range in transfer. Absent if there is none. */
   readonly end?: CopyBorder;
-  /** Size of the files, and of the rows in memory, that are newer than the copy. */
+  /** The size of the files and memtable rows that the consumer has not received. */
   readonly bytesBehind: number;
-  /** The copy had everything so long ago, or later. Missing while it has nothing. */
+  /** An upper bound on the time since the consumer was last up to date. Absent while it has nothing. */
   readonly secondsBehind?: number;
-  /** When a program last asked what the copy lacks. Missing: not since the group has this leader. */
+  /** The time since the last request for a change range. Absent if this leader has received none. */
   readonly secondsSilent?: number;
-  /** Rows have waited for the copy so long, and no program has asked for them. Missing while there are none. */
+  /** How long rows have been pending without being requested. Absent if none are pending. */
   readonly secondsWaiting?: number;
-  /** Deletions were forgotten before the copy had them, because there were too many. */
+  /** Deletions exceeded their size limit, and were dropped before the consumer received them. */
   readonly missesDeletions?: boolean;
-  /** Points of these times, in ticks, expired before the copy had them. */
+  /** Points in this time range, in ticks, expired before the consumer received them. */
   readonly lost?: { readonly from: string; readonly to: string };
-  /** What the copy did not take, as the program says that makes it. */
+  /** The series that the consumer rejected, as reported by the sync client. */
   readonly refused?: { readonly count: number; readonly newest: readonly CopyRefusal[] };
-  /** As in `CopyNote`. */
+  /** See `CopyNote`. */
   readonly conflicts?: CopyNotices;
   readonly heldBack?: CopyNotices;
 }
 
-/** What a node knows of another cluster that sends it rows. */
+/** A node's record of a source cluster that syncs rows to it. */
 export interface SourceContact {
-  /** The number that the other cluster gave to this copy of its rows. */
+  /** The id of the change feed in the source cluster. */
   readonly feed: number;
   readonly silentMs: number;
-  /** What came lately, as it was sent. */
+  /** The recent transfer rate, measured on the wire. */
   readonly bytesPerSecond: number;
 }
 
-/** How far a replica has received a snapshot. */
+/** The progress of a snapshot that a replica is receiving. */
 export interface IncomingSnapshot {
   readonly from: NodeId;
-  /** Size of all its files. */
+  /** The total size of the snapshot's files. */
   readonly sizeBytes: number;
-  /** What is still to come. */
   readonly missingBytes: number;
-  /** What came since the node began to receive it, and how long that took. */
+  /** The bytes received since the transfer started on this node, and (`ms`) the time that took. */
   readonly receivedBytes: number;
   readonly ms: number;
-  /** Time since the last byte came, or was checked. */
+  /** The time since the last byte was received or verified. */
   readonly idleMs: number;
 }
 
-/** What the configuration of a node says, as far as it has to fit the cluster. */
+/** The parts of a node's configuration that must be consistent with the rest of the cluster. */
 export interface NodeSettings {
   /** default_replica_num */
   readonly replicas: number;
-  /** The host on which its doors are open. */
+  /** The host to which the node's ports are bound. */
   readonly bindHost: string;
   /** internal_secret is set. */
   readonly hasSecret: boolean;
-  /** Missing when the node is older than TLS. */
+  /** Absent if the node's release predates TLS support. */
   readonly tls?: "off" | "optional" | "required";
   readonly diskStallLimitMs: number;
   readonly diskLowWaterBytes: number;
   readonly snapshotBytesPerSecond: number;
 }
 
-/** Where callers reach the doors of a node. A door that is closed is missing. */
+/** The addresses of a node's open ports. */
 export type DoorAddresses = Readonly<Partial<Record<DoorName, Address>>>;
 
-/** Why a program beside a node cannot send its rows to another cluster. */
+/** The error that prevents a node's sync client from sending to a target cluster. */
 export interface SenderTrouble {
-  /** As the program names it: by its address. */
+  /** The address of the target cluster, as the sync client names it. */
   readonly centre: string;
   readonly code: string;
   readonly text: string;
 }
 
-/** The programs of the export that have called a node, and how long ago. */
+/** The export processes that have contacted a node, and how long ago. */
 export interface ExportProgramsStatus {
   readonly collector?: { readonly endpoint: string; readonly silentMs: number };
   readonly tools: readonly (ToolProgress & { readonly tokenDigest: string; readonly silentMs: number })[];
 }
 
-/** What a node reports about itself. */
+/** A node's report on itself. Older nodes may omit the optional fields. */
 export interface NodeStatus {
   readonly node: NodeId;
-  /** Version of the node's program. Nodes before 0.2 do not send it. */
+  /** The node's release. Nodes before 0.2 do not send it. */
   readonly version?: string;
   readonly longestTurnMs: number;
   readonly oldestPendingSyncMs: number;
   /** A DiskLevel. */
   readonly diskLevel: number;
-  /** Free space of the fullest file system with data or log. null: unknown. */
+  /** The free space on the fullest of the data and log file systems, or null if unknown. */
   readonly diskFreeBytes: number | null;
-  /** Size of its log, all groups together. Fields with a `?` are missing when the node is older. */
+  /** The size of the node's log, for all groups together. */
   readonly logBytes?: number;
-  /** Its wall clock, in milliseconds since 1970. */
+  /** The node's wall clock time, in milliseconds since 1970. */
   readonly wallMs?: number;
-  /** It hands its leaderships to others, and takes none. */
+  /** The node is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains?: boolean;
   readonly settings?: NodeSettings;
   readonly doors?: DoorAddresses;
-  /** The same for clients made for IoTDB: all that nodes of 0.2 know. */
+  /** The address of the IoTDB port. Nodes of 0.2 use this field, because they do not know `doors`. */
   readonly iotdb?: Address;
-  /** The clusters that have sent rows to the node since its start. Missing when there are none. */
+  /** The clusters that have sent rows to the node since it started. Absent if there are none. */
   readonly sources?: readonly SourceContact[];
-  /** How long ago the node had read all data files whose turn had come, to find damage. */
+  /** The time since the scrub last had read all data files that were due. */
   readonly scrubBehindMs?: number;
-  /** How many former states of replicas it keeps, because they differed from the others. Missing when there are none. */
+  /** The number of diverged replica states that the node has set aside. Absent if 0. */
   readonly statesAside?: number;
-  /** Members that it has met with an older copy of their data directory. Missing when there are none. */
+  /** The members that this node has seen running on a stale copy of their data directory. Absent if there are none. */
   readonly olderCopies?: readonly NodeId[];
-  /** Missing when there are none. */
+  /** Absent if there are none. */
   readonly senderTroubles?: readonly SenderTrouble[];
-  /** Missing while none has called. */
+  /** Absent until an export process has contacted the node. */
   readonly exportPrograms?: ExportProgramsStatus;
-  /** What its continuous queries have done that the meta group does not know yet. Missing when there is nothing. */
+  /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */
   readonly unsavedProgress?: readonly ProgressNote[];
   readonly replicas: readonly ReplicaStatus[];
 }
 
-/** Where callers of a door reach a node. Undefined when the node did not answer, or has no such door. */
+/** Returns the address of one of a node's ports, or undefined if the node did not respond or the port is not open. */
 export function doorAddress(status: NodeStatus | undefined, door: DoorName): Address | undefined {
   return status?.doors?.[door] ?? (door === "iotdb" ? status?.iotdb : undefined);
 }
 
-/** What a node reports about its replica of a group. Undefined when the node did not answer or has no replica. */
+/** Returns a node's report on a group, or undefined if the node did not respond or has no replica of it. */
 export function replicaIn(status: NodeStatus | undefined, group: GroupNumber): ReplicaStatus | undefined {
   return status?.replicas.find((replica) => replica.group === group);
 }

@@ -9,7 +9,7 @@ export interface TemplateSeries {
   readonly type: SeriesType;
   readonly encoding: string;
   readonly compression: string;
-  /** Only for a nested series: the device that it lies in is aligned. */
+  /** For nested series only: the device that contains the series is aligned. */
   readonly isAligned?: true;
 }
 
@@ -19,9 +19,9 @@ export interface Template {
   readonly series: readonly TemplateSeries[];
 }
 
-/** What a template means for one device. */
+/** The part of a template that applies to one device. */
 export interface TemplateUse {
-  /** The series that lie in this device, by their names. */
+  /** The series that belong directly to this device, with unqualified names. */
   readonly template: Template;
   readonly whole: Template;
   /** The path that gets the whole template: the device itself, or `root.a.car` for `root.a.car.GPS`. */
@@ -31,8 +31,8 @@ export interface TemplateUse {
 const PARTS = new WeakMap<Template, ReadonlyMap<string, Template>>();
 
 /**
- * The series of a template, grouped by the path of their device below the owner. The owner itself has the empty path.
- * Nodes that only lead to deeper ones have no series.
+ * Groups a template's series by the path of their device, relative to the owner. The owner itself has the empty path.
+ * Intermediate path nodes get a part without series.
  */
 export function partsOfTemplate(template: Template): ReadonlyMap<string, Template> {
   const known = PARTS.get(template);
@@ -51,7 +51,7 @@ export function partsOfTemplate(template: Template): ReadonlyMap<string, Templat
   return parts;
 }
 
-/** For a device at or below the path that the template is set on. The longest nested path that it ends with counts. */
+/** Resolves a template that is set on `path` for a device at or below it. The longest matching nested path wins. */
 export function useOfTemplate(whole: Template, path: string, device: string): TemplateUse {
   const parts = partsOfTemplate(whole);
   if (parts.size > 1)
@@ -62,7 +62,7 @@ export function useOfTemplate(whole: Template, path: string, device: string): Te
   return { template: parts.get("") ?? whole, whole, owner: device };
 }
 
-/** The series of a device that uses the template, with the nested ones. */
+/** Returns the series of a device that uses the template, including the nested ones. */
 export function definitionsOf(template: Template, device: string): readonly SeriesDefinition[] {
   return Array.from(partsOfTemplate(template)).flatMap(([below, { name, isAligned, series }]) =>
     series.map(({ measurement, type, encoding, compression }) => ({

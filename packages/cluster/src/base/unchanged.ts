@@ -1,6 +1,6 @@
 import type { Clock } from "@ringtide/common";
 
-/** Tells for how long a number has not changed. */
+/** Measures how long a number has been unchanged. */
 export class Unchanged {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #value = 0;
@@ -10,7 +10,7 @@ export class Unchanged {
     this.#clock = clock;
   }
 
-  /** Notes the present value. Returns for how many ms it has been the same. */
+  /** Records the current value, and returns for how long it has been the same. */
   forMs(value: number): number {
     const nowMs = this.#clock.monotonicMs();
     if (value !== this.#value) {

@@ -1,13 +1,13 @@
 /**
- * Why a replica should neither lead nor answer while one without flaws can. The numbers are sent between nodes and must
- * never change. A replica can have several: they are added up, and the greater sum is worse.
+ * The reasons why a replica should neither lead nor serve reads while a fit replica can. A replica's reasons are added
+ * up, and a greater sum is worse. The numbers are sent between nodes and must never change.
  */
 export const UnfitReason = {
   /** Some of its data files are damaged: reads that need them fail. */
   DAMAGED: 1,
-  /** The majority has made another state of the same log. Nothing of this replica's state may be used. */
+  /** The majority reached a different state from the same log. None of this replica's state may be used. */
   DIFFERS: 2,
-  /** It gets everything anew, as somebody has ordered. */
+  /** An operator has ordered the replica to be rebuilt from scratch. */
   REPLACED: 4,
 } as const;
 export type UnfitReason = (typeof UnfitReason)[keyof typeof UnfitReason];

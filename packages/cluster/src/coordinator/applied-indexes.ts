@@ -14,17 +14,17 @@ interface AppliedIndexesParts {
   readonly transport: Transport;
 }
 
-/** A replica that does not answer must leave the query time to read another one. */
+/** An unresponsive replica must leave the query enough time to read another one. */
 const SHARE_OF_TIME = 0.25;
 
 /**
- * Finds out how far the replicas of a group have applied its log. Without a leader, a read takes the replica that is
- * furthest: it has every write that any of the others has. So a session reads its own writes although no node knows which
- * those are.
+ * Collects the applied indexes of a group's replicas. Without a leader, a read uses the replica with the highest one,
+ * which has every write that any of the others has. A session therefore reads its own writes, although no node tracks
+ * them.
  */
 export class AppliedIndexes {
   readonly #parts: AppliedIndexesParts;
-  /** By node: the last request that was sent, and the one that follows it. */
+  /** By node: the last status request that was sent, and the next one. */
   readonly #sent = new Map<NodeId, Promise<NodeStatus | undefined>>();
   readonly #next = new Map<NodeId, Promise<NodeStatus | undefined>>();
 
@@ -32,7 +32,7 @@ export class AppliedIndexes {
     this.#parts = parts;
   }
 
-  /** The applied index of each replica that serves reads and has answered in time. */
+  /** Returns the applied index of each replica that serves reads and responds in time. */
   async of(group: GroupNumber, deadline: Deadline): Promise<ReadonlyMap<NodeId, number>> {
     const { self, clock, leaders, replicas } = this.#parts;
     const indexes = new Map<NodeId, number>();
@@ -51,7 +51,7 @@ export class AppliedIndexes {
     return new Map(indexes);
   }
 
-  /** A status from after this call. All reads that come while one request is under way share the next. */
+  /** Returns a status that is newer than this call. Reads that arrive during one request share the next. */
   #statusOf(node: NodeId): Promise<NodeStatus | undefined> {
     const { transport, logger } = this.#parts;
     const send = () => {

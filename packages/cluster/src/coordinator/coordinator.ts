@@ -35,7 +35,6 @@ import { LeaderCall } from "./leader-call.ts";
 import { Leaders } from "./leaders.ts";
 import { MetaReader } from "./meta-reader.ts";
 
-/** What the coordinator needs from the running node. */
 export interface CoordinatorParts {
   readonly self: NodeId;
   readonly options: ClusterOptions;
@@ -48,34 +47,34 @@ export interface CoordinatorParts {
 
 export interface WriteOptions {
   readonly kind?: RequestKind;
-  /** Default: after the write time-out. */
+  /** Defaults to the write timeout. */
   readonly deadline?: Deadline;
-  /** True when a repeat has no effect, also without a request. */
+  /** True if the write is idempotent even without a request id. */
   readonly isOnce?: boolean;
-  /** Waits where there is no room for the moment, in place of saying so. Default: as the request says. */
+  /** Retries after OVERLOADED instead of failing. Defaults to the request's setting. */
   readonly waitsForRoom?: boolean;
   /** See GroupRequest. */
   readonly aliasesCount?: boolean | undefined;
 }
 
-/** What a program asks that copies a group's rows elsewhere. */
+/** A request for a group's next change range, from a sync client or an export. */
 export interface NextRange extends FeedNews {
   readonly group: GroupNumber;
-  /** It asks this often when there is nothing to copy. */
+  /** The caller's polling interval while there are no changes. */
   readonly everyMs: number;
 }
 
 const RETRY_PAUSE_MS = 40;
-/** Where there is no room, pauses double up to this one. */
+/** After OVERLOADED, the retry delay doubles up to this limit. */
 const LONGEST_PAUSE_MS = 640;
-/** The most bytes of writes that wait for room. With more, the node would run out of memory instead of the group. */
+/** Limits the bytes of writes that wait after OVERLOADED, so that this node does not run out of memory instead. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const TABLE_PAUSE_MS = 10;
-/** A backup asks again, and goes on with other groups meanwhile. */
+/** After this timeout, a backup continues with other groups and retries later. */
 const FLUSH_IF_CHANGED_MS = 10_000;
-/** After a change of the meta state, the caller waits this long for its own node to apply the change. */
+/** After a change of the meta state, the caller waits at most this long for its own node to apply it. */
 const META_LAG_LIMIT_MS = 2000;
-/** A write waits this long at most for this node to catch up with the meta state. */
+/** A write waits at most this long for this node to catch up with the meta state. */
 const META_CATCH_UP_MS = 1000;
 
 /** Sends writes and reads to the replicas that serve them. Every node has a coordinator. */
@@ -86,7 +85,7 @@ export class Coordinator {
   readonly #leaderCall: LeaderCall;
   readonly #metaReader: MetaReader;
   readonly #metaRaft: RaftGroup;
-  /** Writes that wait for room. */
+  /** The size of the writes that are waiting to retry after OVERLOADED. */
   #waitingBytes = 0;
 
   constructor(parts: CoordinatorParts) {
@@ -100,7 +99,7 @@ export class Coordinator {
     const appliedIndexes = new AppliedIndexes({ ...parts, clock, logger, leaders });
     const fallbacks = metrics.counter({
       name: "ringtide_read_fallbacks_total",
-      help: "Reads of a group at mid that no leader confirmed, so that a replica answered which may be behind",
+      help: "Group reads at mid that no leader confirmed and that a possibly stale replica served",
     });
     const reading = { ...parts, clock, leaders, leaderCall, appliedIndexes, fallbacks };
     this.reader = new GroupReader(reading);
@@ -108,22 +107,23 @@ export class Coordinator {
     this.#metaReader = new MetaReader({ ...reading, metaRaft: this.#metaRaft });
   }
 
-  /** The leader of a group, as far as this node knows. 0: unknown. */
+  /** Returns the last known leader of a group, or 0. */
   leaderOf(group: GroupNumber): NodeId {
     return this.#leaders.leaderOf(group);
   }
 
-  /** False for a silent peer. */
+  /** False for a peer that has stopped sending heartbeats. */
   isAlive(node: NodeId): boolean {
     return this.#leaders.isAlive(node);
   }
 
   /**
-   * Sends a write to the leader of a group, and tries again while no leader is known. `payload` is called for each
-   * attempt, with true once an earlier attempt may have arrived. Rejects with the error that applying the write gave.
-   * After the write time-out it rejects with the last error, whose code says whether the outcome is known. With
-   * SLOT_NOT_OWNED the group has split. The caller then repeats the same request at the groups that have its slots now:
-   * they know what the group has done. It is a retry if the last call of `payload` said so.
+   * Sends a write to the group's leader, and retries as long as that is safe. `payload` is called for each attempt,
+   * with true once an earlier attempt may have arrived. Rejects with the error from applying the write or, after the
+   * write timeout, with the last error, whose code tells whether the outcome is known.
+   *
+   * SLOT_NOT_OWNED means that the group has split. The caller then resends the request to the new owners of the slots,
+   * which inherit the request table. It must mark the request as a retry if the last call of `payload` did.
    */
   async write(
     group: GroupNumber,
@@ -169,7 +169,7 @@ export class Coordinator {
     }
   }
 
-  /** Makes one attempt with a payload that has its own requests, at the leader that this node knows. */
+  /** Makes a single attempt at the known leader. The payload carries its own request ids. */
   writeOnce(group: GroupNumber, payload: Uint8Array, deadline: Deadline): Promise<Applied> {
     const leader = this.leaderOf(group);
     if (leader === 0) return Promise.reject(new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`));
@@ -180,7 +180,7 @@ export class Coordinator {
     );
   }
 
-  /** Throws `refusal` when too much waits already. A write of any size may wait alone. */
+  /** Throws `refusal` if too many bytes are already waiting. A single write may wait regardless of its size. */
   async #waitForRoom(bytes: number, pauseMs: number, refusal: RingtideError): Promise<void> {
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > MAX_WAITING_BYTES) throw refusal;
     this.#waitingBytes += bytes;
@@ -191,7 +191,7 @@ export class Coordinator {
     }
   }
 
-  /** When a write that begins now has to be done. */
+  /** Returns the deadline of a write that starts now. */
   writeDeadline(): Deadline {
     return new Deadline(this.#parts.options.ports.clock, this.#parts.options.writeTimeoutMs);
   }
@@ -211,20 +211,20 @@ export class Coordinator {
     return transport.forwarder(node, request.group).send(request, timeoutMs);
   }
 
-  /** Serves a request at this node's replica. NOT_LEADER when that does not lead. */
+  /** Serves a request on this node's replica. Rejects with NOT_LEADER if that is not the leader. */
   async serve(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     return this.#parts.replicas.require(request.group).propose(request, timeoutMs);
   }
 
   /** Commits a command of the meta group, and waits until this node has applied it. */
   async writeMeta(request: RequestId | undefined, command: MetaCommand): Promise<Applied> {
-    // A leader of an earlier version would not know them.
+    // A leader of an earlier version would not recognize these commands.
     if (isOfCopies(command)) this.#requireFeeds();
     const paths = "path" in command ? [command.path] : "paths" in command ? command.paths : [];
     requireKnownNames(this.#parts.metaState.clusterVersion, () => paths);
     const payload = (retry: boolean) =>
       encodeMetaCommand(request === undefined ? undefined : { ...request, retry }, command);
-    // A name that is being deleted is free again in a moment.
+    // Retry after OVERLOADED: a name that is being deleted becomes available shortly.
     const applied = await this.write(META_GROUP, request, payload, { waitsForRoom: true });
     await this.#metaReader.appliedHere(applied.index, META_LAG_LIMIT_MS);
     return applied;
@@ -232,10 +232,10 @@ export class Coordinator {
 
   #requireFeeds(): void {
     if (knows(this.#parts.metaState, "feeds")) return;
-    throw new RingtideError("UNSUPPORTED", "rows can be copied to other clusters once all nodes have this version");
+    throw new RingtideError("UNSUPPORTED", "rows can be synced to other clusters once all nodes have this version");
   }
 
-  /** Brings this node's meta state up to date, as a read at that consistency needs it; see MetaReader. */
+  /** Brings this node's meta state up to date for a read at the given consistency; see MetaReader. */
   catchUpMeta(
     consistency: Consistency,
     deadline: Deadline,
@@ -245,42 +245,42 @@ export class Coordinator {
     return this.#metaReader.catchUp(consistency, deadline, signal, onServed);
   }
 
-  /** Brings this node's meta state up to what a majority has. Rejects when that cannot be known now. */
+  /** Brings this node's meta state up to date. Rejects if no majority confirms it. */
   async confirmMeta(): Promise<void> {
     const { ports, readTimeoutMs } = this.#parts.options;
     await this.catchUpMeta("strong", new Deadline(ports.clock, readTimeoutMs), new AbortController().signal);
   }
 
   /**
-   * For writes that need to know what other nodes created. When the meta leader does not answer, the write continues
-   * with the state that this node has, and the result is "local".
+   * Catches up for a write that depends on what other nodes created. If the meta leader does not respond, the result is
+   * "local", and the write continues with this node's state.
    */
   catchUpMetaForWrite(withinMs = META_CATCH_UP_MS): Promise<Served> {
     return this.#metaReader.tryCatchUp(withinMs);
   }
 
   /**
-   * Waits until this node knows another partition table than `known`, after a group refused what was meant for that one.
-   * Returns when the deadline is over at the latest.
+   * Waits until this node has a partition table other than `known`, or until the deadline. Called after a group
+   * rejected a request that was routed with `known`.
    */
   async otherTable(known: PartitionTable, deadline: Deadline, signal: AbortSignal): Promise<void> {
     const { metaState, options } = this.#parts;
     while (metaState.table === known && !deadline.isOver) await sleep(options.ports.clock, TABLE_PAUSE_MS, signal);
   }
 
-  /** At the meta leader: the index that a linearizable read of the meta state has to see; see RaftGroup.readIndex. */
+  /** On the meta leader: returns the index that a linearizable read must see; see RaftGroup.readIndex. */
   metaReadIndex(withinMs: number): Promise<number> {
     return this.#metaRaft.readIndex(withinMs);
   }
 
-  /** The members of a group, as its leader has them committed. CONSISTENCY_UNAVAILABLE when no leader confirms them. */
+  /** Returns a group's committed members. Rejects with CONSISTENCY_UNAVAILABLE if no leader confirms them. */
   async confirmedMembers(group: GroupNumber, signal: AbortSignal): Promise<readonly NodeId[]> {
     const { readTimeoutMs, ports } = this.#parts.options;
     const deadline = new Deadline(ports.clock, readTimeoutMs);
     const found = await this.#leaderCall.ask(group, { consistency: "strong", deadline, signal }, (node, withinMs) =>
       this.#membersAt(node, group, withinMs),
     );
-    assert(found !== undefined, "a leader was found, or an error was thrown");
+    assert(found !== undefined, "a strong read either finds a leader or throws");
     return found;
   }
 
@@ -292,12 +292,12 @@ export class Coordinator {
     return JSON.parse(decodeMessage(JsonText, reply, "members of a group").json) as NodeId[];
   }
 
-  /** Asks the leader of a group to close its memtable into a file. */
+  /** Asks the leader of a group to flush its memtable. */
   async flush(group: GroupNumber): Promise<void> {
     await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.FLUSH });
   }
 
-  /** Has a group close its newest rows into a file. Returns the log index up to which files have all that was acknowledged. */
+  /** Flushes a group if it has new rows. Returns a log index up to which files contain all acknowledged writes. */
   async flushIfChanged(group: GroupNumber): Promise<number> {
     const deadline = new Deadline(this.#parts.options.ports.clock, FLUSH_IF_CHANGED_MS);
     const how = { kind: RequestKind.FLUSH_IF_CHANGED, isOnce: true, deadline };
@@ -305,8 +305,8 @@ export class Coordinator {
   }
 
   /**
-   * Has all replicas of a group digest what they have at one position of its log: `index` of the answer. Waits while the group
-   * was compared a moment ago.
+   * Makes all replicas of a group compute content digests at one log position, the `index` of the result. Waits if the
+   * group was compared very recently.
    */
   digestContents(group: GroupNumber): Promise<Applied> {
     const { ports, writeTimeoutMs } = this.#parts.options;
@@ -315,9 +315,9 @@ export class Coordinator {
   }
 
   /**
-   * Tells the leader of a group what a copy outside has, and asks what comes next, for a program beside this node. `has` is
-   * the end of a range that the copy has got. Undefined: nothing new. Once a replica has applied the entry `index`, its feed
-   * has the range. See FeedRanges.
+   * Reports a change feed's position to the group's leader and requests the next change range, for a sync client or
+   * export on this node. `has` is the end of the range that was delivered, or undefined if nothing changed. A replica's
+   * feed has the new range once it has applied the entry `index`. See FeedRanges.
    */
   async nextRange({
     group,
@@ -327,7 +327,7 @@ export class Coordinator {
     const { metaState, options, self } = this.#parts;
     this.#requireFeeds();
     if (metaState.feeds.every(({ id }) => id !== news.id))
-      throw new RingtideError("BORDER_UNKNOWN", "the cluster does not know this copy, or has given it up");
+      throw new RingtideError("BORDER_UNKNOWN", "this sync target or export is unknown to the cluster, or was removed");
     const payload = encodeFeedQuestion({ node: self, everyMs, border: randomId(options.ports.random), news });
     const applied = await this.write(group, undefined, () => payload, { kind: RequestKind.NEXT_RANGE, isOnce: true });
     return { state: stateIn(applied), index: applied.index };
@@ -340,8 +340,8 @@ export class Coordinator {
 }
 
 /**
- * The error for the caller. The last attempt may have failed without effect, for example because there was no leader.
- * That says nothing about an earlier attempt with an unknown outcome.
+ * Returns the error to report. Even if the last attempt had no effect, for example because there was no leader, an
+ * earlier attempt with an unknown outcome may have had one.
  */
 export function unresolved(error: RingtideError, mayHaveArrived: boolean): RingtideError {
   if (!mayHaveArrived || !error.spec.outcomeKnown || error.spec.judges !== undefined) return error;

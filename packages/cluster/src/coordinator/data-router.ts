@@ -64,14 +64,14 @@ export interface DataRouterParts extends ExpiredRowCounterParts {
     | "flush"
     | "compactFiles"
   >;
-  /** The schema of this node's replica. Undefined: it has none. */
+  /** Returns the schema of this node's replica, or undefined if it has no replica of the group. */
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
   readonly expiry: ExpiredRowCounterParts["expiry"] & { hidden(): readonly Expired[] };
 }
 
-/** Where a device lives. */
+/** The slot, group and nodes that store a device. */
 export interface DevicePlace {
   readonly slot: number;
   readonly group: GroupNumber;
@@ -81,7 +81,7 @@ export interface DevicePlace {
 /** The schema of a storage group that does not exist yet. */
 const NO_SERIES = { find: () => undefined };
 
-/** Encodes the payload of a write for a group of that epoch. Called again for each attempt. */
+/** Encodes a write's payload for a group in the given epoch. Called for each attempt. */
 type Encode = (request: RequestId | undefined, epoch: number) => Uint8Array;
 
 interface OfDevice {
@@ -93,33 +93,33 @@ type CommandWrite = Exclude<DeviceWrite, { readonly kind: "plain" }>;
 
 interface PerGroupOptions<T> extends ByAlias {
   readonly isOnce?: boolean;
-  /** False for what needs no storage group. */
+  /** Returns false for items that need no storage group. */
   readonly creates?: (item: T) => boolean;
-  /** Default: after the write time-out. */
+  /** Defaults to the write timeout. */
   readonly deadline?: Deadline | undefined;
 }
 
-/** What goes to one group. */
+/** The part of a write that is sent to one group. */
 interface GroupWrite extends ByAlias {
   readonly group: GroupNumber;
   readonly request: RequestId | undefined;
   readonly encode: Encode;
-  /** True when a repeat has no effect, also without a request. */
+  /** True if the write is idempotent even without a request id. */
   readonly isOnce: boolean;
-  /** The partition table by which the group was chosen. */
+  /** The partition table that was used to choose the group. */
   readonly table: PartitionTable;
   readonly deadline: Deadline;
   /** Sends the write to the groups that have the slots after a split. */
   readonly again: (request: RequestId | undefined) => Promise<number>;
 }
 
-/** Finds the groups that have the devices of a write or a query. When one has split meanwhile, it finds them again. */
+/** Routes writes and queries to the groups that own their devices, and reroutes them if a group splits meanwhile. */
 export class DataRouter {
   readonly #parts: DataRouterParts;
   readonly #storageGroups: NewStorageGroups;
   readonly #plain: PlainWrites;
   readonly #expiredRows: ExpiredRowCounter;
-  /** The last time that this node gave to a row. */
+  /** The last timestamp that this node assigned to a row. */
   #lastTime = MIN_TIME;
 
   constructor(parts: DataRouterParts) {
@@ -148,7 +148,7 @@ export class DataRouter {
     const what = knows(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
-        if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "an insert without blocks");
+        if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "the insert has no blocks");
         const isAligned = this.#isAligned(what);
         const encoderOf = (blocks: readonly DeviceBlock[]) =>
           commandEncoder({ kind: "insertBlocks", blocks, isAligned });
@@ -174,10 +174,16 @@ export class DataRouter {
         });
       case "import":
         if (!knows(this.#parts.metaState, "feeds"))
-          throw new RingtideError("UNSUPPORTED", "all nodes need this version before they take what others send");
-        // Groups forget what they have of others.
+          throw new RingtideError(
+            "UNSUPPORTED",
+            "rows can be received from other clusters once all nodes have this version",
+          );
+        // Groups discard their import progress for sources that the cluster does not know.
         if (!this.#parts.metaState.sources.has(what.origin.feed))
-          throw new RingtideError("SESSION_UNKNOWN", "the cluster does not know this sender, or has forgotten it");
+          throw new RingtideError(
+            "SESSION_UNKNOWN",
+            "this source cluster is unknown to the target cluster, or was removed",
+          );
         return this.#perGroup(request, what.items, (items) => commandEncoder({ ...what, items }), {
           isOnce: true,
           creates: ({ kind }) => kind === "series" || kind === "rows",
@@ -194,7 +200,9 @@ export class DataRouter {
     return blocks;
   }
 
-  /** UNSUPPORTED for what the earlier types cannot do. */
+  /**
+   * Downgrades a write for nodes without the later types. Throws UNSUPPORTED if it cannot be expressed without them.
+   */
   async #withEarlierTypes(what: CommandWrite): Promise<CommandWrite> {
     const isLater =
       what.kind === "blocks"
@@ -236,8 +244,8 @@ export class DataRouter {
   }
 
   /**
-   * A time for a row without one, for as long as some members cannot give it. This node never gives the same time
-   * twice.
+   * Assigns a timestamp to a row without one, while some members are too old to do that as leaders. This node never
+   * assigns the same timestamp twice.
    */
   #ownTime(): bigint {
     const now = this.#parts.time.nowTicks();
@@ -245,7 +253,7 @@ export class DataRouter {
     return this.#lastTime;
   }
 
-  /** Every group is asked, even for a path without wildcards: the series below it may be in any group. */
+  /** Sends the deletion to every group, even for a path without wildcards: the series below it may be in any group. */
   async delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written> {
     const { metaState, coordinator } = this.#parts;
     if (!knows(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
@@ -269,8 +277,9 @@ export class DataRouter {
   }
 
   /**
-   * Lets a query read. Calls `ask` again when a group has split since. No rows have left then, because a query first
-   * waits until each group has accepted its part. What it asks later has the same points expired.
+   * Runs a query, and calls `ask` again if a group has split meanwhile. No rows have been returned at that point,
+   * because a query first waits until every group has accepted its fragment. Its later reads use the same expiry
+   * cutoffs.
    */
   async read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>, expired?: readonly Expired[]): Promise<T> {
     const { metaState, coordinator } = this.#parts;
@@ -329,7 +338,7 @@ export class DataRouter {
     const parts = this.#byGroup(items);
     const orphans = items.filter((item) => creates(item) && metaState.storageGroupOf(item.device) === undefined);
     if (orphans.length > 0) {
-      // A write that will be refused must not leave a storage group behind.
+      // A write that will be rejected must not leave a storage group behind.
       for (const part of parts.values()) await this.#checkNew(this.#encode(request, encoderOf(part)));
       await Promise.all(orphans.map(({ device }) => this.#storageGroups.createFor(device)));
     }
@@ -366,7 +375,7 @@ export class DataRouter {
     return parts;
   }
 
-  /** Refuses what the leader of a group without any series would refuse. */
+  /** Runs the leader's checks against an empty schema. */
   async #checkNew(payload: Uint8Array): Promise<void> {
     const { metaState, options, clock } = this.#parts;
     const timeLimit = options.allowLateTimes ? undefined : metaState.formation.precision;
@@ -379,7 +388,7 @@ export class DataRouter {
     if (rows !== undefined) fitRows(rows, NO_SERIES, numbers);
   }
 
-  /** Writes to a group. When that has split, only what it refused goes to the groups that have the slots now. */
+  /** Writes to one group. If that group has split, only this part is resent, to the new owners of the slots. */
   async #write({ group, request, encode, table, again, ...how }: GroupWrite): Promise<number> {
     const { deadline } = how;
     const { coordinator } = this.#parts;
@@ -396,10 +405,12 @@ export class DataRouter {
       if (deadline.isOver)
         throw request === undefined
           ? error
-          : new RingtideError("WRITE_TIMEOUT", "the write waited too long for a group that splits", { cause: error });
+          : new RingtideError("WRITE_TIMEOUT", "the write timed out while waiting for a group to split", {
+              cause: error,
+            });
       await coordinator.otherTable(table, deadline, new AbortController().signal);
-      // The group may have taken an earlier attempt before it split. Its parts know that. If there was none, this is no
-      // repeat: a group that has forgotten sessions would not take it.
+      // The group may have applied an earlier attempt before it split, and its parts know that. Without such an attempt
+      // this must not be marked as a retry, which a group that has evicted sessions would reject.
       return again(request && { ...request, retry: mayHaveArrived });
     }
   }
@@ -427,7 +438,7 @@ function commandEncoder(command: Command): Encode {
   return (request, epoch) => encodeCommand(request, command, epoch);
 }
 
-/** The longest text in an encoded write: the likely reason when the write is too large. */
+/** Returns the longest text in an encoded write, which is the likely reason when the write is too large. */
 function longestTextOf(payload: Uint8Array): LargeText | undefined {
   const { write } = decodeWrite(payload);
   if (write.kind === "insertBlocks") return longestText(write.blocks);

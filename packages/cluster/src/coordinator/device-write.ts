@@ -11,16 +11,16 @@ import type {
 import type { PlainRow } from "@ringtide/tsfile";
 
 export interface ByAlias {
-  /** True when the writer has rights on the whole of each device. Only then an alias stands for its series. */
+  /** True if the writer has privileges on the whole of each device. Only then are aliases resolved. */
   readonly aliasesCount?: boolean | undefined;
 }
 
 export interface InsertOptions extends ByAlias {
-  /** True when the devices that the insert creates are aligned. It has no effect until all nodes know that word. */
+  /** True if the devices that the insert creates are aligned. Ignored until all nodes support this. */
   readonly isAligned?: boolean;
 }
 
-/** A write for devices. Each group that has some of them takes its part by itself, as a whole or not at all. */
+/** A write to devices. Each group applies its part atomically, and independently of the other groups. */
 export type DeviceWrite =
   | (InsertOptions & { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] })
   | (InsertOptions & { readonly kind: "plain"; readonly rows: readonly PlainRow[] })
@@ -28,14 +28,14 @@ export type DeviceWrite =
   | { readonly kind: "series"; readonly series: readonly SeriesDefinition[] }
   | EnsureSeriesCommand
   | (ByAlias & AlterSeriesCommand)
-  /** Needs no request: each group knows what it has of the range. Send the next part once this one has its answer. */
+  /** Needs no request id, because each group tracks its import progress. Send parts one at a time. */
   | ImportCommand;
 
-/** A deletion of all that patterns match. Times are inclusive. */
+/** A deletion of everything that the patterns match. Times are inclusive. */
 export type PatternDeletion = ByAlias &
   (
     | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
-    /** The series that devices have from a template, or from any. Counts devices. */
+    /** The series that devices got from the template, or from any template. The result counts devices. */
     | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
     | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint }
   );
@@ -45,15 +45,15 @@ export interface ExpiredRows {
   readonly rows: number;
   readonly device: string;
   readonly ttlMs: number;
-  /** Rows of the device before this time were expired. */
+  /** The device's rows before this time were expired. */
   readonly before: bigint;
 }
 
-/** What a write has done. */
+/** The result of a write. */
 export interface Written {
   readonly affected: number;
   /** Absent when no row was expired. `affected` includes these rows. */
   readonly expired?: ExpiredRows | undefined;
-  /** The node that would take the next write for these devices without a detour. Undefined: this node, or nobody knows. */
+  /** The leader to which the next write for these devices should go. Undefined if it is this node or unknown. */
   readonly redirect: NodeId | undefined;
 }

@@ -2,8 +2,8 @@ import type { DeviceBlock, LooseValue, WrittenRow } from "@ringtide/engine";
 import { DataType, openBlock, type Typed } from "@ringtide/tsfile";
 
 /*
- * While some nodes do not know STRING, BLOB, DATE and TIMESTAMP, inserts are what they are for those nodes: they create
- * TEXT, INT32 and INT64.
+ * Until all nodes support STRING, BLOB, DATE and TIMESTAMP, inserts behave as they do on the older nodes: they create
+ * TEXT, INT32 and INT64 series.
  */
 
 export function withoutMeanings({ device, measurements, block }: DeviceBlock): DeviceBlock {
@@ -16,7 +16,7 @@ export function withoutTicks(row: WrittenRow): WrittenRow {
   return { ...row, values: row.values.map(plain) };
 }
 
-/** BLOCK_MALFORMED when the header of the block is. */
+/** Throws BLOCK_MALFORMED if the block's header is invalid. */
 export function blockHasBlobs({ block }: DeviceBlock): boolean {
   const view = openBlock(block);
   return Array.from({ length: view.columnCount }, (_, i) => view.type(i)).includes(DataType.BLOB);

@@ -19,14 +19,14 @@ import type { DeviceWrite, ExpiredRows, Written } from "./device-write.ts";
 export interface ExpiredRowCounterParts {
   readonly options: Pick<ClusterOptions, "defaultTtlMs" | "precision">;
   readonly metaState: Pick<MetaState, "ttls">;
-  /** The time by which reads hide rows. Undefined: they hide none. */
+  /** The current time that reads use to hide expired rows. Undefined if they hide none. */
   readonly expiry: { readonly nowMs: number | undefined };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
 
-/** What is derived from one list of TTLs, so that a write does not walk through the list. */
+/** An index over one list of TTLs, so that a write need not scan the list. */
 interface TtlIndex {
   readonly ttls: readonly Ttl[];
   readonly ttlMsOf: (device: string) => number | undefined;
@@ -39,7 +39,7 @@ const LOG_INTERVAL_MS = 60_000;
 
 /**
  * Counts the rows of a write that are already older than their TTL. Such rows are stored like any other, but no query
- * returns them. Every write passes here, so the answer, the metric and the log cover all ways of writing.
+ * returns them. Every write passes through here, so the response, the metric and the log cover all write paths.
  */
 export class ExpiredRowCounter {
   readonly #parts: ExpiredRowCounterParts;
@@ -58,8 +58,8 @@ export class ExpiredRowCounter {
   }
 
   /**
-   * Adds `expired` to the result of a write. It counts afterwards, because only then the blocks are known to be valid,
-   * and a storage group that the write has created has its `default_ttl`.
+   * Adds `expired` to the result of a write. Rows are counted afterward, because only then are the blocks known to be
+   * valid, and a storage group that the write created has its `default_ttl`.
    */
   count(what: DeviceWrite, writing: Promise<Written>): Promise<Written> {
     const { metaState, options } = this.#parts;
@@ -67,7 +67,7 @@ export class ExpiredRowCounter {
     return writing.then((written) => {
       const found = written.affected === 0 ? undefined : this.#find(what);
       if (found === undefined) return written;
-      // Of a repeated import, only the new part is written.
+      // A retried import writes only its new part.
       const expired = { ...found, rows: Math.min(found.rows, written.affected) };
       this.#report(expired);
       return { ...written, expired };
@@ -107,7 +107,7 @@ export class ExpiredRowCounter {
     return this.#index;
   }
 
-  /** Some writers never show an answer to anybody, so the log says it too. */
+  /** Also logs the count, because some writers never show the response to anyone. */
   #report({ rows, device, ttlMs }: ExpiredRows): void {
     const { clock, logger } = this.#parts;
     this.#total.add(rows);
@@ -126,7 +126,7 @@ function partsOf(what: DeviceWrite): readonly (DeviceBlock | TimedRow)[] {
   return what.kind === "import" ? what.items.filter((item) => item.kind === "rows") : [];
 }
 
-/** Decodes the times only of a block that has rows on both sides of `time`. */
+/** Counts the rows before `time`. Decodes the timestamps only if the block has rows on both sides of it. */
 function rowsBefore(block: BlockView, time: bigint): number {
   if (block.base + BigInt(block.lastTime) < time) return block.rows;
   return lowerBound(block.times().offsets, Number(time - block.base));

@@ -25,12 +25,12 @@ import { readConfirmed, withTaken } from "./read-confirmed.ts";
 export type Consistency = "strong" | "mid" | "weak";
 
 /**
- * Where a read was served. "leader": at the leader, which confirmed that it leads. "local" and "replica": at this
- * node's or another replica, with the rows that it had.
+ * Where a read was served: by a confirmed "leader", or without confirmation by this node's replica ("local") or another
+ * one ("replica").
  */
 export type Served = "leader" | "local" | "replica";
 
-/** A group whose read at `mid` found no leader, and the log index that the replica had applied which answered instead. */
+/** A group whose read at `mid` found no leader, with the applied index of the replica that served it instead. */
 interface GroupFallback {
   readonly group: GroupNumber;
   readonly applied: number;
@@ -45,11 +45,11 @@ export interface FragmentOptions {
   readonly signal: AbortSignal;
   readonly onServed: OnServed;
   /**
-   * What replicas answered to this read so far: DISK_CORRUPT, each time as `read` threw it. Another one is asked then. At
-   * `strong` and `mid` that is the next leader, because a damaged one hands over.
+   * The DISK_CORRUPT errors that `read` has thrown for this read so far. The read then uses another replica. At
+   * `strong` and `mid` that is the next leader, because a damaged leader hands over.
    */
   readonly damage?: readonly RingtideError[] | undefined;
-  /** The epoch of the group for which the query was planned. The read fails with SLOT_NOT_OWNED when it has split since. */
+  /** The group's epoch when the query was planned. The read fails with SLOT_NOT_OWNED if it has split since. */
   readonly epoch: number;
 }
 
@@ -70,20 +70,20 @@ interface Fragment {
   readonly group: GroupNumber;
   readonly epoch: number;
   readonly fragment: Uint8Array;
-  /** 0: the replica answers with what it has. Else it has to be the leader, and to confirm that within this time. */
+  /** The replica must confirm its leadership within this time. With 0, any replica serves the read from its state. */
   readonly confirmWithinMs: number;
-  /** Longest wait for the first message of the answer. */
+  /** The longest wait for the first message of the result. */
   readonly beginWithinMs: number;
 }
 
 type LocalFragment = Omit<Fragment, "beginWithinMs">;
 
-/** Limit for a whole read. It is long because the client may pause between messages; each message has its own limit. */
+/** The timeout of a whole read. It is long because the client may pause; each message has its own timeout. */
 const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
 
 const NOTHING = new Uint8Array(0);
 
-/** Runs query fragments at replicas, on this node or on others, with the consistency that the query asks for. */
+/** Runs query fragments on local or remote replicas, at the consistency level of the query. */
 export class GroupReader {
   readonly #parts: GroupReaderParts;
 
@@ -92,9 +92,9 @@ export class GroupReader {
   }
 
   /**
-   * Runs a fragment at one replica. `strong` reads at the leader once it has confirmed that it leads, or throws
-   * CONSISTENCY_UNAVAILABLE. So does `mid` while a majority can confirm a leader; otherwise it reads at the replica
-   * that has applied the most. `weak` reads at this node's replica, or at another one.
+   * Runs a fragment on one replica. `strong` reads from the leader once it has confirmed its leadership, or throws
+   * CONSISTENCY_UNAVAILABLE. `mid` does the same while a majority can confirm a leader, and otherwise reads from the
+   * replica that has applied the most. `weak` prefers this node's replica.
    */
   async *read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncGenerator<Uint8Array> {
     const { node, isLeader, fallback, messages } =
@@ -108,7 +108,7 @@ export class GroupReader {
     }
   }
 
-  /** Undefined when the read may take any replica, and no leader has confirmed in time. */
+  /** Returns undefined if the read is `weak`, or is `mid` and no leader has confirmed in time. */
   async #readConfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun | undefined> {
     const { epoch } = options;
     const consistency = this.#parts.leaders.levelFor(group, options.consistency);
@@ -127,8 +127,8 @@ export class GroupReader {
   }
 
   /**
-   * Reads at the first replica that answers: at `mid` those that have applied the most come first, and among equals this
-   * node's. Each replica but the last gets half of the remaining time to begin its answer.
+   * Reads from the first replica that responds. At `mid`, those that have applied the most come first; among equals,
+   * this node's does. Each replica but the last gets half of the remaining time to start its result.
    */
   async #readUnconfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun> {
     const { self, leaders, leaderCall, appliedIndexes } = this.#parts;
@@ -144,7 +144,7 @@ export class GroupReader {
       unasked.length > 0 || damage.length === 0
         ? unasked
         : await leaderCall.fitMembers(group, { damage, deadline, signal });
-    let last = damage.at(-1) ?? new RingtideError("NO_LEADER", `${groupName(group)} has no replica that answers`);
+    let last = damage.at(-1) ?? new RingtideError("NO_LEADER", `${groupName(group)} has no replica that responds`);
     for (const [position, node] of places.entries()) {
       const beginWithinMs = position === places.length - 1 ? deadline.leftMs : deadline.leftMs / 2;
       try {
@@ -161,7 +161,7 @@ export class GroupReader {
     throw last;
   }
 
-  /** Resolves when the answer begins. An error before that allows trying another replica. */
+  /** Resolves when the result starts. After an error before that, another replica can be tried. */
   async #begin(node: NodeId, asked: Fragment, options: FragmentOptions): Promise<AsyncIterable<Uint8Array>> {
     try {
       if (node !== this.#parts.self) return await afterFirstMessage(this.#readAt(node, asked, options));
@@ -184,7 +184,7 @@ export class GroupReader {
       connection.serverStream("Read", request, { timeoutMs: LONGEST_READ_MS, signal: ended });
     const timeoutMs = (position: number): number =>
       Math.min(readTimeoutMs, position === 0 ? beginWithinMs : deadline.leftMs);
-    const what = `node ${node} did not go on with a read of ${groupName(group)}`;
+    const what = `node ${node} sent no further result for a read of ${groupName(group)}`;
     let isConfirmed = confirmWithinMs === 0;
     for await (const message of eachWithin(messages, { clock: ports.clock, timeoutMs, what, signal })) {
       if (isConfirmed) yield message;
@@ -209,7 +209,7 @@ export class GroupReader {
     }
   }
 
-  /** Runs a fragment at this node's replica, which confirms that it leads if that is asked for. */
+  /** Runs a fragment on this node's replica, with a leadership confirmation if requested. */
   async #readHere(asked: LocalFragment, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> {
     const { group, confirmWithinMs: timeoutMs } = asked;
     if (timeoutMs === 0) return this.#run(asked, signal);
@@ -223,11 +223,11 @@ export class GroupReader {
     if (raft.stopped !== undefined) throw raft.stopped;
     if (storage === undefined) throw new RingtideError("FRAME_MALFORMED", `${groupName(group)} has no rows to read`);
     if (!raft.serves) {
-      const why = raft.awaitsSnapshot ? "waits for a snapshot" : "has not caught up since its start";
+      const why = raft.awaitsSnapshot ? "is waiting for a snapshot" : "has not caught up since its start";
       throw new RingtideError("NO_LEADER", `${groupName(group)} on node ${this.#parts.self} ${why}`);
     }
     this.#parts.fitness.requireTrue(group);
-    // Its parts may have newer rows already.
+    // After a split, the parts may already have newer rows.
     const isOver = storage.epoch > epoch || (isSplitting && storage.epoch === epoch);
     if (isOver) throw new RingtideError("SLOT_NOT_OWNED", `${groupName(group)} has split`);
     if (storage.epoch < epoch) throw new RingtideError("NO_LEADER", `${groupName(group)} has not split here yet`);
@@ -235,7 +235,7 @@ export class GroupReader {
   }
 }
 
-/** A read whose answer has begun. */
+/** A read whose result has started. */
 interface Begun {
   readonly node: NodeId;
   readonly isLeader: boolean;
@@ -243,7 +243,7 @@ interface Begun {
   readonly messages: AsyncIterable<Uint8Array>;
 }
 
-/** Damage names the node that met it. */
+/** Adds the node on which it occurred to a DISK_CORRUPT error. */
 function metAt(node: NodeId, error: unknown): unknown {
   if (!(error instanceof RingtideError) || error.code !== "DISK_CORRUPT") return error;
   return new RingtideError(error.code, error.message, { details: { ...error.details, node }, cause: error });
@@ -264,7 +264,7 @@ function queryTimeout(deadline: Deadline, last: RingtideError): RingtideError {
   );
 }
 
-/** A time as it is sent to another node, in whole ms. What is left of a time is at least 1, and 0 stays 0. */
+/** Rounds a duration to whole ms for sending. A positive duration stays positive, because 0 has its own meaning. */
 function wholeMs(ms: number): number {
   return ms === 0 ? 0 : Math.max(1, Math.floor(ms));
 }

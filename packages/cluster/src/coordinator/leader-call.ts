@@ -17,48 +17,48 @@ export interface LeaderCallOptions {
   /** Deadline of the whole query. */
   readonly deadline: Deadline;
   readonly signal: AbortSignal;
-  /** DISK_CORRUPT, each time as a replica answered to this read. */
+  /** The DISK_CORRUPT errors that replicas have returned for this read. */
   readonly damage?: readonly RingtideError[] | undefined;
-  /** How long to look for a leader. Default: a share of the deadline. */
+  /** How long to look for a leader. Defaults to a share of the remaining time. */
   readonly withinMs?: number;
 }
 
 type AfterDamage = Pick<LeaderCallOptions, "deadline" | "signal"> & { readonly damage: readonly RingtideError[] };
 
 /**
- * When all replicas are damaged, a read waits this long for the repair of one. New damage is mostly repaired within
- * `NEW_DAMAGE_MS`, also on a busy machine. Damage that stays must not hold up many queries for long.
+ * When all replicas are damaged, a read waits this long for a repair, or until the damage is `NEW_DAMAGE_MS` old. Most
+ * damage is repaired by then, even on a busy machine, and permanent damage must not delay many queries for long.
  */
 const REPAIR_WAIT_MS = 5000;
 const NEW_DAMAGE_MS = 20_000;
-/** When no read has met damage for so long, the next damage is new. */
+/** Damage counts as new if no read has encountered any for this long. */
 const FORGET_MS = 60_000;
 const RETRY_PAUSE_MS = 40;
-/** After damage, the pause doubles with each attempt, up to this often. */
+/** After damage, the retry delay doubles with each attempt, at most this many times. */
 const LONGEST_PAUSE_DOUBLINGS = 5;
 /**
- * Time for a node to confirm. It doubles with every second time-out of a node that sends heartbeats, up to
- * LONGEST_ATTEMPT_DOUBLINGS times, so that a busy cluster has enough time in the end.
+ * The time that a node gets to confirm. While the node sends heartbeats, it doubles with every second timeout, up to
+ * LONGEST_ATTEMPT_DOUBLINGS times, so that a busy cluster eventually has enough time.
  */
 const FIRST_ATTEMPT_MS = 1000;
 const LONGEST_ATTEMPT_DOUBLINGS = 6;
-/**
- * `strong` gives up shortly before the query's deadline, so that the caller gets an error that says what was missing.
- */
+/** `strong` gives up shortly before the query's deadline, so that the caller gets a specific error. */
 export const STRONG_SHARE = 0.95;
-/** `mid` keeps the other half of the query's time for the read at a replica. */
+/** `mid` reserves the other half of the query's time for reading from a replica. */
 export const MID_SHARE = 0.5;
-/** A member counts as down after this many of the longest election time-outs without a heartbeat. It may be busy until then. */
+/**
+ * A member counts as down after this many maximum election timeouts without a heartbeat. It may just be busy before.
+ */
 const DOWN_ELECTIONS = 2;
-/** Members that answer and have no leader after this many of those time-outs cannot elect one: too few have a vote. */
+/** If responsive members have no leader after this many maximum election timeouts, too few of them can vote. */
 const LEADERLESS_ELECTIONS = 5;
 
-/** Finds the leader of a group that confirms its leadership. */
+/** Finds a leader of a group that can confirm its leadership. */
 export class LeaderCall {
   readonly #leaders: Leaders;
   readonly #clock: Clock;
   readonly #electionMaxMs: number;
-  /** Since when no replica of a group was without a flaw, as far as reads have met that. */
+  /** By group: when reads first and last found all replicas unfit. */
   readonly #unfit = new Map<GroupNumber, { readonly sinceMs: number; readonly lastMs: number }>();
 
   constructor(leaders: Leaders, clock: Clock, electionMaxMs: number) {
@@ -68,12 +68,12 @@ export class LeaderCall {
   }
 
   /**
-   * Calls `attempt` with one node after the other, and returns the first result. `strong` looks for the leader until
-   * the query's time is nearly over, then throws CONSISTENCY_UNAVAILABLE. `mid` returns undefined once it has evidence that
-   * no majority can confirm a leader, and after half of the time at the latest. That this node knows no leader is no
-   * evidence: it may have been paused, or an election may be under way.
+   * Calls `attempt` with one node at a time, and returns the first result. `strong` searches until the query's time is
+   * nearly over, then throws CONSISTENCY_UNAVAILABLE. `mid` returns undefined once it has evidence that no majority can
+   * confirm a leader, or after half of the time. Knowing no leader is not evidence: this node may have been paused, or
+   * an election may be in progress.
    *
-   * After damage, both wait for a leader without it.
+   * After damage, both levels wait for an undamaged leader.
    */
   async ask<T>(
     group: GroupNumber,
@@ -116,11 +116,11 @@ export class LeaderCall {
   }
 
   /**
-   * Undefined while a majority may still confirm a leader. Otherwise a member that is up and was not asked yet, because it
-   * may reach nodes that this one does not; 0 when there is none.
+   * Returns undefined while a majority may still confirm a leader. Otherwise returns a live member that has not been
+   * tried, because it may reach nodes that this one cannot, or 0 if there is none.
    */
   #lastChance(group: GroupNumber, tried: Tried): NodeId | undefined {
-    // Counted in answers, not in time: a slow node must not take its own delay for the group's.
+    // Count responses, not time, so that a slow node does not mistake its own delay for the group's.
     if (tried.refusals * RETRY_PAUSE_MS >= LEADERLESS_ELECTIONS * this.#electionMaxMs) return 0;
     const members = this.#leaders.membersOf(group);
     const up = members.filter((node) => !this.#isDown(node, tried));
@@ -132,7 +132,7 @@ export class LeaderCall {
     return tried.isClosed(node) && !this.#leaders.isAlive(node);
   }
 
-  /** False when no leader without damage comes soon. Another replica may still have the damaged file whole. */
+  /** Returns false if no undamaged leader appears soon. Another replica may still have an intact copy of the file. */
   async #hasFitLeader(group: GroupNumber, options: AfterDamage): Promise<boolean> {
     try {
       await this.#handedOver(group, { ...options, deadline: options.deadline.part(REPAIR_WAIT_MS) });
@@ -143,7 +143,7 @@ export class LeaderCall {
     }
   }
 
-  /** Waits until the group may have a leader without damage: a damaged one hands over, or is repaired. */
+  /** Waits until the leader is not known to be damaged. A damaged leader hands over or is repaired. */
   async #handedOver(group: GroupNumber, options: AfterDamage): Promise<void> {
     for (;;) {
       const fit = await this.fitMembers(group, options);
@@ -153,8 +153,8 @@ export class LeaderCall {
   }
 
   /**
-   * After damage: the members that are up and, as far as this node knows, without a flaw. When there is none, waits for a
-   * repair. Throws the last damage when that takes too long.
+   * After damage: returns the live members that are not known to be unfit. If there are none, waits for a repair, and
+   * throws the last DISK_CORRUPT error if that takes too long.
    */
   async fitMembers(group: GroupNumber, { damage, deadline, signal }: AfterDamage): Promise<readonly NodeId[]> {
     const nowMs = this.#clock.monotonicMs();
@@ -166,7 +166,7 @@ export class LeaderCall {
     const pauseMs = RETRY_PAUSE_MS * 2 ** Math.min(damage.length - 1, LONGEST_PAUSE_DOUBLINGS);
     const members = this.#leaders.membersOf(group);
     while (members.length > 1 && !waitDeadline.isOver) {
-      // Also before the first look: the heartbeat that tells of the damage may be on its way.
+      // Sleep before the first check too, because the heartbeat that reports the damage may still be in flight.
       await sleep(this.#clock, Math.min(pauseMs, waitDeadline.leftMs), signal);
       const fit = members.filter((node) => this.#leaders.isAlive(node) && this.#leaders.isFit(node, group));
       if (fit.length === 0) continue;
@@ -177,8 +177,8 @@ export class LeaderCall {
   }
 
   /**
-   * The node that is most likely to lead. When no leader is known, the members that are up take turns. Every fourth
-   * attempt asks any member, in case what this node knows is wrong.
+   * Returns the most likely leader. If none is known, rotates through the live members. Every fourth attempt rotates
+   * through all members, in case this node's information is wrong.
    */
   #likelyLeader(group: GroupNumber, attempts: number): NodeId {
     const members = this.#leaders.membersOf(group);
@@ -195,11 +195,11 @@ function mayAskAgain(error: RingtideError): boolean {
   return error.spec.retryable || hasCode(error, "CONSISTENCY_UNAVAILABLE");
 }
 
-/** The nodes that were asked, and what they answered. */
+/** Records the nodes that were tried, and their errors. */
 class Tried {
   readonly #answers = new Map<NodeId, { readonly code: string; readonly isClosed: boolean; readonly times: number }>();
   readonly #timeouts = new Map<NodeId, number>();
-  /** Attempts that failed before their time was over. */
+  /** The number of attempts that failed without timing out. */
   refusals = 0;
 
   add(node: NodeId, error: RingtideError): void {
@@ -226,7 +226,7 @@ class Tried {
   }
 
   toString(): string {
-    if (this.#answers.size === 0) return "nobody was there to ask";
+    if (this.#answers.size === 0) return "no node was available";
     return Array.from(this.#answers, ([node, { code, times }]) => `node ${node}: ${code} × ${times}`).join(", ");
   }
 }

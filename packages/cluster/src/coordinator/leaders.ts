@@ -11,24 +11,24 @@ interface LeadersParts {
   readonly fitness: Fitness;
 }
 
-/** What this node knows about leaders, and about which nodes are up. */
+/** Tracks this node's view of who leads each group and which nodes are up. */
 export class Leaders {
   readonly #parts: LeadersParts;
-  /** Leaders that other nodes named. For a group with a replica here, the replica knows better. */
+  /** The leaders that other nodes named. A local replica's knowledge takes precedence. */
   readonly #hints = new Map<GroupNumber, NodeId>();
 
   constructor(parts: LeadersParts) {
     this.#parts = parts;
   }
 
-  /** The leader of a group, as far as this node knows. 0: unknown. */
+  /** Returns the last known leader of a group, or 0. */
   leaderOf(group: GroupNumber): NodeId {
     const raft = this.#parts.replicas.get(group)?.raft;
     const known = raft === undefined || raft.stopped !== undefined ? 0 : raft.status().leader;
     return known || this.#hints.get(group) || 0;
   }
 
-  /** The leader when it is known and not silent. Else 0. */
+  /** Returns the leader if it is known and alive, and otherwise 0. */
   liveLeaderOf(group: GroupNumber): NodeId {
     const leader = this.leaderOf(group);
     return leader !== 0 && this.isAlive(leader) ? leader : 0;
@@ -43,12 +43,12 @@ export class Leaders {
     return this.#parts.metaState.membersOf(group);
   }
 
-  /** The only replica of a group cannot lag, and confirms itself at no cost. So `weak` is no different from `mid` there. */
+  /** Upgrades `weak` to `mid` for a group with one replica, which cannot lag and confirms itself at no cost. */
   levelFor<Level extends string>(group: GroupNumber, asked: Level): Level | "mid" {
     return asked === "weak" && this.membersOf(group).length === 1 ? "mid" : asked;
   }
 
-  /** False for a silent peer. A peer that never sent a heartbeat counts as alive. */
+  /** False for a peer that has stopped sending heartbeats. A peer that never sent one counts as alive. */
   isAlive(node: NodeId): boolean {
     return this.#parts.peers.isAlive(node);
   }
@@ -58,7 +58,7 @@ export class Leaders {
     return this.#parts.peers.silentMs(node);
   }
 
-  /** The same members: first those that are up, the fittest in front, then those that are silent. */
+  /** Orders the members for a read: live ones first, the fittest in front, then silent ones. */
   bestFirst(group: GroupNumber, members: readonly NodeId[]): readonly NodeId[] {
     const unfitReasons = (node: NodeId) => this.#parts.fitness.unfitReasonsOf(node, group);
     const up = members.filter((node) => this.isAlive(node)).sort((a, b) => unfitReasons(a) - unfitReasons(b));
@@ -69,7 +69,7 @@ export class Leaders {
     return this.#parts.fitness.unfitReasonsOf(node, group) === 0;
   }
 
-  /** Learns from an error which node leads, or that the known leader does not. */
+  /** Updates the leader hint from an error, which may name the leader or show that the hint is wrong. */
   learn(group: GroupNumber, error: RingtideError): void {
     const leader = error.details["leader"];
     if (typeof leader === "number" && leader !== 0) this.#hints.set(group, leader);

@@ -14,21 +14,22 @@ interface MetaFreshnessParts {
 
 /** Statements such as SET SYSTEM TO READONLY do not wait for a node that has been silent for this long. */
 const AWAY_MS = 1000;
-/** Enough for an election. Clients' timeouts are longer. */
+/** Long enough for an election, and shorter than clients' timeouts. */
 const CATCH_UP_MS = 4000;
 
 /**
- * Knows whether this node may have missed changes of the meta state, because it has just started, was paused or was cut off.
- * It then catches up once before it accepts a write or a password. Without a majority it goes on with the state that it has.
+ * Tracks whether this node may have missed meta state changes because it has just started, was paused or was
+ * partitioned. It then catches up once before it accepts a write or a login. Without a majority, it continues with the
+ * state that it has.
  */
 export class MetaFreshness {
   readonly #parts: MetaFreshnessParts;
   readonly #awayMs: number;
-  /** When the main loop last ran this code. */
+  /** When the event loop last ran this code. */
   #lastRunMs: number;
-  /** Counts absences, the time before the start included. */
+  /** Counts absences, including the time before the start. */
   #absences = 1;
-  /** The last absence after which this node has caught up, and the last after which that has failed. */
+  /** The last absence after which catching up succeeded, and the last after which it failed. */
   #caughtUp = 0;
   #failed = 0;
   #attempt: { readonly absence: number; readonly done: Promise<void> } | undefined;
@@ -50,13 +51,13 @@ export class MetaFreshness {
     if (!this.hearsMajority) this.#absences++;
   }
 
-  /** What a write or a login has to wait for. Undefined, as it nearly always is: nothing. Never rejects. */
+  /** Returns the catch-up that a write or login must wait for, or undefined, which is the usual case. Never rejects. */
   pending(): Promise<void> | undefined {
     this.#noticePause();
     if (this.#caughtUp === this.#absences || !this.hearsMajority) return undefined;
-    // An attempt from before the last absence may end with an answer from that time.
+    // An attempt from before the last absence may return an outdated result.
     if (this.#attempt?.absence !== this.#absences) this.#attempt = { absence: this.#absences, done: this.#catchUp() };
-    // While the meta group has no leader, not every write shall wait for one.
+    // After a failure, writes do not wait: the meta group may have no leader for a long time.
     return this.#failed === this.#absences ? undefined : this.#attempt.done;
   }
 

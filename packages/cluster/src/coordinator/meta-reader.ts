@@ -28,7 +28,7 @@ interface MetaReaderParts {
   readonly transport: Transport;
 }
 
-/** At `mid`, a node that takes longer to apply what the leader has sends the client to another node. */
+/** At `mid`, a node that takes longer than this to reach the leader's index sends the client to another node. */
 const MID_APPLY_MS = 5000;
 
 /** Brings this node's copy of the meta state up to date for reads. */
@@ -40,11 +40,12 @@ export class MetaReader {
   }
 
   /**
-   * At `strong` and `mid`: waits until this node has applied what was acknowledged before the call. When no majority confirms
-   * a leader, `strong` throws CONSISTENCY_UNAVAILABLE and `mid` accepts the present state, as `weak` always does.
+   * At `strong` and `mid`, waits until this node has applied everything that was acknowledged before the call. If no
+   * majority confirms a leader, `strong` throws CONSISTENCY_UNAVAILABLE, and `mid` accepts the current state, as `weak`
+   * always does.
    *
-   * Only this node's copy can be read. So where a data group would be read at another replica, this throws NO_LEADER, and
-   * clients ask another node.
+   * Only this node's copy can be read. Where a data group would use another replica, this throws NO_LEADER, and clients
+   * try another node.
    */
   async catchUp(asked: Consistency, deadline: Deadline, signal: AbortSignal, onServed: OnServed): Promise<void> {
     const { leaders, metaRaft, fallbacks } = this.#parts;
@@ -56,7 +57,7 @@ export class MetaReader {
         throw this.#behind("is behind the leader");
       return onServed("leader");
     }
-    if (metaRaft.awaitsSnapshot) throw this.#behind("waits for a snapshot");
+    if (metaRaft.awaitsSnapshot) throw this.#behind("is waiting for a snapshot");
     if (asked === "weak") return onServed("local");
     const indexes = await this.#parts.appliedIndexes.of(META_GROUP, deadline);
     const { applied } = metaRaft.status();
@@ -79,7 +80,7 @@ export class MetaReader {
   }
 
   #behind(how: string): RingtideError {
-    return new RingtideError("NO_LEADER", `the meta group on node ${this.#parts.self} ${how}: ask another node`);
+    return new RingtideError("NO_LEADER", `the meta group on node ${this.#parts.self} ${how}: try another node`);
   }
 
   async #applied(index: number, withinMs: number, signal: AbortSignal): Promise<void> {

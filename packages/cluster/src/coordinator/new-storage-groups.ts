@@ -14,17 +14,17 @@ interface NewStorageGroupsParts {
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
-/** Creates storage groups: as asked for, or for devices that lie in none. */
+/** Creates storage groups, on request or automatically for devices that are in none. */
 export class NewStorageGroups {
   readonly #parts: NewStorageGroupsParts;
-  /** Creations under way on this node. Writers that need the same new group share one. */
+  /** The creations in progress on this node. Writers that need the same storage group share one. */
   readonly #creating = new Map<string, Promise<void>>();
 
   constructor(parts: NewStorageGroupsParts) {
     this.#parts = parts;
   }
 
-  /** Its points expire after the default time to live, if there is one and `change` has no other. */
+  /** Creates a storage group, with the default TTL unless `change` sets one. */
   async create(path: string, request: RequestId | undefined, change: StorageGroupChange = {}): Promise<number> {
     const { coordinator, options, metaState } = this.#parts;
     requireWritable(metaState);
@@ -33,19 +33,19 @@ export class NewStorageGroups {
   }
 
   /**
-   * Creates the storage group of a device that lies in none. STORAGE_GROUP_NOT_FOUND when creation is off,
-   * STORAGE_GROUP_EXISTS when another storage group lies below the new one.
+   * Creates the storage group for a device that is in none. Throws STORAGE_GROUP_NOT_FOUND if automatic creation is
+   * off, and STORAGE_GROUP_EXISTS if another storage group is below the new one.
    */
   async createFor(device: string): Promise<void> {
     const nodes = splitPath(device);
     if (!this.#parts.options.autoCreateSchema) {
       throw new RingtideError(
         "STORAGE_GROUP_NOT_FOUND",
-        `${device} lies in no storage group, and enable_auto_create_schema is off`,
+        `${device} is not in any storage group, and enable_auto_create_schema is off`,
       );
     }
     if (nodes.length < AUTO_LEVEL)
-      throw new RingtideError("PATH_INVALID", `'${device}' is no device: it needs a name below root`);
+      throw new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
     const path = nodes.slice(0, AUTO_LEVEL).join(".");
     this.#refuseAbove(device, path);
     const pending = this.#creating.get(path);
@@ -71,7 +71,7 @@ export class NewStorageGroups {
     if (below === undefined) return;
     throw new RingtideError(
       "STORAGE_GROUP_EXISTS",
-      `${device} lies in no storage group, and ${path} cannot become one: ${below} lies below it. Create one for the device`,
+      `${device} is not in any storage group, and ${path} cannot become one because ${below} is below it: create a storage group for the device`,
     );
   }
 }

@@ -3,9 +3,9 @@ import type { MetaState } from "../meta/state.ts";
 import { askJson } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 
-/** A query that works or waits at the node that its client asked. */
+/** A running or queued query, on the node that its client is connected to. */
 export interface ListedQuery {
-  /** No other query of the cluster has it. */
+  /** Unique within the cluster. */
   readonly id: string;
   /** The time of the request, in ticks. */
   readonly since: string;
@@ -13,7 +13,7 @@ export interface ListedQuery {
 }
 
 export interface QueriesQuestion {
-  /** Left out: all queries. */
+  /** If absent, the request applies to all queries. */
   readonly id?: string;
   readonly kills: boolean;
 }
@@ -26,9 +26,9 @@ interface NodeQueriesParts {
 
 const TIMEOUT_MS = 2000;
 
-/** Lists and ends the queries of all nodes. */
+/** Lists and kills the queries of all nodes. */
 export class NodeQueries {
-  /** Answers for this node. Whoever runs the queries sets it. */
+  /** Handles a request for this node. The layer that runs the queries sets it. */
   answer: (question: QueriesQuestion) => readonly ListedQuery[] = () => [];
   readonly #parts: NodeQueriesParts;
 
@@ -36,7 +36,7 @@ export class NodeQueries {
     this.#parts = parts;
   }
 
-  /** For each member the queries that the question means, or why it has not told them. */
+  /** Returns each member's matching queries, or the reason why it did not report them. */
   async ask(question: QueriesQuestion): Promise<ReadonlyMap<NodeId, readonly ListedQuery[] | string>> {
     const { members } = this.#parts.metaState;
     return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#askAt(id, question)] as const)));

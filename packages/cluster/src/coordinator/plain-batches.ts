@@ -12,9 +12,9 @@ interface PlainBatchesParts {
   readonly coordinator: Pick<Coordinator, "writeOnce" | "writeDeadline">;
 }
 
-/** Why an insert has to be sent again, and until when. */
+/** The reason why an insert must be resent, and its deadline. */
 export interface Missed {
-  /** Undefined: the group has declined it. */
+  /** Undefined if the group declined the insert. */
   readonly error: RingtideError | undefined;
   readonly deadline: Deadline;
 }
@@ -27,10 +27,10 @@ interface Batch {
   sizeBytes: number;
 }
 
-/** Room for what an entry has before its inserts. */
+/** Space reserved for the entry's header. */
 const HEAD_BYTES = 256;
 
-/** Gathers the plain inserts that arrive together, and sends them as one log entry a group. */
+/** Collects the plain inserts of one event loop iteration, and sends them as one log entry per group. */
 export class PlainBatches {
   readonly #parts: PlainBatchesParts;
   readonly #open = new Map<GroupNumber, Batch>();
@@ -39,7 +39,7 @@ export class PlainBatches {
     this.#parts = parts;
   }
 
-  /** Makes one attempt. `answer` gets undefined when the insert has taken effect, and must not throw. */
+  /** Makes a single attempt. `answer` receives undefined if the insert took effect, and must not throw. */
   add(group: GroupNumber, insert: PlainInsert, answer: (missed: Missed | undefined) => void): void {
     const sizeBytes = plainInsertBytes(insert);
     const epoch = this.#parts.metaState.epochOf(group);

@@ -7,17 +7,17 @@ import type { DeviceWrite, Written } from "./device-write.ts";
 import type { Missed, PlainBatches } from "./plain-batches.ts";
 import { sumOf } from "./sum-of-writes.ts";
 
-/** A write whose rows may travel as plain rows. */
+/** A write whose rows may be sent unencoded. */
 type RowsWrite = Extract<DeviceWrite, { readonly kind: "plain" | "rows" }>;
 
 interface PlainWritesParts {
   readonly metaState: MetaState;
   readonly options: { readonly maxEntryBytes: number };
   readonly batches: PlainBatches;
-  /** The schema of this node's replica, which may lag. Undefined: it has none. */
+  /** Returns the schema of this node's replica, which may lag, or undefined if it has no replica of the group. */
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly redirectFor: (group: GroupNumber) => Written["redirect"];
-  /** Writes by the commands that can do everything, with all their attempts. */
+  /** The normal write path, which handles all cases and retries. */
   readonly longWay: (what: RowsWrite, request: RequestId, deadline: Deadline) => Promise<Written>;
 }
 
@@ -25,13 +25,14 @@ interface PlainWritesParts {
 interface Part {
   readonly group: GroupNumber;
   readonly rows: PlainRow[];
-  /** Where they stand in the write. */
+  /** The positions of the rows in the write. */
   readonly places: number[];
 }
 
 /**
- * The short way for single rows whose series exist: they share a log entry with the rows of other requests. It has one
- * attempt. What that does not write takes the long way under the same request, which decides on series, errors and repeats.
+ * The fast path for single rows of existing series: they share a log entry with the rows of other requests. It makes
+ * one attempt. Rows that it does not write take the normal path under the same request id, and that path handles new
+ * series, errors and retries.
  */
 export class PlainWrites {
   readonly #parts: PlainWritesParts;
@@ -40,7 +41,7 @@ export class PlainWrites {
     this.#parts = parts;
   }
 
-  /** Undefined when the write is not for the short way. Nothing has happened then. */
+  /** Returns undefined, without any effect, if the write does not qualify for the fast path. */
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> | undefined {
     const { metaState, options } = this.#parts;
     if ((what.kind !== "plain" && what.kind !== "rows") || request === undefined || request.retry) return undefined;
@@ -95,7 +96,7 @@ export class PlainWrites {
   }
 }
 
-/** Undefined when this node knows that the group would decline the row, or cannot tell its types. */
+/** Returns undefined if this node knows that the group would decline the row, or cannot determine its types. */
 function plainRowAt(what: RowsWrite, place: number, schema: OwnSchema | undefined): PlainRow | undefined {
   if (what.kind === "rows") {
     const written = what.rows[place];

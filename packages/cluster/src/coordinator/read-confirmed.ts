@@ -10,11 +10,10 @@ interface Confirmation {
 }
 
 /**
- * Reads at the leader. Resolves once a majority has confirmed after the call that it leads.
+ * Reads on the leader, and resolves once a majority has confirmed its leadership after the call.
  *
- * The others take longer to answer than most reads take, so the read begins meanwhile. At that moment, a replica that
- * leads has applied everything that was acknowledged before the call. If it turns out that it does not lead, nothing of
- * the read gets out.
+ * The confirmation takes longer than most reads, so the read starts concurrently. If the replica is the leader, it has
+ * by then applied everything that was acknowledged before the call. If it is not, the read's output is discarded.
  */
 export async function readConfirmed(
   { raft, clock, timeoutMs, signal }: Confirmation,
@@ -22,7 +21,7 @@ export async function readConfirmed(
 ): Promise<AsyncGenerator<Uint8Array>> {
   const confirmed = confirmHere(raft, clock, timeoutMs, signal);
   confirmed.catch(() => undefined); // awaited below
-  // The question to the others is written at the end of this turn, and leaves in the next one.
+  // The confirmation request is written at the end of this event loop iteration, and sent in the next one.
   await yieldTurn(clock);
   const { leaderReady, applied, commit } = raft.status();
   if (!leaderReady || applied < commit) {
@@ -32,21 +31,21 @@ export async function readConfirmed(
   const refused = new AbortController();
   const messages = read(AbortSignal.any([signal, refused.signal]));
   const first = Array.from({ length: FIRST_MESSAGES }, () => messages.next());
-  for (const message of first) message.catch(() => undefined); // whoever takes the message gets the error
+  for (const message of first) message.catch(() => undefined); // the consumer gets the error
   try {
     await confirmed;
   } catch (error) {
-    refused.abort(error); // the read may have much left to do for its first messages
+    refused.abort(error); // the read may still be far from its first messages
     messages.return(undefined).catch(() => undefined);
     throw error;
   }
   return withTaken(first, messages);
 }
 
-/** The names of the series, and the first rows. */
+/** The number of messages to prefetch: the series names and the first rows. */
 const FIRST_MESSAGES = 2;
 
-/** The messages that were taken already, and then all others. */
+/** Yields the prefetched messages, and then the rest. */
 export async function withTaken(
   taken: readonly Promise<IteratorResult<Uint8Array>>[],
   messages: AsyncGenerator<Uint8Array>,
@@ -56,7 +55,7 @@ export async function withTaken(
   return all;
 }
 
-/** Begins with an empty message, which is for nobody. */
+/** Starts with an empty message, which `withTaken` discards. */
 async function* inOrder(
   taken: readonly Promise<IteratorResult<Uint8Array>>[],
   messages: AsyncGenerator<Uint8Array>,

@@ -4,19 +4,17 @@ import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Consistency, FragmentOptions, GroupReader, OnServed } from "./group-reader.ts";
 
-/** How a query reads. */
 export interface ReadOptions {
   readonly consistency: Consistency;
   /** Deadline of the whole query. */
   readonly deadline: Deadline;
   readonly signal: AbortSignal;
-  /** Called for each group, with the place where it answered. */
+  /** Called for each group with the kind of replica that served it. */
   readonly onServed: OnServed;
-  /** What the query may see: it answers as if there was nothing else. Undefined: everything. */
+  /** The series that the query may see; it behaves as if no others existed. Undefined means all. */
   readonly visible: VisiblePart | undefined;
 }
 
-/** A part of all series. */
 interface VisiblePart {
   /** The series at and below these paths. */
   readonly paths: readonly string[];
@@ -26,13 +24,13 @@ interface VisiblePart {
 interface ReadViewParts {
   readonly metaState: MetaState;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
-  /** Points that count as deleted, for as long as the query runs. */
+  /** The expired points, which count as deleted for the duration of the query. */
   readonly expired: readonly Expired[];
-  /** Asks again, with a new view, when a group has split meanwhile. */
+  /** Calls `ask` with a new view, and again if a group splits meanwhile. */
   readonly askLater: <T>(ask: (view: ReadView) => Promise<T>) => Promise<T>;
 }
 
-/** The cluster as one query sees it. It has the groups of the moment at which it was made. */
+/** One query's view of the cluster, based on the partition table at the time the view was created. */
 export class ReadView {
   readonly clusterVersion: number;
   readonly visible: readonly string[] | undefined;
@@ -49,10 +47,7 @@ export class ReadView {
     this.#table = parts.metaState.table;
   }
 
-  /**
-   * The groups that can hold devices of the patterns: one group for each exact device, all groups for anything with a
-   * wildcard.
-   */
+  /** Returns the groups that can hold matching devices: one per exact device, or all if any pattern has a wildcard. */
   groupsOf(devices: readonly PathPattern[]): readonly GroupNumber[] {
     if (!devices.every((device) => device.isExact)) return this.#table.groups.map(({ group }) => group);
     const { slotStrategy } = this.#parts.metaState.formation;
@@ -60,8 +55,8 @@ export class ReadView {
   }
 
   /**
-   * Runs a fragment at one replica of the group. SLOT_NOT_OWNED when the group has split since this view was made. After
-   * DISK_CORRUPT, `run` may be called again with all such errors so far: see FragmentOptions.
+   * Runs a fragment on one replica of the group. Fails with SLOT_NOT_OWNED if the group has split since this view was
+   * created. After DISK_CORRUPT, call it again with all such errors so far; see FragmentOptions.
    */
   run(
     group: GroupNumber,
@@ -73,12 +68,12 @@ export class ReadView {
     return this.#parts.reader.read(group, fragment, { consistency, deadline, signal, damage, onServed, epoch });
   }
 
-  /** For what a query asks after it has begun: `ask` gets the cluster as it is then. */
+  /** For reads that a query makes after it has started: `ask` gets a current view. */
   askLater<T>(ask: (view: ReadView) => Promise<T>): Promise<T> {
     return this.#parts.askLater(ask);
   }
 
-  /** True when `run` would most likely ask a replica on this node. */
+  /** True when `run` would most likely use a replica on this node. */
   isLocal(group: GroupNumber): boolean {
     return this.#parts.reader.readsHere(group, this.#how.consistency);
   }

@@ -1,14 +1,14 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
 
-/** What the parts of a write have affected in their groups. */
+/** Adds up the rows or series that the parts of a write affected in their groups. */
 export async function sumOf(writes: readonly Promise<number>[]): Promise<number> {
   return (await all(writes)).reduce((sum, count) => sum + count, 0);
 }
 
 /**
- * Waits for all writes before it throws, so that none is left running unseen. When the outcome of one write is unknown,
- * that of the whole is unknown too. The same holds when a group could not take its write (no leader, a full disk) but
- * another write took effect: "nothing was written" would not be true.
+ * Waits for all writes before it throws, so that none keeps running unobserved. If the outcome of one is unknown, so is
+ * the overall outcome. The same holds if one took effect and a group could not accept another (no leader, full disk),
+ * because "nothing was written" would be wrong.
  */
 async function all(writes: readonly Promise<number>[]): Promise<number[]> {
   const settled = await Promise.allSettled(writes);
@@ -16,7 +16,7 @@ async function all(writes: readonly Promise<number>[]): Promise<number[]> {
   const failure = failures.find(({ spec }) => !spec.outcomeKnown) ?? failures[0];
   const isPartial = failures.length < settled.length && failure?.spec.judges === undefined;
   if (failure !== undefined && isPartial && failure.spec.outcomeKnown)
-    throw new RingtideError("OUTCOME_UNKNOWN", `a part of the write took effect, another did not: ${failure.message}`, {
+    throw new RingtideError("OUTCOME_UNKNOWN", `only a part of the write took effect: ${failure.message}`, {
       cause: failure,
     });
   if (failure !== undefined) throw failure;

@@ -2,15 +2,12 @@ import { asRingtideError, type Clock, RingtideError } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { Entry } from "@ringtide/raft";
 
-/**
- * The state that a group replicates. `apply` is synchronous and deterministic. When it throws, the group stops on this
- * node.
- */
+/** The state that a group replicates. `apply` is synchronous and deterministic. If it throws, the replica stops. */
 export interface StateMachine {
   apply(entry: Entry): ApplyOutcome;
-  /** Memory is used up, and work that is under way will free some. Until then a follower applies nothing. */
+  /** Memory is exhausted, and a running flush will free some. Until then a follower applies nothing. */
   readonly isFull: boolean;
-  /** The state is being divided. Until that is done, nothing is applied. */
+  /** The state is being split. Nothing is applied until that finishes. */
   readonly isSplitting: boolean;
 }
 
@@ -18,7 +15,7 @@ export interface ApplierOptions {
   readonly name: string;
   readonly machine: Pick<StateMachine, "apply">;
   readonly clock: Clock;
-  /** Asked before each entry. True stops the work until `proceed` is called and the answer is false. */
+  /** Checked before each entry. Returning true pauses the applier until a call to `proceed` finds it false. */
   readonly mustWait: () => boolean;
   readonly onOutcome: (entry: Entry, outcome: ApplyOutcome) => void;
   /** Called after each slice with the index of its last entry. */
@@ -26,13 +23,13 @@ export interface ApplierOptions {
   readonly onFailure: (error: RingtideError) => void;
 }
 
-/** Applies committed entries in order, in slices that do not hold up the main loop. Callers can wait for an index. */
+/** Applies committed entries in order, in slices short enough not to block the event loop. */
 export class Applier {
   readonly #options: ApplierOptions;
   #queue: Entry[] = [];
   #isRunning = false;
   #applied: number;
-  /** Slices that were scheduled before a reset do nothing. */
+  /** Invalidates the slices that were scheduled before a reset. */
   #generation = 0;
   readonly #waiters = new AppliedWaiters();
 
@@ -50,7 +47,7 @@ export class Applier {
     this.proceed();
   }
 
-  /** Like `enqueue`, but lets the work begin first that waits in promises, such as a write of the log. */
+  /** Like `enqueue`, but first lets pending microtasks run, such as the start of a log write. */
   enqueueBehind(entries: readonly Entry[]): void {
     for (const entry of entries) this.#queue.push(entry);
     void Promise.resolve().then(() => this.proceed());
@@ -69,12 +66,12 @@ export class Applier {
     this.#reached(applied);
   }
 
-  /** Resolves once the index is applied. Rejects when the signal aborts or `stop` is called before. */
+  /** Resolves once the index is applied. Rejects if the signal aborts or `stop` is called first. */
   whenApplied(index: number, signal: AbortSignal): Promise<void> {
     return this.#applied >= index ? Promise.resolve() : this.#waiters.wait(index, signal);
   }
 
-  /** Ends the work and rejects all callers that wait. */
+  /** Stops applying and rejects all waiting callers. */
   stop(reason: RingtideError): void {
     this.reset();
     this.#waiters.failAll(reason);
@@ -124,7 +121,7 @@ interface Waiter {
 class AppliedWaiters {
   readonly #waiters = new Set<Waiter>();
 
-  /** Rejects with the signal's reason when the signal aborts before. */
+  /** Rejects with the signal's reason if the signal aborts first. */
   wait(index: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) {

@@ -1,10 +1,9 @@
 import { EntryKind, type Message } from "@ringtide/raft";
 
 /**
- * Decides which entries a follower takes from its leader while its disk is nearly full. Entries of elections,
- * membership and file closes are taken. Commands are taken up to a grace, which settles what was under way when the
- * refusal began. From the first refused command on, all entries are cut off, as if they had been lost on the way. The
- * leader sends them again.
+ * Decides which entries a follower accepts while its disk is nearly full. Election, membership and flush entries are
+ * accepted. Commands are accepted up to an allowance, so that writes already in flight can complete. The first rejected
+ * command and all entries after it are dropped as if the network had lost them, and the leader resends them.
  */
 export class EntryAdmission {
   readonly #graceBytes: () => number;
@@ -20,7 +19,7 @@ export class EntryAdmission {
     this.#refuses = refuse;
   }
 
-  /** The message with the entries that are taken. Undefined when none is. */
+  /** Returns the message with only the accepted entries, or undefined if none is accepted. */
   admit(message: Message): Message | undefined {
     if (!this.#refuses || message.type !== "append") return message;
     const { entries } = message;

@@ -3,9 +3,10 @@ import { EntryKind, encodeConfiguration } from "@ringtide/raft";
 import type { RaftLog } from "@ringtide/raftlog";
 
 /**
- * Makes a node the only voter of a group, by an entry that it adds to its own log in a new term. The group must not run
- * here meanwhile. Then the node elects itself, and what its log has is what the group has. Only for a group that has lost
- * its majority for good: what only the lost replicas had is lost. `termBefore` is the highest term that any replica has.
+ * Makes this node the only voter of a group, by appending a configuration entry in a new term to its own log. The node
+ * then elects itself, and its log becomes the group's. Use this only if the group has permanently lost its majority,
+ * because entries that only the lost replicas had are lost. The replica must not be running. `termBefore` is the
+ * highest term of any replica.
  */
 export async function makeOnlyVoter(log: RaftLog, group: GroupNumber, self: NodeId, termBefore: number): Promise<void> {
   const { lastIndex = 0, hardState } = log.group(group) ?? {};

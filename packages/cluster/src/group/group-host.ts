@@ -10,7 +10,7 @@ import type { GroupState } from "./group-state.ts";
 import type { SnapshotOffer } from "./raft-group-options.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 
-/** What a node provides to each of its replicas. */
+/** The services that a node provides to each of its replicas. */
 export interface GroupHost {
   readonly options: ClusterOptions;
   readonly record: FormationRecord;
@@ -25,11 +25,11 @@ export interface GroupHost {
   readonly snapshots: SnapshotNeeds;
 }
 
-/** What replicas need from the part of the node that moves files between nodes. */
+/** The interface through which replicas use the node's snapshot transfers. */
 export interface SnapshotNeeds {
   /** A leader offers a snapshot at `index` or later, because its log does not reach back far enough for this replica. */
   offered(group: GroupNumber, from: NodeId, index: number): void;
-  /** Entries after this index must stay in the group's log. Undefined: no snapshot needs them. */
+  /** Returns the index after which a snapshot needs the group's log, or undefined if no snapshot does. */
   pinnedIndex(group: GroupNumber): number | undefined;
 }
 
@@ -45,50 +45,47 @@ export function partsOf({ options, snapshots, ...host }: GroupHost) {
   };
 }
 
-/**
- * The checkpoint that a leader offers to a follower whose next entries are cut from the log. Undefined before the
- * first.
- */
+/** Returns the checkpoint to offer to a follower whose next entries have been truncated, if there is one. */
 export function offerOf(index: number, state: GroupState | undefined): SnapshotOffer | undefined {
   return index === 0 || state === undefined ? undefined : { index, ...state };
 }
 
-/** The share of one data group in what the node has for all of them. */
+/** One data group's share of the node's budgets. */
 export interface GroupShares {
-  /** Bytes of entries on their way to one peer. All groups share the queue to a peer, which holds twice their sum. */
+  /** Bytes of entries in flight to one peer. All groups share the queue to a peer, which holds twice their sum. */
   readonly inflightBytes: number;
   /** Bytes of applied entries that stay in memory for followers. */
   readonly logMemoryBytes: number;
-  /** A memtable of this size is closed into a file. */
+  /** A memtable of this size is flushed. */
   readonly memtableCloseBytes: number;
-  /** A leader refuses rows while its memtables hold more than this. */
+  /** A leader rejects rows while its memtables hold more than this. */
   readonly memtableLimitBytes: number;
-  /** Bytes of commands that a replica still takes from its leader when its disk is nearly full; see EntryAdmission. */
+  /** Bytes of commands that a follower still accepts when its disk is nearly full; see EntryAdmission. */
   readonly refusalGraceBytes: number;
 }
 
 /**
- * Share of the memory for memtables. It costs little more: most of these entries are in memtables, which keep the same
- * bytes.
+ * The in-memory log's size relative to the memtable budget. It costs little extra, because most of its entries share
+ * their bytes with memtables.
  */
 const LOG_SHARE = 3 / 8;
 const MIN_LOG_BYTES = 1024 * 1024;
-/** One part in so many of the disk's reserve is for settling what was under way. */
+/** The allowance for writes in flight is the disk reserve divided by this. */
 const REFUSAL_GRACE_SHARE = 5;
-/** Closing smaller files would cost more than the memory is worth. */
+/** Flushing smaller files would cost more than the freed memory is worth. */
 const MIN_FLUSH_BYTES = 1024 * 1024;
 
-/** What a node has for all its data groups together. */
+/** A node's budgets for all its data groups together. */
 export type GroupBudgets = Pick<
   ClusterOptions,
   "maxEntryBytes" | "memtableCloseBytes" | "memtableBudgetBytes" | "diskReserveBytes"
 >;
 
-/** The shares of each data group at the moment. They shrink when the node gets more replicas. */
+/** Returns a live view of a data group's shares, which shrink when the node gets more replicas. */
 export function currentShares(budgets: GroupBudgets, groups: () => number): GroupShares {
   let count = 0;
   let shares = groupShares(budgets, 1);
-  // Asked for with each entry and message.
+  // Cached, because the shares are read for every entry and message.
   const now = () => {
     if (groups() !== count) {
       count = groups();

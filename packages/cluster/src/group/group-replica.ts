@@ -5,54 +5,54 @@ import type { Applied, GroupRequest } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
 import type { RaftGroup } from "./raft-group.ts";
 
-/** What a node has of one group. The meta group and the data groups both implement it. */
+/** A node's replica of one group. The meta group and the data groups both implement it. */
 export interface GroupReplica {
   readonly raft: RaftGroup;
   /** The nodes that have a replica of the group. */
   readonly members: readonly NodeId[];
   /** Undefined for the meta group, which keeps its state in memory. */
   readonly storage: ReplicaStorage | undefined;
-  /** The group has split, and this replica is about to. */
+  /** The group has split, and this replica has not carried out the split yet. */
   readonly isSplitting: boolean;
   readonly snapshot: ReplicaSnapshot;
   /** Called at each tick of the node. */
   tick(): void;
-  /** Serves a request to the group's leader. Any other replica answers NOT_LEADER or NO_LEADER. */
+  /** Serves a request to the group's leader. Any other replica rejects with NOT_LEADER or NO_LEADER. */
   propose(request: GroupRequest, timeoutMs: number): Promise<Applied>;
   status(): ReplicaStatus;
   /** Makes this node the group's only voter; see `makeOnlyVoter`. */
   force(termBefore: number): Promise<void>;
-  /** Ends the replica on this node. Its state stays on the disk. */
+  /** Stops the replica. Its state stays on disk. */
   close(): Promise<void>;
 }
 
-/** Makes snapshots of a replica. */
+/** Creates snapshots of a replica. */
 export interface SnapshotExporter {
   readonly checkpointIndex: number;
-  /** Writes the files of a snapshot into the directory. It is at `checkpointIndex` or later. */
+  /** Writes a snapshot at `checkpointIndex` or later into the directory. */
   exportSnapshot(directory: string): Promise<SnapshotManifest>;
 }
 
-/** Takes in a snapshot from another replica. */
+/** Installs a snapshot from another replica. */
 export interface SnapshotInstaller {
-  /** Names of the manifest's files that the replica already has: they need not be fetched. */
+  /** Returns the names of the manifest's files that the replica already has and need not fetch. */
   present(manifest: SnapshotManifest, check: FileCheck): Promise<ReadonlySet<string>>;
-  /** Reads the fetched files. DISK_CORRUPT names a file that is not what the manifest says. */
+  /** Verifies the fetched files. Rejects with DISK_CORRUPT, naming the file, if one does not match the manifest. */
   check(directory: string, manifest: SnapshotManifest, check: FileCheck): Promise<readonly FileIdentity[]>;
-  /** Replaces the replica's state, wholly or not at all. `checked` is what `check` returned. */
+  /** Replaces the replica's state atomically. `checked` is the result of `check`. */
   install(directory: string, manifest: SnapshotManifest, checked: readonly FileIdentity[]): Promise<void>;
 }
 
-/** Makes snapshots of an open replica, and replaces its state by a snapshot. */
+/** Creates and installs the snapshots of an open replica. */
 export interface ReplicaSnapshot extends SnapshotInstaller {
   readonly exporter: SnapshotExporter;
-  /** The snapshot is one small file. It must not wait for gigabytes of other groups. */
+  /** The snapshot is one small file, and must not queue behind the gigabytes of other groups. */
   readonly isSmall: boolean;
   /** The directory of the replica's data files. */
   readonly directory: string;
 }
 
-/** What disk and key-value store hold of a replica that is not open. */
+/** The files and key-value records of a replica that is not open. */
 export interface StoredReplica extends SnapshotInstaller {
   /** 0 before the first checkpoint. */
   checkpointIndex(): Promise<number>;
@@ -91,17 +91,17 @@ export function replicaStatus(
 const REOPEN_PAUSES = { firstPauseMs: 1000, longestPauseMs: 1000 };
 
 interface Replacement {
-  /** Ends everything that uses the old state. */
+  /** Closes everything that uses the old state. */
   readonly release: () => Promise<void>;
   readonly install: () => Promise<void>;
-  /** Opens the state that the disk has now: the old one or the new one. */
+  /** Opens the state that is now on disk, whether old or new. */
   readonly reopen: () => Promise<RaftCore>;
 }
 
 /**
- * Replaces the state of a replica. The replica is out of service meanwhile, and continues as after a restart. Rejects
- * when the new state could not be installed: the replica then continues with the old one. When neither state can be
- * opened, the replica stops.
+ * Replaces a replica's state. The replica is out of service meanwhile, and then continues as after a restart. If the
+ * installation fails, this rejects and the replica continues with its old state. If neither state can be opened, the
+ * replica stops.
  */
 export async function replaceState(
   raft: RaftGroup,

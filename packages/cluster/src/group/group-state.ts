@@ -2,12 +2,12 @@ import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
 import { type Configuration, decodeConfiguration, encodeConfiguration } from "@ringtide/raft";
 
 const VERSION = 1;
-/** At a split. */
+/** The version of a state that includes a split. */
 const SPLIT_VERSION = 2;
 
 /**
- * What the consensus core needs to know about a checkpoint when the log before it is cut: the term of the checkpoint's
- * entry, and the members of the group at that entry. It is stored with each checkpoint and sent with snapshots.
+ * The Raft metadata of a checkpoint: the term of its entry and the group's members at that entry. The core needs it
+ * once the log before the checkpoint is truncated. It is stored with each checkpoint and sent with snapshots.
  */
 export interface GroupState {
   readonly term: number;
@@ -24,15 +24,18 @@ export function encodeGroupState({ term, configuration, split }: GroupState): Ui
 }
 
 /**
- * Undefined for no bytes, which means that there is no checkpoint yet. FRAME_MALFORMED for anything else that is not a
- * group state.
+ * Returns undefined for empty input, which means that there is no checkpoint yet. Throws FRAME_MALFORMED if the bytes
+ * are not a group state.
  */
 export function decodeGroupState(bytes: Uint8Array, where: string): GroupState | undefined {
   if (bytes.length === 0) return undefined;
   const reader = new ByteReader(bytes, where);
   const version = reader.u8();
   if (version !== VERSION && version !== SPLIT_VERSION)
-    throw new RingtideError("FORMAT_UNKNOWN", `${where}: group state of version ${version}; this one reads ${VERSION}`);
+    throw new RingtideError(
+      "FORMAT_UNKNOWN",
+      `${where}: group state has version ${version}; this release reads version ${VERSION}`,
+    );
   const term = reader.u53();
   const configuration = decodeConfiguration(reader.bytes());
   const split = version === SPLIT_VERSION ? { split: reader.bytes().slice() } : {};

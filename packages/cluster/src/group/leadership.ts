@@ -8,7 +8,7 @@ import type { RaftGroup } from "./raft-group.ts";
 export interface LeadershipParts {
   readonly self: NodeId;
   readonly raft: RaftGroup;
-  /** The node that should lead when it is healthy. 0: any node. */
+  /** Returns the preferred leader, or 0 if there is none. */
   readonly home: () => NodeId;
   readonly diskWatch: DiskWatch;
   readonly peers: Peers;
@@ -18,19 +18,19 @@ export interface LeadershipParts {
   readonly logger: Logger;
 }
 
-/** Shortest time between two moves of leadership. */
+/** The minimum time between two leadership transfers. */
 const MOVE_INTERVAL_MS = 3000;
-/** After its disk or main loop hung, the home has to be healthy for this long before it leads again. */
+/** After a disk or event loop stall, the preferred leader must be healthy for this long before it leads again. */
 const AFTER_STALL_MS = 30_000;
-/** A flaw outweighs every disk level. */
+/** Makes any unfit reason outweigh every disk level. */
 const UNFIT_WEIGHT = 4;
-/** A burdened replica leaves elections to the others for this many of the longest election time-outs. */
+/** A replica with a burden refrains from campaigning for this many maximum election timeouts. */
 const HELD_BACK_ELECTIONS = 2;
 
 /**
- * Moves leadership of a group to the best node. That is its home, when it is healthy and up to date. A node whose
- * replica has a flaw, or whose disk is nearly full, hands leadership to one with a smaller burden. When all have the
- * same, one of them still leads, because reads need a leader.
+ * Transfers a group's leadership to the best node: the preferred leader (`home`), if it is healthy and up to date. A
+ * leader that is unfit or whose disk is nearly full hands over to a replica with a smaller burden. If all burdens are
+ * equal, one replica still leads, because reads need a leader.
  */
 export class Leadership {
   readonly #parts: LeadershipParts;
@@ -44,7 +44,7 @@ export class Leadership {
     this.#nextHomeMs = parts.clock.monotonicMs() + MOVE_INTERVAL_MS;
   }
 
-  /** Called regularly by the group's upkeep. */
+  /** Called periodically by the group's maintenance. */
   tick(): void {
     const { raft, clock, home, peers } = this.#parts;
     if (raft.stopped !== undefined) return;
@@ -60,14 +60,16 @@ export class Leadership {
     this.#moveHome(status);
   }
 
-  /** What speaks against a node as the leader: flaws of its replica, then a full disk. 0: nothing. */
+  /** Rates how unsuitable a node is as leader: unfit reasons weigh most, then the disk level. 0 is best. */
   #burdenOf(node: NodeId): number {
     const { self, raft, diskWatch, peers, fitness } = this.#parts;
     const diskLevel = node === self ? diskWatch.level : peers.diskLevelOf(node);
     return fitness.unfitReasonsOf(node, raft.group) * UNFIT_WEIGHT + diskLevel;
   }
 
-  /** At a leader with a burden: moves leadership to a replica with a smaller one. True while that is under way. */
+  /**
+   * Transfers leadership from a burdened leader to a replica with a smaller burden. Returns true during the transfer.
+   */
   handOver(): boolean {
     const { self, raft, clock } = this.#parts;
     const burden = this.#burdenOf(self);
@@ -91,10 +93,10 @@ export class Leadership {
     const peer = status.peers.find(({ id }) => id === home);
     if (peer === undefined || clock.monotonicMs() - this.#homeStalledMs < AFTER_STALL_MS) return;
     if (this.#burdenOf(home) > 0 || !this.#mayLead(peer, status)) return;
-    this.#move(home, "moving leadership to the group's home");
+    this.#move(home, "transferring leadership to the preferred leader");
   }
 
-  /** A member that the group is about to give up is no voter any more. */
+  /** The check for voters excludes a member that the group is about to remove. */
   #mayLead(peer: PeerStatus, { configuration }: RaftStatus): boolean {
     return (
       configuration.voters.includes(peer.id) &&
@@ -112,8 +114,8 @@ export class Leadership {
   }
 
   /**
-   * Keeps a replica with a burden from campaigning while one with a smaller burden could win. Ends after
-   * HELD_BACK_ELECTIONS, in case no such replica does.
+   * Keeps a burdened replica from campaigning while one with a smaller burden could win. This ends after
+   * HELD_BACK_ELECTIONS, in case no such replica wins.
    */
   #holdBack(status: RaftStatus): void {
     const { raft, self, peers, clock, electionMaxMs } = this.#parts;
@@ -128,7 +130,7 @@ export class Leadership {
   }
 }
 
-/** The voter that has most, of those that keep up. Only a leader knows its peers: undefined elsewhere. */
+/** Returns the responsive voter with the longest log. Only a leader knows its peers; other replicas get undefined. */
 export function successorIn(
   { peers, configuration }: RaftStatus,
   mayLead: (id: NodeId) => boolean,
@@ -143,8 +145,8 @@ export function successorIn(
 const LOOK_AGAIN_MS = 20;
 
 /**
- * Makes another replica lead if this one does, and waits until it does. Needed before a leader goes away, because a
- * quiet group would not notice that. Gives up after `timeoutMs`, and when all other replicas are leaving or gone too.
+ * If this replica leads, transfers leadership and waits for the new leader. Call this before a leader shuts down,
+ * because a quiescent group would not notice. Gives up after `timeoutMs`, or if all other voters are draining or down.
  */
 export async function leaveLeadership(
   raft: RaftGroup,
@@ -152,7 +154,7 @@ export async function leaveLeadership(
   peers: Pick<Peers, "drains" | "isAlive">,
   timeoutMs: number,
 ): Promise<void> {
-  // The next leader would hand leadership back to the home.
+  // Otherwise the next leader would transfer leadership back to the preferred leader.
   raft.declineLeadership();
   if (raft.status().role !== "leader") return;
   const deadline = new Deadline(clock, timeoutMs);

@@ -1,7 +1,7 @@
 import type { RaftStatus } from "@ringtide/raft";
 import type { DiskWatch } from "../health/disk-watch.ts";
 
-/** How much of the log is kept for replicas that are behind. Replicas that need more get a snapshot. */
+/** Limits how much log is kept for lagging replicas. Replicas that need more get a snapshot. */
 export interface LogRetention {
   /** Limit for the node's log, all groups together. */
   readonly logRetainBytes: number;
@@ -10,8 +10,8 @@ export interface LogRetention {
 }
 
 /**
- * The given limits while the disk has room. On a nearly full disk nothing is kept for other replicas, because that may
- * be what fills the disk.
+ * Applies the limits while the disk has enough space. On a nearly full disk nothing is kept for other replicas, because
+ * the retained log may be what fills the disk.
  */
 export function retentionByRoom(limits: LogRetention, diskWatch: Pick<DiskWatch, "level">): LogRetention {
   return {
@@ -23,8 +23,8 @@ export function retentionByRoom(limits: LogRetention, diskWatch: Pick<DiskWatch,
 }
 
 /**
- * The first index that has to stay in a group's log. Three things keep entries: they are after the checkpoint; the
- * slowest replica needs them and the log is within its limits; or they follow a snapshot that is being sent.
+ * Returns the first index that must stay in a group's log. An entry stays if it follows the checkpoint, if the slowest
+ * replica needs it and the log is within its limits, or if it follows a snapshot that is being sent.
  */
 export function firstIndexToKeep(
   status: Pick<RaftStatus, "firstIndex" | "lastIndex" | "allMatch">,
@@ -34,8 +34,8 @@ export function firstIndexToKeep(
   { logRetainBytes, logRetainEntries }: LogRetention,
 ): number {
   const { firstIndex, lastIndex, allMatch } = status;
-  // A new leader does not know yet what the other replicas have, and never learns it from one that is away. So the
-  // limit counts the entries that are kept, and not those that a replica may lack.
+  // A new leader does not know the other replicas' positions yet, and never learns that of an offline replica. The
+  // limit therefore counts the entries that are kept, not those that a replica may be missing.
   const keptForOthers = lastIndex - Math.max(allMatch, firstIndex - 1);
   const isOverLimit = logBytes > logRetainBytes || keptForOthers > logRetainEntries;
   const neededByReplicas = isOverLimit ? Number.POSITIVE_INFINITY : allMatch;

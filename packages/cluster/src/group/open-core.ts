@@ -4,15 +4,15 @@ import type { RaftLog, RecoveredGroup, TermRun } from "@ringtide/raftlog";
 import type { ClusterOptions, Ports } from "../base/options.ts";
 import type { GroupShares } from "./group-host.ts";
 
-/** With lease reads, the clocks of a cluster may run this much too fast or too slow; see `lease_reads`. */
+/** The clock drift that lease reads tolerate; see `lease_reads`. */
 const LEASE_CLOCK_DRIFT = 0.1;
 /** A voter's ticks may come early: one just after it heard the leader, and another one after a stall. */
 const EARLY_TICKS = 2;
 
 /**
- * How long a lease may last by the leader's clock. After hearing the leader, voters vote for nobody for
- * `electionTicksMin` ticks (thesis section 6.4.1). The lease ends before that even when the leader's clock is too slow
- * and the voters' clocks are too fast.
+ * Returns the lease duration on the leader's clock. After hearing from the leader, voters grant no vote for
+ * `electionTicksMin` ticks (Raft thesis, section 6.4.1). The lease ends before that, even if the leader's clock is slow
+ * and the voters' clocks are fast.
  */
 export function leaseMsOf(electionTicksMin: number, tickMs: number): number {
   const waitMs = Math.max(0, electionTicksMin - EARLY_TICKS) * tickMs;
@@ -22,10 +22,9 @@ export function leaseMsOf(electionTicksMin: number, tickMs: number): number {
 const MAX_INFLIGHT_REQUESTS = 256;
 const MAX_APPEND_BYTES = 1024 * 1024;
 const RECOVERY_READ_BYTES = 16 * 1024 * 1024;
-/** Members after the first wait this many more steps of the election range before they campaign. */
+/** Members other than the preferred leader wait this many extra steps of the election range before campaigning. */
 export const LATER_PRIORITY = 1;
 
-/** What a core needs from its node. */
 interface CoreContext {
   readonly options: Pick<
     ClusterOptions,
@@ -50,12 +49,12 @@ interface CoreStart {
   /** The members of the group at the checkpoint. */
   readonly configuration: Configuration;
   readonly priority: number;
-  /** The leader tells its followers about a commit after this many ticks. 0: at once. */
+  /** The leader notifies its followers of a commit after this many ticks; 0 means immediately. */
   readonly commitNoticeTicks: number;
 }
 
 /**
- * Opens the consensus core from the node's log. The entries after the checkpoint are in memory, to be applied again.
+ * Opens the consensus core from the node's log, and loads the entries after the checkpoint so that they are replayed.
  */
 export async function openCore(
   context: CoreContext,
@@ -108,9 +107,9 @@ export async function openCore(
 }
 
 /**
- * Makes the log continue from the checkpoint. After a snapshot, or when damage took the end of the log, the log may end
- * before the checkpoint or have another entry there. Such a log is useless, and a new one begins after the checkpoint.
- * DISK_CORRUPT when entries after the checkpoint are missing.
+ * Makes the log continue from the checkpoint. After a snapshot, or when its tail was damaged, the log may end before
+ * the checkpoint or have a different entry there. It is then replaced with a new log that starts after the checkpoint.
+ * Throws DISK_CORRUPT if entries after the checkpoint are missing.
  */
 async function joinLogToCheckpoint(context: CoreContext, group: GroupNumber, start: CoreStart): Promise<void> {
   const { log } = context;
@@ -121,14 +120,12 @@ async function joinLogToCheckpoint(context: CoreContext, group: GroupNumber, sta
   if (firstIndex > checkpointIndex + 1 || checkpointTerm === undefined)
     throw new RingtideError(
       "DISK_CORRUPT",
-      `the log of ${groupName(group)} begins at ${firstIndex} and does not fit its checkpoint at ${checkpointIndex}: restore the directory, or replace this node (add-node.sh --replace)`,
+      `the log of ${groupName(group)} begins at ${firstIndex} and does not match its checkpoint at ${checkpointIndex}: restore the directory, or replace this node (add-node.sh --replace)`,
     );
   await log.reset(group, checkpointIndex + 1, checkpointTerm);
 }
 
-/**
- * The term runs of the log, beginning with the entry before its first one. The term before the first entry of all is 0.
- */
+/** Returns the log's term runs, starting at the entry before its first one. Index 0 has term 0. */
 function termRunsOf(recovered: RecoveredGroup | undefined, log: RaftLog): readonly TermRun[] {
   if (recovered === undefined) return [{ fromIndex: 0, term: 0 }];
   const before = recovered.firstIndex - 1;

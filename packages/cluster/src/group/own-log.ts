@@ -8,7 +8,7 @@ interface LogTrustParts {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Notes on the disk when a log that lost entries has caught up. The next start then trusts it at once. */
+/** Records on disk when a log that lost entries has caught up, so that the replica can vote right after a restart. */
 export class LogTrust {
   readonly #parts: LogTrustParts;
   #isDistrusted: boolean;
@@ -18,32 +18,32 @@ export class LogTrust {
     this.#isDistrusted = !mayVote;
   }
 
-  /** Called at each tick. `mayVote` is what the core says. */
+  /** Called at each tick with the core's `mayVote`. */
   look(mayVote: boolean): void {
     if (!this.#isDistrusted || !mayVote) return;
     this.#isDistrusted = false;
     const { log, logger, group, onFailure } = this.#parts;
     log.trust(group).then(
-      () => logger.info("this replica has caught up, and may vote", { group: groupName(group) }),
+      () => logger.info("replica has caught up and may vote", { group: groupName(group) }),
       (error: unknown) => {
         if (hasCode(error, "DISK_FULL"))
-          this.#isDistrusted = true; // tried again at the next tick
+          this.#isDistrusted = true; // retried at the next tick
         else onFailure(error);
       },
     );
   }
 
-  /** The replica lacks what it had acknowledged. On return, every later start knows that. */
+  /** Durably records that the replica is missing entries that it had acknowledged. */
   async lost(): Promise<void> {
     this.#isDistrusted = true;
     const { log, logger, group } = this.#parts;
-    logger.error("this replica lacks entries that it had acknowledged: it has no vote until it has caught up", {
+    logger.error("acknowledged entries are missing from this replica's log; it will not vote until it has caught up", {
       group: groupName(group),
     });
     await log.distrust(group);
   }
 
-  /** The log was replaced by another one, for example after a snapshot. */
+  /** Called after the log was replaced, for example by a snapshot. */
   replaced(mayVote: boolean): void {
     this.#isDistrusted = !mayVote;
   }
@@ -53,16 +53,16 @@ interface Step {
   isDone: boolean;
   /** Undefined after a failure or a reset. */
   next: (() => void) | undefined;
-  /** Callers that wait until this step and all earlier ones have ended, in whatever way. */
+  /** Resolves when this step and all earlier ones have succeeded or failed. */
   ended: PromiseWithResolvers<void> | undefined;
 }
 
-/** The appends of one group to the node's log. Their callbacks run in the order of the appends. */
+/** Tracks one group's appends to the node's log, and runs their callbacks in order. */
 export class AppendQueue {
   readonly #log: RaftLog;
   readonly #group: GroupNumber;
   readonly #onFailure: (error: unknown) => void;
-  /** The oldest first. The first one is under way. */
+  /** Oldest first. The first step is in progress. */
   readonly #steps: Step[] = [];
 
   constructor(log: RaftLog, group: GroupNumber, onFailure: (error: unknown) => void) {
@@ -81,7 +81,7 @@ export class AppendQueue {
     this.#after(work, () => undefined);
   }
 
-  /** Calls `then` when all earlier batches are durable: at once when none is under way. */
+  /** Calls `then` when all earlier batches are durable, or immediately if none is pending. */
   whenDurable(then: () => void): void {
     if (this.#steps.length > 0) this.#steps.push({ isDone: true, next: then, ended: undefined });
     else then();
@@ -109,13 +109,13 @@ export class AppendQueue {
     }
   }
 
-  /** Drops the callbacks. Resolves when no append is under way. */
+  /** Drops the callbacks. Resolves when no append is pending. */
   reset(): Promise<void> {
     for (const step of this.#steps) step.next = undefined;
     return this.idle();
   }
 
-  /** Resolves when no append is under way. */
+  /** Resolves when no append is pending. */
   idle(): Promise<void> {
     const last = this.#steps.at(-1);
     if (last === undefined) return Promise.resolve();

@@ -12,28 +12,28 @@ import type { Entry } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
 import type { Proposal } from "./raft-group-options.ts";
 
-/** Each look for late proposals goes through all of them. */
+/** The minimum interval between timeout checks, each of which scans all proposals. */
 const EXPIRY_PAUSE_MS = 20;
 
-/** A proposal whose caller waits. */
+/** A proposal whose caller is waiting. */
 interface Pending {
   readonly proposal: Proposal;
   readonly resolve: (applied: Applied) => void;
   readonly reject: (error: Error) => void;
   readonly timeoutMs: number;
-  /** Infinity once the caller has got WRITE_TIMEOUT. */
+  /** Infinity once the caller has received WRITE_TIMEOUT. */
   dueMs: number;
   /** The term of its entry; 0 while it has none. */
   term: number;
 }
 
-/** Proposals that wait for their place in the log, and those that wait to be applied, by log index. */
+/** Tracks the proposals that have no log index yet (drafts), and those that are waiting to be applied. */
 export class ProposalTable {
   readonly #clock: Clock;
   readonly #groupName: string;
   #drafts: Pending[] = [];
   readonly #waiting = new Map<number, Pending>();
-  /** One timer serves all proposals. Those that are answered in time leave it running. */
+  /** One timer serves all proposals. A proposal that completes in time does not cancel it. */
   #timer: Timer | undefined;
   #timerDueMs = Number.POSITIVE_INFINITY;
 
@@ -42,7 +42,7 @@ export class ProposalTable {
     this.#groupName = groupName;
   }
 
-  /** The promise settles a moment after `timeoutMs` at the latest, with WRITE_TIMEOUT. */
+  /** Adds a draft. The promise rejects with WRITE_TIMEOUT shortly after `timeoutMs`, unless it has settled. */
   draft(proposal: Proposal, timeoutMs: number): Promise<Applied> {
     return new Promise((resolve, reject) => {
       const dueMs = this.#clock.monotonicMs() + timeoutMs;
@@ -51,7 +51,7 @@ export class ProposalTable {
     });
   }
 
-  /** Hands out the drafts. Each of them has to be added or rejected at once. */
+  /** Removes and returns the drafts. The caller must `add` or reject each of them immediately. */
   takeDrafts(): readonly Pending[] {
     const drafts = this.#drafts;
     this.#drafts = [];
@@ -86,17 +86,15 @@ export class ProposalTable {
   }
 
   /**
-   * Settles the proposal that waits for this entry. If the entry has another term, another leader's entry took the
-   * place of the proposal, which had no effect.
+   * Settles the proposal that is waiting for this entry. If the entry has a different term, another leader's entry
+   * replaced the proposal, which therefore had no effect.
    */
   applied(entry: Entry, outcome: ApplyOutcome): void {
     const waiting = this.#waiting.get(entry.index);
     if (waiting === undefined) return;
     this.#waiting.delete(entry.index);
     if (waiting.term !== entry.term) {
-      waiting.reject(
-        new RingtideError("NOT_LEADER", `${this.#groupName}: another leader's entry took the place of this write`),
-      );
+      waiting.reject(new RingtideError("NOT_LEADER", `${this.#groupName}: another leader's entry replaced this write`));
     } else if (outcome.ok) {
       waiting.resolve({ index: entry.index, affected: outcome.affected, declined: outcome.declined });
     } else {
@@ -106,23 +104,24 @@ export class ProposalTable {
   }
 
   /**
-   * The next leader may still commit what was appended: the outcome is unknown, and callers with a session may repeat.
+   * Fails the appended proposals with an unknown outcome, because the next leader may still commit them. Callers with a
+   * session can retry.
    */
   leadershipLost(leader: NodeId): void {
     if (this.#waiting.size === 0) return;
     this.#failWaiting(
-      new RingtideError("LEADERSHIP_LOST", `${this.#groupName}: leadership was lost while the write was under way`, {
+      new RingtideError("LEADERSHIP_LOST", `${this.#groupName}: leadership was lost while the write was in progress`, {
         details: { leader },
       }),
     );
   }
 
-  /** Drafts had no effect, and get `error`. The outcome of the others is unknown. */
+  /** Rejects the drafts, which had no effect, with `error`, and the other proposals with an unknown outcome. */
   failAll(error: RingtideError): void {
     this.#timer?.cancel();
     this.#timerDueMs = Number.POSITIVE_INFINITY;
     for (const draft of this.takeDrafts()) draft.reject(error);
-    const message = `${error.message}, while the write was under way`;
+    const message = `${error.message}, while the write was in progress`;
     this.#failWaiting(new RingtideError("LEADERSHIP_LOST", message, { cause: error }));
   }
 

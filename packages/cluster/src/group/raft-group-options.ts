@@ -11,7 +11,7 @@ export interface Proposal {
   readonly session: number;
   readonly sequence: number;
   readonly payload: Uint8Array;
-  /** Called with the entry's index in this replica's log, or with 0 when the entry was refused. */
+  /** Called with the entry's index in this replica's log, or with 0 if the entry was rejected. */
   readonly placed?: (index: number) => void;
 }
 
@@ -26,16 +26,14 @@ export interface RaftGroupOptions {
   readonly core: RaftCore;
   readonly log: RaftLog;
   readonly machine: StateMachine;
-  /** Bytes of commands that a replica still takes when its disk is nearly full; see EntryAdmission. */
+  /** Bytes of commands that a follower still accepts when its disk is nearly full; see EntryAdmission. */
   readonly refusalGraceBytes: number;
   readonly transport: Pick<Transport, "send" | "isSending" | "leaderChanged">;
-  /**
-   * The checkpoint to offer when a follower needs entries that are cut from the log. Undefined before the first one.
-   */
+  /** Returns the checkpoint to offer to a follower that needs truncated entries, if there is one. */
   readonly snapshotToOffer: () => SnapshotOffer | undefined;
   /** A leader offers this replica a snapshot, at `index` or later. */
   readonly onSnapshotOffer: (group: GroupNumber, from: NodeId, index: number) => void;
-  /** The node cannot go on: its log failed. */
+  /** Called when the log has failed and the node cannot continue. */
   readonly onFatal: (error: Error) => void;
   /** Shared by the groups of a node. */
   readonly turns: TurnQueue;

@@ -13,9 +13,8 @@ import { Serving } from "./serving.ts";
 const CATCH_UP_READ_BYTES = 4 * 1024 * 1024;
 
 /**
- * Drives one consensus core. It carries out what the core asks for: append to the node's log, send messages, apply
- * entries. It answers each proposal when its entry is applied. All inputs of one turn of the main loop are handled
- * together.
+ * Drives one consensus core: it appends to the node's log, sends messages and applies entries as the core requests, and
+ * resolves each proposal when its entry is applied. All inputs of one event loop iteration are handled together.
  */
 export class RaftGroup {
   readonly group: GroupNumber;
@@ -26,9 +25,9 @@ export class RaftGroup {
   #core: RaftCore;
   #scheduled = false;
   #declinesLeadership = false;
-  /** The state of this replica is being replaced: no messages or calls are taken, and none are sent. */
+  /** The replica's state is being replaced, so it accepts no calls and neither receives nor sends messages. */
   #suspended = false;
-  /** Work that was started for the core before `suspend` must not reach the core after it. */
+  /** Keeps work that was started before `suspend` from reaching the new core. */
   #generation = 0;
   readonly #appends: AppendQueue;
   #stopped: RingtideError | undefined;
@@ -81,17 +80,15 @@ export class RaftGroup {
     return this.#stopped;
   }
 
-  /** Entries that no majority had, which this replica has dropped since the node started. */
+  /** The number of uncommitted entries that this replica has dropped since the node started. */
   get droppedEntries(): number {
     return this.#reconciliation.dropped;
   }
 
-  /** How often this replica saw another node lead than before. */
   get leaderChanges(): number {
     return this.#leaderChanges;
   }
 
-  /** The term of the last entry in the log. */
   get lastTerm(): number {
     const { lastIndex, term } = this.#core.status();
     return this.#options.log.term(this.group, lastIndex) ?? term;
@@ -111,7 +108,7 @@ export class RaftGroup {
     return this.#serving.awaitsSnapshot || this.#suspended;
   }
 
-  /** All members have everything. The group needs no ticks until a message, a call or `wake` comes. */
+  /** The group is quiescent: all members are up to date, and it needs no ticks until a message, a call or `wake`. */
   get isQuiet(): boolean {
     return this.#core.status().quiet;
   }
@@ -121,8 +118,8 @@ export class RaftGroup {
   }
 
   /**
-   * Replicates and applies one entry. Rejects with NOT_LEADER or OVERLOADED (no effect), LEADERSHIP_LOST or
-   * WRITE_TIMEOUT (outcome unknown), SHUTTING_DOWN or GROUP_STOPPED (no effect), or the error that applying it gave.
+   * Replicates and applies one entry. Rejects with NOT_LEADER, OVERLOADED, SHUTTING_DOWN or GROUP_STOPPED (no effect),
+   * with LEADERSHIP_LOST or WRITE_TIMEOUT (outcome unknown), or with the error from applying the entry.
    */
   propose(proposal: Proposal, timeoutMs: number): Promise<Applied> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
@@ -132,9 +129,9 @@ export class RaftGroup {
   }
 
   /**
-   * At the leader: the index that a linearizable read has to see (thesis section 6.4). Resolves once a majority has
-   * confirmed that this replica still leads. Rejects with NOT_LEADER or NO_LEADER, with CONSISTENCY_UNAVAILABLE after
-   * `timeoutMs`, with OVERLOADED, SHUTTING_DOWN or GROUP_STOPPED.
+   * On the leader: returns the index that a linearizable read must see (Raft thesis, section 6.4), once a majority has
+   * confirmed that this replica still leads. Rejects with NOT_LEADER, NO_LEADER, OVERLOADED, SHUTTING_DOWN or
+   * GROUP_STOPPED, or with CONSISTENCY_UNAVAILABLE after `timeoutMs`.
    */
   readIndex(timeoutMs: number): Promise<number> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
@@ -156,7 +153,7 @@ export class RaftGroup {
     return index;
   }
 
-  /** Resolves once this replica has applied the index. Rejects when the signal aborts or the group stops before. */
+  /** Resolves once this replica has applied the index. Rejects if the signal aborts or the group stops first. */
   whenApplied(index: number, signal: AbortSignal): Promise<void> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
     return this.#applier.whenApplied(index, signal);
@@ -168,7 +165,7 @@ export class RaftGroup {
     const admitted = this.#admission.admit(message);
     if (admitted === undefined) return;
     this.#core.step(admitted);
-    // A quiet group gets no further tick that would check it.
+    // A quiescent group gets no further tick that would check this.
     if (!this.#serving.serves && this.isQuiet) this.#checkServes();
     if (this.#core.hasReady()) this.#schedule();
   }
@@ -185,7 +182,7 @@ export class RaftGroup {
     this.#pump();
   }
 
-  /** Goes on applying entries after the state machine had them wait. */
+  /** Resumes applying entries after the state machine paused it. */
   proceed(): void {
     this.#applier.proceed();
   }
@@ -199,7 +196,7 @@ export class RaftGroup {
     if (!this.#serving.serves) this.#serving.look(this.#core.status());
   }
 
-  /** Wakes a quiet group, because one of its members fell silent. */
+  /** Wakes a quiescent group, because one of its members has stopped responding. */
   wake(): void {
     if (!this.#runs || !this.isQuiet) return;
     this.#core.wake();
@@ -211,7 +208,7 @@ export class RaftGroup {
     this.wake();
   }
 
-  /** While it declines, no other leader can hand leadership to this replica. */
+  /** While this is set, the replica ignores leadership transfers to it. */
   declineLeadership(declines = true): void {
     this.#declinesLeadership = declines;
   }
@@ -226,17 +223,14 @@ export class RaftGroup {
     this.#pump();
   }
 
-  /**
-   * Called with true when this node's disk is nearly full: the replica then takes few commands from its leader; see
-   * EntryAdmission.
-   */
+  /** Called with true when the disk is nearly full. The replica then accepts few commands; see EntryAdmission. */
   refuseEntries(refuse: boolean): void {
     this.#admission.refuse(refuse);
   }
 
   /**
-   * Removes entries before `firstIndex` from the log, when no replica needs them any more. Idempotent. The core forgets
-   * them first, so that it does not ask for entries that are being removed.
+   * Truncates the log before `firstIndex`. Idempotent. The core is notified first, so that it does not request entries
+   * that are being removed.
    */
   truncatePrefix(firstIndex: number): void {
     if (firstIndex <= Math.max(this.#truncatedBelow, 1) || !this.#runs) return;
@@ -269,8 +263,8 @@ export class RaftGroup {
   }
 
   /**
-   * Proposes each draft on its own: the core refuses those for which too many entries wait to be applied. All of them
-   * still leave together, in one write and one message for each peer.
+   * Proposes drafts individually, because the core rejects those that exceed its limit of unapplied entries. They are
+   * still batched into one log write and one message per peer.
    */
   #proposeDrafts(): void {
     for (const draft of this.#proposals.takeDrafts()) {
@@ -316,16 +310,16 @@ export class RaftGroup {
         if (this.#core.hasReady()) this.#schedule();
       });
     } else if (messagesAfterPersist.length > 0) {
-      // These messages may tell about earlier entries whose append is not durable yet.
+      // These messages may refer to earlier entries that are not durable yet.
       this.#appends.whenDurable(() => {
         if (this.#stopped === undefined) send();
       });
     }
   }
 
-  /** New entries go to the disk first, so that it works while older ones are applied. */
+  /** Lets the write of new entries start first, so that the disk works while older entries are applied. */
   #apply({ entries, committed, leaderChanged }: Ready): void {
-    // A leader that has stepped down still tells what is committed as a success.
+    // After a leader change, apply immediately: committed proposals must succeed before the rest are failed.
     if (entries.length > 0 && !leaderChanged) this.#applier.enqueueBehind(committed);
     else this.#applier.enqueue(committed);
   }
@@ -353,15 +347,15 @@ export class RaftGroup {
     if (leader !== 0 && this.#lastLeader !== 0 && leader !== this.#lastLeader) this.#leaderChanges++;
     if (leader !== 0) this.#lastLeader = leader;
     if (role !== "leader") this.#proposals.leadershipLost(leader);
-    const lost = `${groupName(this.group)}: leadership changed while a read waited for it`;
+    const lost = `${groupName(this.group)}: leadership changed while a read was waiting for confirmation`;
     this.#reads.failAll(new RingtideError("NOT_LEADER", lost, { details: { leader: role === "leader" ? 0 : leader } }));
     this.#options.transport.leaderChanged(this.group, leader);
   }
 
   /**
-   * True for a follower whose memory is used up. Unapplied entries then limit what it takes from its leader. A leader
-   * always applies: it refuses new writes instead, and it has to apply what earlier leaders acknowledged before it can
-   * serve.
+   * True during a split, and for a follower whose memory is exhausted. Its unapplied entries then limit what it accepts
+   * from the leader. A leader rejects new writes instead, because it must apply the entries of earlier leaders before
+   * it can serve.
    */
   #mustWait(): boolean {
     const { isSplitting, isFull } = this.#options.machine;
@@ -375,14 +369,14 @@ export class RaftGroup {
     if (this.#core.hasReady()) this.#schedule();
   }
 
-  /** Asked before a snapshot replaces the state. False when the log has reached the snapshot's entry by itself. */
+  /** Checked before a snapshot is installed. Returns false if the log has meanwhile reached the snapshot's entry. */
   needsSnapshot(index: number, term: number): boolean {
     return this.#runs && this.#core.needsSnapshot(index, term);
   }
 
   /**
-   * Takes the replica out of service so that its state can be replaced. It neither votes nor answers until `resume`.
-   * Resolves when none of its work is under way any more.
+   * Takes the replica out of service so that its state can be replaced. It neither votes nor responds until `resume`.
+   * Resolves when its pending work has ended.
    */
   async suspend(): Promise<void> {
     this.#suspended = true;
@@ -405,7 +399,7 @@ export class RaftGroup {
   }
 
   #suspendedError(): RingtideError {
-    return new RingtideError("NO_LEADER", `${groupName(this.group)} takes in a snapshot on this node`, {
+    return new RingtideError("NO_LEADER", `${groupName(this.group)} is installing a snapshot on this node`, {
       details: { leader: 0 },
     });
   }
@@ -416,8 +410,8 @@ export class RaftGroup {
   }
 
   /**
-   * Stops the group because of an error. A disk that cannot be written or read ends the whole node: the next start
-   * checks all of it and repairs what it can.
+   * Stops the group because of an error. A disk error also terminates the node; the next start checks the disk and
+   * repairs what it can.
    */
   fail(error: unknown): void {
     const known = asRingtideError(error);
@@ -426,8 +420,8 @@ export class RaftGroup {
   }
 
   /**
-   * Stops the group on this node. New proposals are refused, and nothing is sent or applied. The outcome of proposals
-   * that are in the log is unknown, because the other replicas may commit them.
+   * Stops the group on this node: it rejects new proposals, and sends and applies nothing. The outcome of proposals in
+   * the log is unknown, because the other replicas may commit them.
    */
   stop(reason: RingtideError): void {
     if (this.#stopped !== undefined) return;
@@ -443,7 +437,7 @@ export class RaftGroup {
     this.#applier.stop(stopped);
   }
 
-  /** Resolves when no append of this group is under way. */
+  /** Resolves when no append of this group is pending. */
   idle(): Promise<void> {
     return this.#appends.idle();
   }

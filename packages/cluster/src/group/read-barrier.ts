@@ -2,8 +2,8 @@ import { type Clock, Deadline, groupName, msText, type NodeId, RingtideError } f
 import type { RaftGroup } from "./raft-group.ts";
 
 /**
- * Waits until this replica has applied an index. CONSISTENCY_UNAVAILABLE when that takes longer than `timeoutMs`.
- * Rejects with the signal's reason when it aborts before.
+ * Waits until this replica has applied an index. Rejects with CONSISTENCY_UNAVAILABLE after `timeoutMs`, or with the
+ * signal's reason if it aborts first.
  */
 export async function appliedWithin(
   raft: RaftGroup,
@@ -26,7 +26,7 @@ export async function appliedWithin(
 }
 
 /**
- * At the leader: resolves once a majority has confirmed its leadership after the call, and this replica has applied
+ * On the leader: resolves once a majority has confirmed its leadership after the call, and this replica has applied
  * everything that was acknowledged before the call.
  */
 export async function confirmHere(
@@ -42,8 +42,8 @@ export async function confirmHere(
 }
 
 /**
- * At the leader: the members of the group, once a majority has confirmed its leadership after the call.
- * CONFIG_CHANGE_PENDING while they change.
+ * On the leader: returns the group's members once a majority has confirmed its leadership after the call. Throws
+ * CONFIG_CHANGE_PENDING during a membership change.
  */
 export async function committedMembers(raft: RaftGroup, timeoutMs: number): Promise<readonly NodeId[]> {
   await raft.readIndex(timeoutMs);

@@ -1,6 +1,6 @@
 import { asRingtideError, type Clock, msText, RingtideError, type Timer } from "@ringtide/common";
 
-/** Reads that may wait at one group. Further reads are refused. */
+/** The maximum number of waiting reads per group. Further reads are rejected. */
 const MAX_WAITING = 16_384;
 
 interface Waiting {
@@ -17,13 +17,13 @@ export interface ReadRoundsOptions {
 }
 
 /**
- * Reads that wait until the leader has confirmed that it still leads. One confirmation is under way at a time. Reads
- * that come meanwhile share the next one, so many reads cost no more messages than one.
+ * Batches the reads that wait for a leadership confirmation. One confirmation is in flight at a time, and the reads
+ * that arrive meanwhile share the next one, so many reads cost no more messages than one.
  */
 export class ReadRounds {
   readonly #options: ReadRoundsOptions;
   #next = new Set<Waiting>();
-  /** Reads that wait for the confirmation under way. */
+  /** The reads that wait for the confirmation in flight. */
   #asked = new Set<Waiting>();
   #context = 0;
   #underWay = false;
@@ -32,13 +32,13 @@ export class ReadRounds {
     this.#options = options;
   }
 
-  /**
-   * The log index that a read has to see. Rejects with CONSISTENCY_UNAVAILABLE after `timeoutMs`, or with OVERLOADED.
-   */
+  /** Returns the index that a read must see. Rejects with OVERLOADED, or CONSISTENCY_UNAVAILABLE after `timeoutMs`. */
   request(timeoutMs: number): Promise<number> {
     const { clock, groupName } = this.#options;
     if (this.#next.size + this.#asked.size >= MAX_WAITING)
-      return Promise.reject(new RingtideError("OVERLOADED", `${groupName}: ${MAX_WAITING} reads wait for the leader`));
+      return Promise.reject(
+        new RingtideError("OVERLOADED", `${groupName}: ${MAX_WAITING} reads are already waiting for the leader`),
+      );
     return new Promise((resolve, reject) => {
       const late = `${groupName}: no majority confirmed the leader within ${msText(timeoutMs)}`;
       const timer = clock.setTimer(timeoutMs, () => {
@@ -51,7 +51,7 @@ export class ReadRounds {
     });
   }
 
-  /** Asks for a confirmation when reads wait and none is under way. */
+  /** Requests a confirmation if reads are waiting and none is in flight. */
   start(): void {
     if (this.#underWay || this.#next.size === 0) return;
     this.#asked = this.#next;
@@ -76,7 +76,7 @@ export class ReadRounds {
     this.start();
   }
 
-  /** Rejects the reads that wait for the confirmation under way. */
+  /** Rejects the reads that wait for the confirmation in flight. */
   #fail(error: RingtideError): void {
     const failed = this.#asked;
     this.#asked = new Set();

@@ -8,7 +8,7 @@ interface ReconciliationParts {
   readonly group: GroupNumber;
 }
 
-/** Tells operators how the replicas of a group came to agree after they lost their leader. */
+/** Logs, for operators, how the replicas of a group reconcile their logs after a leader change. */
 export class Reconciliation {
   readonly #parts: ReconciliationParts;
   /** The last term in which this replica led and a majority had its log. */
@@ -19,7 +19,7 @@ export class Reconciliation {
     this.#parts = parts;
   }
 
-  /** Entries that this replica had and no majority, since the node started. */
+  /** The number of uncommitted entries that this replica has dropped since the node started. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -29,17 +29,17 @@ export class Reconciliation {
     if (!leaderReady || term === this.#agreedTerm) return;
     this.#agreedTerm = term;
     const { logger, group } = this.#parts;
-    logger.info("a majority has the log of the new leader", { group: groupName(group), term, through: commit });
+    logger.info("new leader's log replicated to a majority", { group: groupName(group), term, through: commit });
   }
 
-  /** Called before entries are appended. They may replace what an earlier leader had not told a majority. */
+  /** Called before entries are appended. They may overwrite uncommitted entries of an earlier leader. */
   appending([first]: readonly Entry[]): void {
     const { log, logger, group } = this.#parts;
     if (first === undefined || log.term(group, first.index) === undefined) return;
     const through = log.group(group)?.lastIndex ?? first.index;
     const count = through - first.index + 1;
     this.#dropped += count;
-    logger.info("entries that no majority had are dropped", {
+    logger.info("uncommitted entries dropped", {
       group: groupName(group),
       from: first.index,
       through,

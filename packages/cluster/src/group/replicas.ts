@@ -4,7 +4,7 @@ import { type GroupPort, portOf } from "../base/group-port.ts";
 import type { Peers } from "../health/peers.ts";
 import type { GroupReplica } from "./group-replica.ts";
 
-/** The replicas of this node, which open and close while the node runs. Passes on to them what the links report. */
+/** Holds this node's replicas, which open and close at run time, and dispatches the transport's events to them. */
 export class Replicas {
   readonly #self: NodeId;
   readonly #peers: Peers;
@@ -19,7 +19,7 @@ export class Replicas {
     return this.#byGroup.get(group);
   }
 
-  /** NOT_LEADER when this node has no replica of the group. */
+  /** Throws NOT_LEADER if this node has no replica of the group. */
   require(group: GroupNumber): GroupReplica {
     const found = this.#byGroup.get(group);
     if (found !== undefined) return found;
@@ -49,7 +49,7 @@ export class Replicas {
     return this.#byGroup.size - (this.#byGroup.has(META_GROUP) ? 1 : 0);
   }
 
-  /** Nothing happens in any group, and no group has a timer that runs. */
+  /** True when all groups are quiescent, so none has a running timer. */
   get areQuiet(): boolean {
     for (const { raft } of this) if (!raft.isQuiet) return false;
     return true;
@@ -59,31 +59,30 @@ export class Replicas {
     this.#byGroup.set(replica.raft.group, replica);
   }
 
-  /** The node no longer has a replica of the group. */
   remove(group: GroupNumber): void {
     this.#byGroup.delete(group);
   }
 
   /**
-   * Hands a peer's message to its group. Heartbeats from a leader whose disk hangs are ignored, so that the election
-   * timer runs on.
+   * Delivers a peer's message to its group. Heartbeats from a leader whose disk hangs are ignored, so that the election
+   * timer keeps running.
    */
   deliver(message: Message): void {
     if (message.type === "heartbeat" && this.#peers.hasHungDisk(message.from)) return;
     this.#byGroup.get(message.group)?.raft.step(message);
   }
 
-  /** Messages to the peer were lost at that port. */
+  /** Called when messages to the peer on that port were lost. */
   lost(peer: NodeId, port: GroupPort): void {
     for (const { raft } of this) if (portOf(raft.group) === port) raft.reportUnreachable(peer);
   }
 
-  /** A message of the group to the peer was not sent. */
+  /** Called when one of the group's messages to the peer was not sent. */
   refused(peer: NodeId, group: GroupNumber): void {
     this.#byGroup.get(group)?.raft.reportUnreachable(peer);
   }
 
-  /** The peer is silent at that port: wakes the quiet groups of which it is a member. */
+  /** Called when the peer is silent on that port. Wakes the quiescent groups of which it is a member. */
   wake(peer: NodeId, port: GroupPort): void {
     for (const { raft, members } of this) if (portOf(raft.group) === port && members.includes(peer)) raft.wake();
   }

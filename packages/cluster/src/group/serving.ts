@@ -1,15 +1,15 @@
 import type { Message, RaftStatus } from "@ringtide/raft";
 
 /**
- * Tells whether the replica answers reads. After a start it first has to apply what was committed when it first heard
- * from a leader. Until then its reads would miss entries that it acknowledged itself. Nor does it answer while it waits for
- * a snapshot: it is then further behind than the leader's log reaches.
+ * Decides whether the replica serves reads. After a start, it must first apply everything that was committed when it
+ * first heard from a leader; otherwise reads could miss entries that it acknowledged itself. It also serves no reads
+ * while it waits for a snapshot, because it is then further behind than the leader's log reaches.
  */
 export class Serving {
-  /** Commit index in the first message from a leader since the start. 0 before that. */
+  /** The commit index in the first message from a leader since the start, or 0. */
   #commitAtStart = 0;
   #hasCaughtUp = false;
-  /** The index of the snapshot that the replica needs. 0: none. */
+  /** The index of the snapshot that the replica needs, or 0. */
   #snapshotIndex = 0;
 
   get serves(): boolean {
@@ -21,7 +21,7 @@ export class Serving {
   }
 
   heard(message: Message): void {
-    // A leader that was forced on the group may have less than the one that offered the snapshot.
+    // After a forced quorum, the leader may have a shorter log than the one that offered the snapshot.
     if (message.type === "append" && message.commit > 0)
       this.#snapshotIndex = Math.min(this.#snapshotIndex, message.commit);
     if (this.#commitAtStart > 0) return;

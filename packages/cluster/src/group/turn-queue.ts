@@ -1,8 +1,8 @@
 import type { Clock } from "@ringtide/common";
 
 /**
- * Work of a node's groups for the end of this turn of the main loop. Doing it together lets the messages of all groups
- * to one peer leave as one.
+ * Defers the work of a node's groups to the end of the current event loop iteration, so that all their messages to one
+ * peer are sent as one.
  */
 export class TurnQueue {
   readonly #clock: Clock;
