@@ -3,22 +3,22 @@ import type { DiskWatch } from "../health/disk-watch.ts";
 
 interface CleaningParts {
   readonly agreed: {
-    /** True while any group is to split. */
+    /** True while any group has a planned split. */
     readonly isSplitting: boolean;
   };
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly diskWatch: Pick<DiskWatch, "level">;
 }
 
-/** Files are cleaned this long after the last group has split, because clients wait for its parts to begin. */
+/** Cleaning starts this long after the last split, because clients are waiting for the new parts to start. */
 const PAUSE_AFTER_SPLIT_MS = 2000;
-/** A group that cannot split delays the cleaning of the others no longer than this. */
+/** A group that cannot split delays the cleaning of the others by at most this long. */
 const LONGEST_WAIT_FOR_SPLITS_MS = 60_000;
 const FILES_AT_ONCE = 64;
 
 /**
- * Says when the files of a group that has split are cleaned: each is compacted by itself, which drops the devices of
- * the other parts.
+ * Schedules the cleaning of a group's files after a split: each file is compacted on its own, which drops the devices
+ * of the other parts.
  */
 export class Cleaning {
   readonly #parts: CleaningParts;
@@ -30,7 +30,7 @@ export class Cleaning {
     this.#parts = parts;
   }
 
-  /** Which of the files to clean are to be compacted now. A nearly full disk needs the room at once. */
+  /** Returns the files to clean now. A nearly full disk needs the space immediately. */
   due(unclean: readonly number[]): readonly number[] {
     const { agreed, clock, diskWatch } = this.#parts;
     if (unclean.length === 0) {

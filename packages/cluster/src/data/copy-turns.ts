@@ -7,13 +7,13 @@ interface Turn {
   readonly busyUntilMs: number;
 }
 
-/** A program that is in the middle of a range asks more often than this. */
+/** A consumer that is transferring a change range sends requests more often than this. */
 const BUSY_MS = 30_000;
 const LONGEST_MS = 3_600_000;
 
 /**
- * Which program copies a group for each feed, when programs run beside several nodes. The group's leader remembers it in
- * memory: two at once do no harm, but send everything twice. The program beside the leader comes first.
+ * Chooses, for each change feed, the node whose sync client or exporter copies the group, and prefers the leader's
+ * node. The leader keeps the choice only in memory: two consumers at once are harmless, but send everything twice.
  */
 export class CopyTurns {
   readonly #self: NodeId;
@@ -26,8 +26,8 @@ export class CopyTurns {
   }
 
   /**
-   * True when the program beside `node` copies the group from now on. Those of other nodes leave it to that one until it
-   * has not asked for twice `everyMs`.
+   * Returns true if the consumer on `node` copies the group from now on. It keeps the group until it has been silent
+   * for twice `everyMs`, or until it is idle and the consumer on the leader's node takes over.
    */
   take(feed: number, node: NodeId, everyMs: number): boolean {
     const now = this.#clock.monotonicMs();
@@ -39,19 +39,19 @@ export class CopyTurns {
     return true;
   }
 
-  /** How long the program that copies the group has not asked. Undefined: none has. */
+  /** Returns the time since the current consumer's last request, or undefined if there was none. */
   silentMs(feed: number): number | undefined {
     const known = this.#turns.get(feed);
     return known && this.#clock.monotonicMs() - known.askedMs;
   }
 
-  /** The program has everything, so that the one beside the leader can go on. */
+  /** Marks the current consumer as up to date, so that the one on the leader's node can take over. */
   rest(feed: number): void {
     const known = this.#turns.get(feed);
     if (known !== undefined) this.#turns.set(feed, { ...known, busyUntilMs: 0 });
   }
 
-  /** Forgets all feeds but these. */
+  /** Forgets all other feeds. */
   retain(feeds: ReadonlySet<number>): void {
     for (const feed of this.#turns.keys()) if (!feeds.has(feed)) this.#turns.delete(feed);
   }

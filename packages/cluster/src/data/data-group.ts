@@ -54,7 +54,7 @@ import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 import type { SyncedWritesParts } from "./synced-writes.ts";
 
-/** What data groups need of the state that the members agree on. */
+/** The part of the meta state that data groups use. */
 interface Agreed {
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: number;
@@ -64,11 +64,11 @@ interface Agreed {
   readonly templates: KnownTemplates;
   /** The log index of a group's last split; 0 when it has never split. */
   epochOf(group: GroupNumber): number;
-  /** True while any group is to split. */
+  /** True while any group has a planned split. */
   readonly isSplitting: boolean;
-  /** The parts into which a group is to split. Undefined: none. */
+  /** Returns the parts of a group's planned split, if it has one. */
   partsOf(group: GroupNumber): readonly SplitPart[] | undefined;
-  /** How many groups are to split before this one. */
+  /** Returns the number of planned splits that precede this group's. */
   splitsBefore(group: GroupNumber): number;
   membersOf(group: GroupNumber): readonly NodeId[];
   foundersOf(group: GroupNumber): readonly NodeId[];
@@ -93,7 +93,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly directory: string;
   readonly policy: LogRetention & FilePolicy;
   readonly snapshots: SnapshotNeeds;
-  /** A data file of the group is damaged. */
+  /** Called when a data file of the group is damaged. */
   readonly requestRepair: (group: GroupNumber) => void;
   readonly self: NodeId;
   readonly leadership: Leadership;
@@ -105,13 +105,13 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly metaFreshness: { pending(): Promise<void> | undefined };
   readonly ensureSeries: LeaderWritesParts["ensureSeries"];
   readonly knownFeeds: () => Promise<readonly number[]>;
-  /** Gives times to rows that come without one. */
+  /** Provides timestamps for rows that have none. */
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
 }
 
 const UPKEEP_INTERVAL_MS = 200;
 
-/** This node's replica of a data group: its consensus, its storage, and the upkeep of both. */
+/** This node's replica of a data group: its consensus, its storage, and the maintenance of both. */
 export class DataGroup implements GroupReplica {
   readonly group: GroupNumber;
   readonly raft: RaftGroup;
@@ -119,7 +119,7 @@ export class DataGroup implements GroupReplica {
   readonly #machine: DataMachine;
   readonly #parts: DataGroupParts;
   readonly #room: DiskRoom;
-  /** Data files that were read for a snapshot and found good. Forgotten when any file turns out damaged. */
+  /** The data files that were verified for a snapshot. Cleared when any file turns out to be damaged. */
   readonly #known = new Set<string>();
   readonly #retention: LogRetention;
   readonly #files: FileUpkeep;
@@ -128,10 +128,10 @@ export class DataGroup implements GroupReplica {
   readonly #splitting: Splitting;
   readonly #splitProposer: SplitProposer;
   readonly #forgetDisk: () => void;
-  /** As of the last look. */
+  /** As of the last check. */
   #isDamaged = false;
   #nextUpkeepMs = 0;
-  /** Ends when a snapshot that is being installed has taken its place, or failed. */
+  /** Settles when the current snapshot installation has finished or failed. */
   #replacing: Promise<void> = Promise.resolve();
 
   constructor(parts: DataGroupParts) {
@@ -212,27 +212,27 @@ export class DataGroup implements GroupReplica {
     }
   }
 
-  /** Checks a write completely, then replicates and applies it. */
+  /** Validates a write completely, then replicates and applies it. */
   async #write(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     const { shares, agreed, metaFreshness } = this.#parts;
-    // This node may have been away when the cluster became read-only.
+    // This node may have been offline when the cluster became read-only.
     const catchingUp = metaFreshness.pending();
     if (catchingUp !== undefined) await catchingUp;
     if (this.storage.memtableBytes > shares.memtableLimitBytes) {
       throw new RingtideError(
         "OVERLOADED",
-        `${groupName(this.group)}: memory for writes is used up until files are closed`,
+        `${groupName(this.group)}: memory for writes is used up until a flush finishes`,
       );
     }
     const aliasesCount = request.aliasesCount === true;
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
-    // Only the check names the columns of a repeat that do not fit, and it cannot do that yet. Nor can it sift rows.
+    // A leader that is not ready cannot name the rejected columns of a retried import, or filter plain inserts.
     if (!leaderReady && (isImport(request.payload) || isPlain(request.payload)))
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
-    // The node that sends the write may have been away when the cluster became read-only. The cluster's own writes
-    // finish a deletion that was decided before.
+    // The coordinator may have been offline when the cluster became read-only. The cluster's own writes are exempt,
+    // because they finish a deletion that was decided earlier.
     if (request.session !== CLUSTER_SESSION) requireWritable(agreed);
     this.#requireRoom(request.payload);
     if (isPlain(request.payload)) return this.#writePlain(request.payload, timeoutMs);
@@ -256,20 +256,20 @@ export class DataGroup implements GroupReplica {
   async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
     const { clock, agreed } = this.#parts;
     const { encoderVersion } = agreed;
-    // During a rolling upgrade a client may use a newer encoder than some nodes know.
+    // During a rolling upgrade, a client may use an encoder that some nodes do not support.
     const payload =
       encoderVersion === NEWEST_ENCODER_VERSION
         ? request.payload
         : await recoded(request.payload, encoderVersion, clock);
     const write = await inTurns(clock, this.storage.check(payload, leaderReady, agreed.writeRules));
-    // Nodes of earlier releases pass blocks on without looking into them.
+    // Nodes of earlier releases forward blocks without inspecting them.
     if (write.hasBlobs === true && !knows(agreed, "laterTypes"))
       throw new RingtideError("UNSUPPORTED", "series can be BLOB once all nodes have this version");
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);
   }
 
-  /** What an alias stands for is known once all that earlier leaders acknowledged is applied. */
+  /** Waits until the entries of earlier leaders are applied. Aliases cannot be resolved before that. */
   async #untilReady(timeoutMs: number): Promise<void> {
     const deadline = new Deadline(this.#parts.clock, timeoutMs);
     for (let status = this.#requireLeader(); !status.leaderReady; status = this.#requireLeader()) {
@@ -280,8 +280,8 @@ export class DataGroup implements GroupReplica {
   }
 
   /**
-   * Writes that add rows need free space above disk_low_water_bytes, deletes and schema changes above
-   * disk_reserve_bytes. A leader without that room tries to hand over its leadership.
+   * Writes that add rows need more free space than disk_low_water_bytes; deletions and schema changes more than
+   * disk_reserve_bytes. A leader without that space tries to hand over its leadership.
    */
   #requireRoom(payload: Uint8Array): void {
     try {
@@ -294,7 +294,7 @@ export class DataGroup implements GroupReplica {
     }
   }
 
-  /** Refuses early what would be refused when it is applied. */
+  /** Rejects a write for an earlier epoch now, rather than when it is applied. */
   #requireSlots({ epoch }: Pick<CheckedWrite, "epoch">): void {
     const { storage, isSplitting } = this;
     if (epoch < storage.epoch || (epoch === storage.epoch && isSplitting))
@@ -313,13 +313,13 @@ export class DataGroup implements GroupReplica {
     );
   }
 
-  /** Limits the wait: closing a file may have to wait for room on the disk. */
+  /** Limits the wait, because a flush may be waiting for disk space. */
   #flushMemtable(timeoutMs: number): Promise<Applied> {
-    const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(this.group)}: its file is not closed yet`);
+    const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(this.group)}: the flush has not finished yet`);
     return within(this.#files.flushMemtable(timeoutMs), this.#parts.clock, timeoutMs, late);
   }
 
-  /** Starts to compact the files that are due, or all files. The work goes on in the background. */
+  /** Starts compacting the files that are due, or all files. The work continues in the background. */
   async #compact(all: boolean, timeoutMs: number): Promise<Applied> {
     this.#requireLeader();
     const applied = await this.#flushMemtable(timeoutMs);
@@ -380,10 +380,10 @@ export class DataGroup implements GroupReplica {
     return this.#replace(() => makeOnlyVoter(log, this.group, self, termBefore));
   }
 
-  /** Closes the replica, has `install` change its state on the disk, and continues with that. */
+  /** Closes the replica, lets `install` change its state on disk, and reopens it. */
   #replace(install: () => Promise<void>): Promise<void> {
     if (this.#splitting.isDividing)
-      return Promise.reject(new RingtideError("OVERLOADED", `${groupName(this.group)} splits on this node`));
+      return Promise.reject(new RingtideError("OVERLOADED", `${groupName(this.group)} is splitting on this node`));
     const release = () => this.storage.close();
     this.#replacing = replaceState(this.raft, this.#parts.clock, { release, install, reopen: () => this.#reopen() });
     return this.#replacing;

@@ -9,7 +9,7 @@ import { decodeFlush } from "./flush-entry.ts";
 import { decodeSplit, type SplitEntry } from "./split-entry.ts";
 import { pendingSplit } from "./splitting.ts";
 
-/** Applies the log of a data group to its storage. Also keeps the members of the group as of the last applied entry. */
+/** Applies the log of a data group to its storage, and tracks the group's members as of the last applied entry. */
 export class DataMachine implements StateMachine {
   #storage: ReplicaStorage;
   #configuration: Configuration;
@@ -36,14 +36,14 @@ export class DataMachine implements StateMachine {
   }
 
   /**
-   * True while memory is used up and a file is being closed, which frees some. When no file is being closed, entries
-   * must go on being applied, up to the next FLUSH.
+   * True while memory is exhausted and a flush, which frees some, is running. If none is running, entries must still be
+   * applied, up to the next FLUSH.
    */
   get isFull(): boolean {
     return this.#storage.isFlushing && this.#storage.memtableBytes > this.#shares.memtableLimitBytes;
   }
 
-  /** The last applied entry is this split, which the replica has to carry out before it applies others. */
+  /** Set if the last applied entry is a split, which the replica must carry out before it applies more. */
   get split(): SplitEntry | undefined {
     return this.#split;
   }
@@ -52,7 +52,7 @@ export class DataMachine implements StateMachine {
     return this.#split !== undefined;
   }
 
-  /** Continues with another storage: a snapshot has replaced the state, or a split has divided it. */
+  /** Switches to another storage, after a snapshot or a split. */
   replace(storage: ReplicaStorage, configuration: Configuration): void {
     this.#storage = storage;
     this.#configuration = configuration;
@@ -92,7 +92,7 @@ export class DataMachine implements StateMachine {
     }
   }
 
-  /** Closes the file and notes the split with the checkpoint, so that it is carried out even after a crash. */
+  /** Flushes, and stores the split with the checkpoint so that it is carried out even after a crash. */
   #applySplit({ index, term, payload }: Entry): void {
     const split = decodeSplit(payload);
     if (split.epoch !== this.#storage.epoch) {

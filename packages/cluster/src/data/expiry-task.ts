@@ -11,7 +11,7 @@ import { type Command, type Expired, type ExpiredDevices, encodeCommand, type Re
 import type { CopyFeed, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 
-/** The tasks that have a feed. */
+/** The export tasks that have a change feed. */
 export type AgreedExports = Readonly<Record<"tasks" | "deleted", readonly ExportTask[]>>;
 
 interface ExpiryTaskParts {
@@ -25,11 +25,11 @@ interface ExpiryTaskParts {
     readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
     readonly exports: AgreedExports;
   };
-  /** True while the disk has plenty of room. Then points stay until all clusters that get a copy of them have them. */
+  /** True while there is plenty of disk space. Expired points then stay until all sync targets have them. */
   readonly hasRoom: () => boolean;
   /**
-   * What has expired, by the meta state that a majority has, because deleted points do not come back. Rejects when that
-   * cannot be known now.
+   * Returns the expiry cutoffs from a meta state that a majority has confirmed, because a deletion cannot be undone.
+   * Rejects if there is no confirmation.
    */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
   readonly write: (payload: Uint8Array) => Promise<unknown>;
@@ -38,16 +38,16 @@ interface ExpiryTaskParts {
 /** One deletion names at most this many devices. */
 const DEVICES_A_COMMAND = 4096;
 /**
- * When room is short, points go that copies lack: first what expired in the oldest eighth of the time since the oldest of
- * them. More goes only if that is not worth rewriting a file.
+ * When disk space is low, expired points are deleted even if sync targets are missing them: first the oldest eighth of
+ * their time range, and larger fractions only if that is too little to justify rewriting a file.
  */
 const PARTS_OF_LACKED = [8n, 4n, 2n, 1n];
-/** They go step by step, so the steps must not take long. */
+/** The interval while space is low. It is short because each round deletes only a fraction. */
 const HURRIED_INTERVAL_MS = 60_000;
 
 /**
- * Deletes expired points from the files of a data group, through its log. It only does so where rewriting a file for it
- * is worthwhile. Reads leave expired points out in any case. Runs at the group's leader.
+ * Deletes expired points from a data group's files, through its log, wherever rewriting a file is worthwhile. Reads
+ * omit expired points in any case. Runs on the group's leader.
  */
 export class ExpiryTask {
   readonly #parts: ExpiryTaskParts;
@@ -68,14 +68,17 @@ export class ExpiryTask {
     this.#running = true;
     this.#round()
       .catch((error: unknown) => {
-        logger.warn("expired points are deleted later", { group: groupName(group), reason: String(error) });
+        logger.warn("deleting expired points failed; retrying later", {
+          group: groupName(group),
+          reason: String(error),
+        });
       })
       .finally(() => {
         this.#running = false;
       });
   }
 
-  /** Room gets short, and points that copies lack may take some of it. */
+  /** True when disk space is low, and points kept for sync targets may be using some of it. */
   #isHurried(): boolean {
     const { agreed, hasRoom } = this.#parts;
     return agreed.feeds.some(isSync) && !hasRoom();
@@ -101,12 +104,12 @@ export class ExpiryTask {
     const waiting = agreed.feeds.filter(isSync);
     const oldest = earliest(waiting.map(({ id }) => lackedFrom(storage(), id)));
     if (oldest === undefined) return storage().findExpired(expired);
-    /** What expired before the oldest point that has to wait, and `share` of the time since then. */
+    /** Limits the cutoffs to the oldest point that a target is missing, plus `share` of the time after it. */
     const upTo = (share: (time: bigint) => bigint) =>
       expired.map((one) => (one.from <= oldest ? one : { ...one, from: oldest + share(one.from - oldest) }));
     const found = await storage().findExpired(upTo(() => 0n));
     if (found.length > 0 || hasRoom()) return found;
-    // What was deleted before may not have freed its room yet.
+    // Earlier deletions may not have freed their space yet.
     if (storage().pendingCompactions > 0 || (await storage().findGarbage()) !== undefined) return [];
     for (const part of PARTS_OF_LACKED) {
       const some = await storage().findExpired(upTo((time) => time / part));
@@ -115,21 +118,21 @@ export class ExpiryTask {
     return [];
   }
 
-  /** The feeds whose copies lack some of these points, and the time of the oldest of them. */
+  /** Returns the feeds that have not delivered some of these points, and the time of the oldest such point. */
   #lackedBefore(expired: ExpiredDevices): { readonly lackedBy: readonly number[]; readonly from: bigint } {
     const { storage, agreed, group, logger } = this.#parts;
     const { to } = expired;
     const tasks = [...agreed.exports.tasks, ...agreed.exports.deleted];
     const lacking = agreed.feeds.flatMap(({ id, settings }) => {
       if (tasks.some((task) => task.feed === id && !mayWant(task, expired))) return [];
-      // What goes ahead is a part of another copy, which is told of the loss.
+      // An "ahead" feed belongs to another feed, which records the loss.
       const from = settings.kind === "ahead" ? undefined : lackedFrom(storage(), id);
       return from !== undefined && from <= to ? [{ id, from }] : [];
     });
     const lackedBy = lacking.map(({ id }) => id);
     const from = earliest(lacking.map((one) => one.from)) ?? to;
     if (lackedBy.length > 0)
-      logger.warn("expired points are deleted that copies outside of the cluster do not have", {
+      logger.warn("deleting expired points that a sync target or export has not received", {
         ...{ group: groupName(group), feeds: lackedBy.join(), from: String(from), to: String(to) },
       });
     return { lackedBy, from };
@@ -146,7 +149,7 @@ function isSync({ settings }: Pick<CopyFeed, "settings">): boolean {
   return settings.kind === "sync";
 }
 
-/** The time of the oldest point that the copy of a feed may lack. Undefined: it has everything. */
+/** Returns the time of the oldest point that a feed may not have delivered, or undefined if it is up to date. */
 function lackedFrom(storage: ReplicaStorage, id: number): bigint | undefined {
   const feed = storage.feeds().find((one) => one.id === id);
   return storage.oldestTimeAfter(feed?.done?.index ?? 0);

@@ -6,24 +6,24 @@ import type { FeedStatus } from "../base/status.ts";
 interface FeedProgressParts {
   readonly storage: () => ReplicaStorage;
   readonly agreed: { readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[] };
-  /** How long no program has asked for a feed. Undefined: not since this replica leads. */
+  /** Returns the time since the last request for a feed, or undefined if this leader has received none. */
   readonly silentMs: (feed: number) => number | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
 }
 
-/** What the status shows of a sender's note. */
+/** The part of a sync client's note that the status shows. */
 type Noted = Pick<FeedStatus, "refused" | "conflicts" | "heldBack">;
 
 const LOOK_INTERVAL_MS = 10_000;
-/** A new leader gives programs this time to ask, before it counts that none has. */
+/** A new leader gives consumers this long to send a request before it reports them as silent. */
 const GRACE_PERIOD_MS = 3_600_000;
-/** A program may note thousands of refused series. */
+/** A note may list thousands of rejected series. */
 const SHOWN_REFUSALS = 3;
 
-/** Says how far the copies of a group's rows are, at the group's leader. */
+/** Reports the progress of a group's change feeds. Runs on the group's leader. */
 export class FeedProgress {
   readonly #parts: FeedProgressParts;
-  /** By feed, the wall clock when its copy was last seen to have everything. */
+  /** By feed: the wall clock time at which it was last seen up to date. */
   readonly #completeMs = new Map<number, number>();
   readonly #noted = new WeakMap<Uint8Array, Noted>();
   #nextLookMs = 0;
@@ -34,7 +34,7 @@ export class FeedProgress {
     this.#parts = parts;
   }
 
-  /** Called regularly. A group that has been idle for long is not behind by all that time once a row comes. */
+  /** Records which feeds are up to date, so that a new row in a long-idle group does not show as a long lag. */
   tick(): void {
     const { storage, clock, agreed } = this.#parts;
     const nowMs = clock.monotonicMs();
@@ -52,7 +52,7 @@ export class FeedProgress {
     return end === undefined && !this.#parts.storage().hasNewsAfter(done);
   }
 
-  /** One for each feed of the cluster. */
+  /** Returns a status for each feed of the cluster. */
   status(): readonly FeedStatus[] {
     const { storage, agreed } = this.#parts;
     if (agreed.feeds.length === 0) return [];
@@ -93,7 +93,7 @@ export class FeedProgress {
     return files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, storage.memtableBytes);
   }
 
-  /** `sinceMs`: from when on the copy lacks rows, as far as the feed knows. */
+  /** `sinceMs` is the time since which the consumer has been missing rows, if the feed knows it. */
   #waitingMs(
     sinceMs: number | undefined,
     { since = "" }: Pick<CopySettings, "since">,
@@ -101,7 +101,7 @@ export class FeedProgress {
   ): number | undefined {
     const isNew = this.#parts.clock.monotonicMs() - this.#leadsSinceMs < GRACE_PERIOD_MS;
     if (silentMs === undefined && isNew) return undefined;
-    // No program has ever asked for a range of this group, perhaps because none runs beside its nodes.
+    // Without it, no range of this group was ever requested, perhaps because no consumer runs on its nodes.
     const fromMs = sinceMs ?? Date.parse(since);
     return Number.isNaN(fromMs) ? silentMs : Math.min(this.#since(fromMs), silentMs ?? Number.POSITIVE_INFINITY);
   }
@@ -110,7 +110,7 @@ export class FeedProgress {
     return Math.max(0, this.#parts.clock.wallMs() - wallMs);
   }
 
-  /** Notes are read once: they are large, and the status is asked for often. */
+  /** Caches parsed notes, because they are large and the status is requested often. */
   #notedIn(note: Uint8Array): Noted | undefined {
     if (!this.#noted.has(note)) this.#noted.set(note, readNote(note));
     return this.#noted.get(note);
@@ -125,7 +125,7 @@ function plain({ index, name }: CopyBorder): CopyBorder {
   return { index, name };
 }
 
-/** Programs may note anything, not only a `CopyNote`. */
+/** A note is opaque, and need not be a `CopyNote`. */
 function readNote(note: Uint8Array): Noted {
   let parsed: CopyNote | null;
   try {

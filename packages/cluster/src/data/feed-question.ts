@@ -2,21 +2,21 @@ import { ByteReader, ByteWriter, type NodeId } from "@ringtide/common";
 import { decodeFeedUpdate, encodeFeedUpdate, type FeedNews } from "@ringtide/engine";
 import type { Applied } from "../base/request.ts";
 
-/** What a program asks that copies rows elsewhere: "I have everything up to this border, what comes next?" */
+/** A change feed request: a consumer reports its feed position and asks for the next change range. */
 export interface FeedQuestion {
-  /** The program runs beside this node. */
+  /** The node on which the consumer runs. */
   readonly node: NodeId;
-  /** It asks this often when there is nothing to copy. */
+  /** The consumer's polling interval while there are no changes. */
   readonly everyMs: number;
-  /** A random name for the end of a new range. */
+  /** A random name for the feed position that ends a new range. */
   readonly border: number;
   readonly news: FeedNews;
 }
 
-/** `elsewhere`: a program beside another node copies the group. */
+/** `elsewhere` means that a consumer on another node is copying the group. */
 export type RangeState = "idle" | "range" | "elsewhere";
 
-/** The leader answers the position of the state in this list as the number of affected rows. */
+/** The leader returns a state's index in this list as the number of affected rows. */
 const STATES: readonly RangeState[] = ["idle", "range", "elsewhere"];
 
 export function encodeFeedQuestion({ node, everyMs, border, news }: FeedQuestion): Uint8Array {
@@ -25,13 +25,13 @@ export function encodeFeedQuestion({ node, everyMs, border, news }: FeedQuestion
 }
 
 export function decodeFeedQuestion(bytes: Uint8Array): FeedQuestion {
-  const reader = new ByteReader(bytes, "the question for a range");
+  const reader = new ByteReader(bytes, "change range request");
   const [node, everyMs] = [reader.u53(), reader.u53()];
   const { border, news, gone } = decodeFeedUpdate(reader.bytes());
   reader.end();
   const [first] = news;
   if (first === undefined || news.length > 1 || gone.length > 0 || border === 0)
-    return reader.fail("not one feed and a name for its end");
+    return reader.fail("the request needs exactly one feed and a name for the range's end");
   return { node, everyMs, border, news: first };
 }
 
@@ -39,7 +39,7 @@ export function answerOf(state: RangeState, index: number): Applied {
   return { index, affected: STATES.indexOf(state) };
 }
 
-/** What `answerOf` made. */
+/** The inverse of `answerOf`. */
 export function stateIn({ affected }: Applied): RangeState {
   return STATES[affected] ?? "idle";
 }

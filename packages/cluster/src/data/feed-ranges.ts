@@ -13,23 +13,23 @@ interface FeedRangesParts {
   readonly self: NodeId;
   readonly storage: () => ReplicaStorage;
   readonly files: Pick<FileUpkeep, "flushFor">;
-  /** Throws while this replica does not lead. */
+  /** Throws if this replica is not the leader. */
   readonly requireLeader: () => Pick<RaftStatus, "leaderReady">;
   readonly agreed: {
     readonly feeds: readonly Pick<CopyFeed, "id" | "isPaused" | "settings">[];
     readonly sources: ReadonlyMap<number, unknown>;
   };
-  /** The ids of all feeds, by the meta state that a majority has. Rejects when that cannot be known now. */
+  /** Returns the ids of all feeds from a meta state that a majority has confirmed, or rejects. */
   readonly knownFeeds: () => Promise<readonly number[]>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly writeTimeoutMs: number;
 }
 
-/** How often a group looks for feeds that the cluster has given up. */
+/** How often a group checks for feeds that the cluster has removed. */
 const FORGET_INTERVAL_MS = 60_000;
 
-/** Answers programs that copy the group's rows elsewhere: "I have everything up to this border, what comes next?" */
+/** Serves the change feed requests of sync clients and exports, on the group's leader. */
 export class FeedRanges {
   readonly #parts: FeedRangesParts;
   readonly #turns: CopyTurns;
@@ -46,7 +46,7 @@ export class FeedRanges {
     return this.#progress.status();
   }
 
-  /** Called regularly while this replica leads. */
+  /** Called periodically while this replica leads. */
   tick(): void {
     this.#progress.tick();
     const { storage, agreed, clock, logger } = this.#parts;
@@ -57,13 +57,13 @@ export class FeedRanges {
     const known = [...own.map(({ id }) => id), ...storage().sources()];
     if (known.every((id) => feeds.has(id) || agreed.sources.has(id))) return;
     this.#forget(known).catch((error: unknown) => {
-      logger.warn("a copy that was given up is forgotten later", { reason: String(error) });
+      logger.warn("cleaning up a removed change feed failed; retrying later", { reason: String(error) });
     });
   }
 
   async #forget(known: readonly number[]): Promise<void> {
     const { knownFeeds, agreed, files, writeTimeoutMs } = this.#parts;
-    // From here on, `agreed` is what a majority has.
+    // After `knownFeeds`, `agreed` is up to date.
     const alive = new Set([...(await knownFeeds()), ...agreed.sources.keys()]);
     this.#turns.retain(alive);
     const gone = known.filter((id) => !alive.has(id));
@@ -71,15 +71,15 @@ export class FeedRanges {
   }
 
   /**
-   * `payload` is a `FeedQuestion`, and `answerOf` makes the answer. When there is a range to copy, the feed of each replica
-   * has it after the log index of the answer. Asking again gives the same range. BORDER_UNKNOWN when the copy names a place
-   * that the group does not have.
+   * Handles a `FeedQuestion`; `answerOf` encodes the result. If there is a range to copy, each replica's feed has it
+   * from the result's log index on. A repeated request returns the same range. Throws BORDER_UNKNOWN if the consumer
+   * names a feed position that the group does not have.
    */
   async next(payload: Uint8Array, timeoutMs: number): Promise<Applied> {
     const { node, everyMs, border, news } = decodeFeedQuestion(payload);
     if (news.acknowledgesLosses === true) return this.#acknowledgeLosses(news, timeoutMs);
     const storage = this.#parts.storage();
-    // A new leader first has to apply what earlier ones have logged of the feed.
+    // A new leader must first apply the feed updates of earlier leaders.
     if (!this.#parts.requireLeader().leaderReady)
       throw new RingtideError("NO_LEADER", `${groupName(storage.group)} has a new leader, which is not ready yet`);
     if (everyMs === 0) return this.#look(news, storage, timeoutMs);
@@ -97,10 +97,10 @@ export class FeedRanges {
     const isNew = isCopied && !hasRange && storage.hasNewsAfter(isDone ? end : done);
     const state = isCopied && (isNew || hasRange) ? "range" : isHere ? "idle" : "elsewhere";
     if (state === "idle") this.#turns.rest(news.id);
-    // Only the program that copies the group knows how far it is.
+    // Only the consumer that is copying the group has a current note.
     const isNoted = news.note !== undefined && known !== undefined && equalBytes(news.note, known.note);
     const note = isHere && !isNoted ? news.note : undefined;
-    // An idle group stays quiet: what the copy has is logged once.
+    // Log nothing unless something changed, so that an idle group stays quiescent.
     if (!isNew && !isDone && note === undefined) return answerOf(state, storage.appliedIndex);
     const flushedMs = this.#parts.clock.wallMs();
     const update = { border: isNew ? border : 0, flushedMs, news: [{ ...news, note }], gone: [] };
@@ -108,7 +108,7 @@ export class FeedRanges {
     return answerOf(state, index);
   }
 
-  /** Takes no turn, and moves no border. A note is taken, whoever copies the group. */
+  /** Reports the state without claiming the group or moving the feed. A note is stored regardless of who sent it. */
   async #look({ id, note }: FeedNews, storage: ReplicaStorage, timeoutMs: number): Promise<Applied> {
     const known = storage.feeds().find((feed) => feed.id === id);
     const state = known?.end !== undefined || storage.hasNewsAfter(known?.done) ? "range" : "idle";
@@ -136,6 +136,6 @@ export class FeedRanges {
 function unknownBorder({ group }: ReplicaStorage, { index }: Border): RingtideError {
   return new RingtideError(
     "BORDER_UNKNOWN",
-    `${groupName(group)}: the copy has everything up to entry ${index}, but this group does not know that place`,
+    `${groupName(group)}: a sync target or export refers to log position ${index}, which is unknown to this group`,
   );
 }

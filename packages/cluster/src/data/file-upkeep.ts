@@ -33,7 +33,7 @@ import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
 import { type CompactionPolicy, filesToCompact, runsOfAll, stretchesOf } from "./files-to-compact.ts";
 import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
 
-/** Says when the leader closes the memtable, compacts files, and deletes expired points. */
+/** The settings that determine when the leader flushes, compacts and deletes expired points. */
 export interface FilePolicy extends CompactionPolicy {
   readonly logCloseBytes: number;
   readonly expiryIntervalMs: number;
@@ -42,7 +42,7 @@ export interface FilePolicy extends CompactionPolicy {
 
 export interface FileUpkeepParts {
   readonly raft: RaftGroup;
-  /** The present storage. A snapshot replaces it by another one. */
+  /** Returns the current storage, which a snapshot may replace. */
   readonly storage: () => ReplicaStorage;
   readonly log: RaftLog;
   readonly policy: FilePolicy;
@@ -60,27 +60,27 @@ export interface FileUpkeepParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly writeTimeoutMs: number;
-  /** What has expired, by the meta state that a majority has. */
+  /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
 }
 
 /** How often the files are searched for one that consists mostly of deleted points. */
 const GARBAGE_INTERVAL_MS = 60_000;
 /**
- * Files that are closed early have to be merged once more. So a group with more rows in memory than this seldom closes one
- * for a comparison, however often somebody asks.
+ * An early flush causes extra compaction work. A group with more than this in its memtable therefore rarely flushes for
+ * a comparison, however often one is requested.
  */
 const CHEAP_BYTES = 1024 * 1024;
 const COMPARE_STEP_MS = 100;
 /**
- * The disk has plenty of room with more than this many times the space below which rows are refused. Deleting has to begin
- * long before that, because files are rewritten for it.
+ * Disk space is plentiful above this multiple of disk_low_water_bytes. Deleting must start well before rows are
+ * rejected, because it rewrites files.
  */
 const PLENTY = 4;
 
 /**
- * The leader's upkeep of the data files: it closes memtables, compacts files and deletes expired points. All of this
- * goes through the log, so that the files stay the same on all replicas.
+ * Maintains a group's data files on its leader: flushes memtables, compacts files and deletes expired points. All of
+ * this goes through the log, so that all replicas have identical files.
  */
 export class FileUpkeep {
   readonly #parts: FileUpkeepParts;
@@ -89,7 +89,7 @@ export class FileUpkeep {
   readonly #cleaning: Cleaning;
   #flushProposed = false;
   #nextComparisonMs = 0;
-  /** How many wait for a comparison. The next file that is closed anyway brings it. */
+  /** The number of callers that are waiting for a comparison. The next regular flush includes one. */
   #waitingToCompare = 0;
   /** The last FLUSH at which replicas are compared. */
   #lastComparison: Promise<Applied> | undefined;
@@ -124,7 +124,7 @@ export class FileUpkeep {
     });
   }
 
-  /** Called regularly while this replica leads. */
+  /** Called periodically while this replica leads. */
   tick(): void {
     if (!this.#parts.raft.status().leaderReady) return;
     this.#expiry.tick();
@@ -133,8 +133,8 @@ export class FileUpkeep {
   }
 
   /**
-   * Closes a full memtable, and the memtable of a group that holds too much of the node's log. This includes a group
-   * without rows: its few entries would keep all later segments of the log, which hold entries of other groups.
+   * Flushes a memtable that is full, or whose group holds too much of the node's log. That includes a group without
+   * rows, whose few entries would pin all later log segments, with the entries of other groups in them.
    */
   #flushWhenFull(): void {
     const { raft, shares, log, logger, diskWatch, writeTimeoutMs } = this.#parts;
@@ -143,19 +143,18 @@ export class FileUpkeep {
     const logBytes = log.bytesFrom(raft.group, storage.checkpointIndex + 1);
     const limitBytes = this.#flushLimit.bytes(raft.status().peers);
     const isFull = storage.memtableBytes >= shares.memtableCloseBytes || logBytes >= limitBytes;
-    // A compaction takes effect with the next file close. It is no reason to close a small file when rows are in
-    // memory, except after a split. On a nearly full disk, only compactions that free room are started: those of one
-    // file.
+    // A compaction takes effect with the next flush, but does not justify flushing a small memtable, except after a
+    // split. On a nearly full disk, only single-file compactions are started, because they free space.
     const mayCompact = isFull || storage.memtableBytes === 0 || storage.filesToClean().length > 0;
     const runs = mayCompact ? this.#dueRuns() : [];
     const isDue = runs.length > 0 && (diskWatch.level === 0 || runs.every((files) => files.length === 1));
-    // An earlier leader may have proposed a compaction and not the close with which it begins.
+    // An earlier leader may have proposed a compaction, but not the flush that starts it.
     if (!isFull && !isDue && !storage.needsFlush) return;
     this.#flushProposed = true;
     this.#flushLimit.flushing();
     const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged
-      // A comparison would have to wait for a merge that begins with this file, and for one before it.
+      // A comparison would have to wait for a compaction that this flush starts, and for a pending comparison.
       .then(() =>
         this.#waitingToCompare > 0 && !isDue && this.#pendingComparison === undefined
           ? this.#flushComparing(writeTimeoutMs)
@@ -163,7 +162,7 @@ export class FileUpkeep {
       )
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("could not close a file", { code, group: groupName(raft.group), reason: message });
+        logger.warn("could not start a flush", { code, group: groupName(raft.group), reason: message });
       })
       .finally(() => {
         this.#flushProposed = false;
@@ -172,7 +171,7 @@ export class FileUpkeep {
 
   #findGarbage(): void {
     const { clock, storage, logger, raft } = this.#parts;
-    // A deletion of old points reaches many files. Where one was written anew, the next one follows.
+    // A deletion of old points affects many files. Once one has been rewritten, look for the next immediately.
     if (this.#garbage !== undefined && !this.#hasFile(this.#garbage)) {
       this.#garbage = undefined;
       this.#nextGarbageMs = 0;
@@ -187,7 +186,7 @@ export class FileUpkeep {
           this.#garbage = found;
         },
         (error: unknown) => {
-          logger.warn("files were not looked through for deleted data", {
+          logger.warn("searching the data files for deleted points failed", {
             group: groupName(raft.group),
             reason: String(error),
           });
@@ -198,7 +197,7 @@ export class FileUpkeep {
       });
   }
 
-  /** Closes the memtable through the log. Resolves when this node's file is durable. */
+  /** Flushes the memtable through the log. Resolves when this node's file is durable. */
   async flushMemtable(timeoutMs: number): Promise<Applied> {
     const applied = await this.#flush(timeoutMs);
     await this.#parts.storage().settled();
@@ -206,8 +205,8 @@ export class FileUpkeep {
   }
 
   /**
-   * Closes the memtable for a backup, unless files have all that was acknowledged. Only a leader that a majority has confirmed
-   * can know that. Resolves when the close is in the log.
+   * Flushes for a backup, unless all acknowledged writes are in files, which only a leader confirmed by a majority can
+   * know. Resolves when the FLUSH entry is applied.
    */
   async flushIfChanged(timeoutMs: number): Promise<Applied> {
     const { raft, clock, storage } = this.#parts;
@@ -218,14 +217,15 @@ export class FileUpkeep {
     return this.#flush(deadline.leftMs);
   }
 
-  /** Closes the memtable for feeds. Resolves when that is in the log. All members must know what feeds are. */
+  /** Flushes with a feed update. Resolves when the FLUSH entry is applied. All members must support feeds. */
   flushFor(feeds: FeedUpdate, timeoutMs: number): Promise<Applied> {
     return this.#flush(timeoutMs, { feeds });
   }
 
   /**
-   * Closes the memtable, and has all replicas digest what they have at that log position. Resolves when that is in the log.
-   * Merges go on: the digests are of the files that the log has made up to there, whenever a replica merges them.
+   * Flushes, and makes all replicas compute content digests at that log position. Resolves when the FLUSH entry is
+   * applied. Compactions continue: the digests cover the files that the log defines at that position, whenever a
+   * replica actually compacts them.
    */
   async flushToCompare(timeoutMs: number): Promise<Applied> {
     const { agreed, storage, raft, clock } = this.#parts;
@@ -246,7 +246,7 @@ export class FileUpkeep {
     return this.#flushComparing(timeoutMs);
   }
 
-  /** The log index at which this replica is still digesting what it has. */
+  /** The log index for which this replica is still computing content digests. */
   get #pendingComparison(): number | undefined {
     return this.#parts.storage().contentDigests.find(({ content }) => content === undefined)?.index;
   }
@@ -265,14 +265,14 @@ export class FileUpkeep {
   }
 
   /**
-   * Starts to compact the files that are due, or all files. The work begins after the next FLUSH has its
-   * checkpoint. Returns false when there is nothing to compact. With `all`, it first waits for compactions that are
-   * under way, because they may not know the latest deletions: OVERLOADED when they take too long.
+   * Proposes to compact the files that are due, or all files. The work starts after the next FLUSH has its checkpoint.
+   * Returns false if there is nothing to compact. With `all`, it first waits for running compactions, which may miss
+   * the latest deletions, and rejects with OVERLOADED if they take too long.
    */
   compact(all: boolean, timeoutMs: number): Promise<boolean> {
     if (!all && this.#parts.storage().pendingCompactions > 0) return Promise.resolve(false);
     const deadline = new Deadline(this.#parts.clock, timeoutMs);
-    // One after the other: a COMPACT has no effect when another one names the same files.
+    // Serialize the proposals, because a COMPACT has no effect if another one names the same files.
     const compacting = this.#compacting.then(() => this.#proposeCompactions(all, deadline));
     this.#compacting = compacting.catch(() => undefined);
     return compacting;
@@ -281,7 +281,7 @@ export class FileUpkeep {
   async #proposeCompactions(all: boolean, deadline: Deadline): Promise<boolean> {
     const { storage: current, clock, raft } = this.#parts;
     const storage = current();
-    const late = () => new RingtideError("OVERLOADED", `${groupName(raft.group)}: other files are being merged`);
+    const late = () => new RingtideError("OVERLOADED", `${groupName(raft.group)}: another compaction is in progress`);
     if (deadline.isOver) throw late();
     if (storage.pendingCompactions > 0) {
       if (!all) return false;
@@ -301,13 +301,13 @@ export class FileUpkeep {
   }
 
   /**
-   * Indexes of the files to compact next. Files that also have data of groups that have split off come first, each by
-   * itself. Then comes a file that is rewritten without its deleted points.
+   * Returns the next compactions, as lists of file indexes. Files with data of groups that split off come first, one
+   * per compaction. Next is a file that consists mostly of deleted points.
    */
   #dueRuns(): readonly (readonly number[])[] {
     const { storage: current, agreed, raft, policy } = this.#parts;
     const storage = current();
-    // A group splits when its files are compacted.
+    // A planned split waits for compactions, so start no new ones.
     if (storage.pendingCompactions > 0 || agreed.partsOf(raft.group) !== undefined) return [];
     const unclean = storage.filesToClean();
     const toClean = this.#cleaning.due(unclean);
@@ -338,21 +338,19 @@ interface LogFlushLimitParts {
   readonly clock: Clock;
 }
 
-/**
- * Applies when a disk is nearly full. Closing the memtable then allows cutting the log, which is worth a small file.
- */
+/** The limit on a nearly full disk, where truncating the log is worth a small file. */
 const LOW_DISK_LOG_FLUSH_BYTES = 1024 * 1024;
 /**
- * When only a follower's disk is nearly full, small files are closed at most this often, because the leader goes on
- * taking rows. In between, the group has to hold `logCloseBytes` / FOR_FOLLOWER_SHARE of the log.
+ * When only a follower's disk is nearly full, small flushes happen at most this often, because the leader still accepts
+ * rows. In between, the limit is `logCloseBytes` / FOR_FOLLOWER_SHARE.
  */
 const FOR_FOLLOWER_INTERVAL_MS = 60_000;
 const FOR_FOLLOWER_SHARE = 8;
 
 /**
- * How much of the node's log a group may hold before its leader closes the memtable. A follower with a nearly full disk
- * cannot close its memtable itself, so its heartbeats ask the leader to do it. The leader has to react early: once the
- * disk is so full that the follower refuses commands, it also refuses the FLUSH after them.
+ * Determines how much of the node's log a group may hold before its leader flushes. A follower with a nearly full disk
+ * cannot flush on its own, so the disk level in its heartbeats serves as a request. The leader must react early: once
+ * the follower rejects commands, it also rejects the FLUSH that follows them.
  */
 export class LogFlushLimit {
   readonly #parts: LogFlushLimitParts;
@@ -365,13 +363,13 @@ export class LogFlushLimit {
   bytes(followers: readonly Pick<PeerStatus, "id" | "recentActive">[]): number {
     const { logCloseBytes, diskWatch, peers, clock } = this.#parts;
     if (diskWatch.level > 0) return LOW_DISK_LOG_FLUSH_BYTES;
-    // The last heartbeat of a node that is away says nothing about its disk now.
+    // The last heartbeat of an offline node says nothing about its disk now.
     if (!followers.some(({ id, recentActive }) => recentActive && peers.diskLevelOf(id) > 0)) return logCloseBytes;
     const isDue = clock.monotonicMs() - this.#flushedAtMs >= FOR_FOLLOWER_INTERVAL_MS;
     return isDue ? LOW_DISK_LOG_FLUSH_BYTES : logCloseBytes / FOR_FOLLOWER_SHARE;
   }
 
-  /** Called whenever the memtable is being closed. */
+  /** Called at every flush. */
   flushing(): void {
     this.#flushedAtMs = this.#parts.clock.monotonicMs();
   }

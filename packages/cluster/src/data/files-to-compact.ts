@@ -1,19 +1,18 @@
 export interface CompactionPolicy {
-  /** How many files of about one size are compacted into one. */
+  /** The number of similarly sized files that are compacted into one. */
   readonly compactionFiles: number;
-  /** Files that are compacted into one have at most this size together. */
+  /** The maximum total size of a compaction's inputs. */
   readonly compactionMaxBytes: number;
 }
 
-/** A data file as all replicas of the group have it. */
 interface CompactableFile {
   readonly index: number;
   readonly sizeBytes: number;
 }
 
 /**
- * The files between neighbouring borders of feeds. Only these are merged: what lies behind a border is exactly what a
- * copy outside does not have yet.
+ * Groups the files by the feed positions that they are between. A compaction never crosses a position, because the
+ * files after it are exactly what the feed has not delivered.
  */
 export function stretchesOf<File extends { readonly order: number }>(
   files: readonly File[],
@@ -27,10 +26,10 @@ export function stretchesOf<File extends { readonly order: number }>(
 const SMALL_BYTES = 1024 * 1024;
 
 /**
- * The indexes of the files to compact next, or none. Files are in tiers by size, and each tier has files that are
- * `compactionFiles` times larger than those of the tier before. When a tier has `compactionFiles` files, they are
- * compacted into one of the next tier, together with smaller files between them: only neighbours in the order of
- * versions can be compacted. So each point is written again about once for each tier.
+ * Returns the indexes of the files to compact next, if any. Files form size tiers, each `compactionFiles` times larger
+ * than the previous one. When a tier has `compactionFiles` files, they are compacted into one file of the next tier.
+ * Smaller files between them are included, because only files that are adjacent in version order can be compacted. Each
+ * point is thus rewritten about once per tier.
  */
 export function filesToCompact(files: readonly CompactableFile[], policy: CompactionPolicy): readonly number[] {
   const tiers = files.map(({ sizeBytes }) => tierOf(sizeBytes, policy.compactionFiles));
@@ -41,7 +40,7 @@ export function filesToCompact(files: readonly CompactableFile[], policy: Compac
   return [];
 }
 
-/** The oldest neighbours that are of this tier or below and have `compactionFiles` files of this tier among them. */
+/** Returns the oldest run of adjacent files of this tier or below that includes `compactionFiles` of this tier. */
 function oldestRun(
   files: readonly CompactableFile[],
   tiers: readonly number[],
@@ -72,8 +71,8 @@ function tierOf(sizeBytes: number, ratio: number): number {
 }
 
 /**
- * Divides all files into runs of neighbours, for compacting each run into one file. No run is larger than
- * `compactionMaxBytes`, so compacting never needs more room than that. Larger files are left as they are.
+ * Divides all files into runs of adjacent files, each to be compacted into one. No run exceeds `compactionMaxBytes`,
+ * which bounds the disk space needed. Larger files are skipped.
  */
 export function runsOfAll(files: readonly CompactableFile[], { compactionMaxBytes }: CompactionPolicy): number[][] {
   const runs: number[][] = [];

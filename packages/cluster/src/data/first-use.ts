@@ -3,8 +3,8 @@ import type { CheckedWrite, SchemaView, SeriesDefinition } from "@ringtide/engin
 import { definitionsOf, partsOfTemplate, type Template, type TemplateUse } from "../base/template.ts";
 
 /*
- * What an insert needs of templates. The leader of the group finds that out from its own schema, so no node has to
- * remember which devices use a template, and no deletion makes such a memory wrong.
+ * Finds the template series that an insert needs. The group's leader derives them from its own schema, so no node has
+ * to cache which devices use a template, and no deletion can invalidate such a cache.
  */
 
 /** The templates in this node's copy of the meta state. */
@@ -13,10 +13,10 @@ export interface KnownTemplates {
   setOn(device: string): TemplateUse | undefined;
 }
 
-/** Larger commands would keep the main loop for too long, and might not fit in an entry. */
+/** Larger commands would block the event loop for too long, and might not fit in an entry. */
 const MAX_SERIES = 2000;
 
-/** The devices of an insert on or above which a template is set. */
+/** Returns the devices of an insert that have a template set on or above them. */
 export function templatesOf({ rows, spans }: CheckedWrite, templates: KnownTemplates): ReadonlyMap<string, Template> {
   const found = new Map<string, Template>();
   for (const { device } of rows ?? spans) {
@@ -26,9 +26,9 @@ export function templatesOf({ rows, spans }: CheckedWrite, templates: KnownTempl
   return found;
 }
 
-/** The devices of an insert at which it names a series that does not exist. */
+/** Returns the devices for which an insert names a series that does not exist. */
 export function growingDevices({ rows, creates }: CheckedWrite, schema: SchemaView): ReadonlySet<string> {
-  // The check of blocks has found them.
+  // For blocks, the check has already found them.
   if (rows === undefined) return creates;
   const growing = new Set<string>();
   for (const { device, measurements } of rows)
@@ -37,8 +37,9 @@ export function growingDevices({ rows, creates }: CheckedWrite, schema: SchemaVi
 }
 
 /**
- * Series of templates that have to be created before an insert, or the first of them. A device that uses its template
- * is looked at only when the insert would create a series there. Where inserts create no series, they begin no use.
+ * Returns the first batch of template series that must be created before an insert. A device that already uses its
+ * template is examined only if the insert would create a series there. If inserts may not create series, they do not
+ * activate templates either.
  */
 export function missingSeries(
   devices: ReadonlyMap<string, Template>,
@@ -61,8 +62,8 @@ export function missingSeries(
 }
 
 /**
- * Nested series lie in other devices, which other groups may have. Returns those of the devices for which `missing`
- * begins a use, or the first of them. Their owners are added to `done`, and are skipped the next time.
+ * Returns the first batch of nested series for the devices whose template `missing` activates. Nested series are in
+ * other devices, which may belong to other groups. Their owners are added to `done`, and skipped in later calls.
  */
 export function seriesElsewhere(
   missing: readonly SeriesDefinition[],

@@ -9,12 +9,12 @@ import {
 } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 
-/** The state digest that all members can make. */
+/** Returns the newest state digest version that all members support. */
 export function agreedDigestVersion(agreed: { readonly clusterVersion: number }): DigestVersion {
   return knows(agreed, "stateDigests") ? NEWEST_DIGEST_VERSION : 0;
 }
 
-/** The payload of a FLUSH. Nodes of released versions read its first byte, and nothing else. */
+/** Encodes the payload of a FLUSH. Nodes that predate the other fields read only its first byte. */
 export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0, feeds }: FlushOrder): Uint8Array {
   const writer = new ByteWriter(64).u8(encoderVersion);
   if (digestVersion === 0 && contentVersion === 0 && feeds === undefined) return writer.finish();
@@ -22,17 +22,17 @@ export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0,
   return (feeds === undefined ? writer : writer.raw(encodeFeedUpdate(feeds))).finish();
 }
 
-/** Old entries have no payload: that means encoder version 1. */
+/** Old entries have no payload, which means encoder version 1. */
 export function decodeFlush(index: number, payload: Uint8Array, newestEncoder: EncoderVersion): FlushOrder {
   if (payload.length === 0) return { encoderVersion: 1, digestVersion: 0 };
   const reader = new ByteReader(payload, `entry ${index}`);
   const version = reader.u8();
   if (version > newestEncoder)
-    throw new RingtideError("FORMAT_UNKNOWN", `entry ${index} asks for encoder version ${version}: update this node`);
+    throw new RingtideError("FORMAT_UNKNOWN", `entry ${index} requires encoder version ${version}: update this node`);
   const encoderVersion = knownEncoderVersion(version);
   if (payload.length === 1) return { encoderVersion, digestVersion: 0 };
   const digestVersion = knownDigestVersion(reader.u8());
-  // Nothing that is stored depends on it. So a node that does not know the version only has no answer.
+  // Nothing stored depends on content digests, so a node that does not know the version simply reports none.
   const contentVersion = reader.u8() === 1 ? { contentVersion: 1 as const } : {};
   const feeds = payload.length > 3 ? decodeFeedUpdate(payload.subarray(3)) : undefined;
   return { encoderVersion, digestVersion, ...contentVersion, feeds };

@@ -1,33 +1,30 @@
 import type { DeviceSpan } from "@ringtide/engine";
 import { MAX_TIME } from "@ringtide/tsfile";
 
-/**
- * A range of free times: the device has no row from `next` up to, but without, `end`. Rows on their way to the log
- * count.
- */
+/** A range [next, end) in which a device has no rows, not even rows that are still on their way to the log. */
 interface FreeRange {
   next: bigint;
   end: bigint;
-  /** The number of rows that the range was searched for. A part with less room is useless. */
+  /** The number of rows that the range was searched for. A smaller remainder is useless. */
   count: bigint;
-  /** False while the search among the existing rows is under way. */
+  /** False while the existing rows are being searched. */
   isKnown: boolean;
 }
 
 const MAX_DEVICES = 10_000;
 
-/** Ranges of times at which devices have no rows. The leader takes times for new rows from them. */
+/** Tracks time ranges in which devices have no rows. The leader assigns timestamps to new rows from them. */
 export class FreeTimes {
-  /** The range of each device. The one used last comes last. */
+  /** By device, least recently used first. */
   readonly #ranges = new Map<string, FreeRange>();
 
-  /** True when there is room for `count` rows at or after `now`. */
+  /** True if `count` timestamps are free at or after `now`. */
   has(device: string, count: number, now: bigint): boolean {
     const range = this.#ranges.get(device);
     return range?.isKnown === true && range.end - later(range.next, now) >= BigInt(count);
   }
 
-  /** Takes `count` free times, one tick apart, and returns the first. Call it only after `has` returned true. */
+  /** Takes `count` consecutive free timestamps, and returns the first. Call it only after `has` returned true. */
   take(device: string, count: number, now: bigint): bigint {
     const range = this.#ranges.get(device);
     if (range === undefined) return now;
@@ -39,9 +36,9 @@ export class FreeTimes {
   }
 
   /**
-   * Rows that have times are about to be written: shrinks the device's range around them. Normally the range ends
-   * before them. When too little room is left there and the rows are of the present (before `soon`), the range begins
-   * after them instead. Otherwise a device that is written all the time would never have free times.
+   * Shrinks the device's range around timestamped rows that are about to be written. Normally the range then ends
+   * before them. If that leaves too little, and the rows are current (before `soon`), it starts after them instead;
+   * otherwise a continuously written device would never have free timestamps.
    */
   wrote({ device, from, to }: DeviceSpan, now: bigint, soon: bigint): void {
     const range = this.#ranges.get(device);
@@ -51,8 +48,8 @@ export class FreeTimes {
   }
 
   /**
-   * Searches free times for `count` rows at or after `now`. `rowTimes` gives the times of the device's rows from a time
-   * on, ascending, with everything that was written before the call.
+   * Searches for `count` free timestamps at or after `now`. `rowTimes` yields the device's timestamps from a given time
+   * on, ascending, including everything written before the call.
    */
   async search(
     device: string,

@@ -8,25 +8,25 @@ import {
 } from "@ringtide/engine";
 import { countRows, readBeforeWrite } from "./row-spans.ts";
 
-/** An error lists at most this many. The next attempt finds the others. */
+/** An error lists at most this many conflicts. The next attempt finds the others. */
 const MAX_CONFLICTS = 4096;
 const MAX_REASON_UNITS = 400;
-/** After this time, the check only finds out whether a series has rows, not how many. */
+/** After this time, the check only determines whether a series has rows, not how many. */
 const COUNTING_MS = 500;
-const UNCHECKED = "the centre could not check in time whether it has other rows in the deleted time range";
+const UNCHECKED = "the target cluster could not check in time whether it has other rows in the deleted time range";
 
 interface CheckParts {
   readonly storage: ReplicaStorage;
-  /** Of the write that imports the items. */
+  /** The deadline of the write that imports the items. */
   readonly deadline: Deadline;
-  /** The first time that a TTL does not hide. */
+  /** Returns the first timestamp that the device's TTL does not hide. */
   readonly visibleFrom: (device: string) => bigint;
 }
 
 /** One series of a guarded deletion. */
 type Guarded = readonly [item: DeletionItem, measurement: string];
 
-/** Finds the series with conflicting properties that were not reported yet, and those with rows under a guarded deletion. */
+/** Finds series with conflicting properties that are not reported yet, and series with rows in a guarded deletion. */
 export async function findConflicts(
   items: readonly ImportItem[],
   parts: CheckParts,
@@ -76,7 +76,7 @@ export function conflictError(conflicts: readonly ImportConflict[]): RingtideErr
   return new RingtideError("SOURCE_CONFLICT", message, { details: { conflicts } });
 }
 
-/** Describes the rows that the deletion would remove. Empty when there are none. */
+/** Describes the rows that the deletion would remove. Returns an empty string if there are none. */
 async function rowsLeft(
   { device, from, to, dropsSeries }: DeletionItem,
   measurement: string,
@@ -92,10 +92,12 @@ async function rowsLeft(
     const { rows, isExact } = await countRows(storage, series, range, isEnough, signal);
     if (rows === 0) return "";
     const count = `${isExact ? "" : "at least "}${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}`;
-    return dropsSeries ? `the series stays with ${count}` : `the centre keeps ${count} in the deleted time range`;
+    return dropsSeries
+      ? `the series is kept with ${count}`
+      : `the target cluster keeps ${count} in the deleted time range`;
   } catch (error) {
     if (hasCode(error, "DISK_CORRUPT"))
-      return "a damaged data file of the centre may have rows in the deleted time range";
+      return "a damaged data file of the target cluster may have rows in the deleted time range";
     throw error;
   }
 }

@@ -43,11 +43,11 @@ export interface LeaderWritesParts extends SyncedWritesParts {
     readonly writeRules: WriteRules;
     readonly templates: KnownTemplates;
   };
-  /** Creates the series that are missing, in whichever groups they belong. */
+  /** Creates the missing series, in whichever groups they belong to. */
   readonly ensureSeries: (series: readonly SeriesDefinition[]) => Promise<unknown>;
-  /** False when only CREATE makes series. */
+  /** False if only CREATE statements create series. */
   readonly createsSeries: boolean;
-  /** Throws when this replica does not lead. */
+  /** Throws if this replica is not the leader. */
   readonly requireLeader: () => RaftStatus;
 }
 
@@ -55,18 +55,18 @@ type Wait = (deadline: Deadline) => Promise<unknown>;
 
 type Sent = Pick<GroupRequest, "session" | "sequence" | "payload">;
 
-/** What later writes have to know of one that is on its way to the log. */
+/** The effects of a pending write that later writes must take into account. */
 type Effects = Pick<CheckedWrite, "spans" | "creates" | "deletes">;
 
 /** A write that waits for an entry checks this often whether the replica still leads. */
 const LOOK_AGAIN_MS = 500;
-/** Rows with a time up to this far ahead count as rows of the present, because the clocks of clients may be ahead. */
+/** Rows up to this far in the future count as current, because clients' clocks may be ahead. */
 const SOON_MS = 1000;
 
 /**
- * Proposes writes at the leader of a data group. Nodes of every version apply entries as they are, so the leader
- * settles here what rows mean. Values take the types of the series that they will meet in the log. A row without a time
- * gets one at which its device has no row yet.
+ * Proposes writes on the leader of a data group. Nodes of every release apply entries as they are, so the leader
+ * resolves all ambiguity first. Values are converted to the types that their series will have at that point in the log,
+ * and a row without a timestamp gets one at which its device has no row.
  */
 export class LeaderWrites {
   readonly #parts: LeaderWritesParts;
@@ -74,10 +74,7 @@ export class LeaderWrites {
   readonly #changes = new SchemaChanges();
   readonly #times = new FreeTimes();
   readonly #searches = new Map<string, Promise<void>>();
-  /**
-   * The term in which everything above was learned. Before a later term of this replica, other leaders may have
-   * written.
-   */
+  /** The term for which the fields above are valid. Other leaders may write before this replica's next term. */
   #term = 0;
   #last: LogPlace = { index: 0 };
 
@@ -98,17 +95,17 @@ export class LeaderWrites {
       };
       return this.#synced.propose(request.payload, synced, { drain, append }, timeoutMs);
     }
-    // What another cluster sends brings its own series.
+    // An import from another cluster carries its own series.
     const heedsTemplates = !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
     const deadline = new Deadline(clock, timeoutMs);
     let write = checked;
     // An earlier attempt may still be in the log and not applied.
     const earlier = write.request?.retry === true ? { term: this.#term, place: this.#last } : undefined;
-    // The time of arrival. After each wait the present would be later, and the free times that were found for it might
-    // be past or taken.
+    // Use the arrival time throughout. If `now` advanced after each wait, the free timestamps that were found might
+    // already be past or taken.
     const now = this.#parts.time.nowTicks();
-    // A template may have been set a moment ago, or while this node was away.
+    // A template may have been set just now, or while this node was offline.
     if (heedsTemplates && growingDevices(write, storage().schema).size > 0) await this.#parts.catchUpMeta();
     const owners = heedsTemplates ? new Set<string>() : undefined;
     for (;;) {
@@ -123,27 +120,27 @@ export class LeaderWrites {
     }
   }
 
-  /** Plain inserts wait for nothing: where their series change before them in the log, they are declined. */
+  /** Plain inserts never wait: if an earlier entry changes their series, they are declined. */
   proposePlain({ taken, payload }: Sifted, timeoutMs: number): Promise<Applied> {
     this.#requireLeader();
     const spans = taken.flatMap(({ rows }) => rows.map(({ device, time }) => ({ device, from: time, to: time })));
     return this.#append({ session: 0, sequence: 0, payload }, { spans, creates: new Set(), deletes: [] }, timeoutMs);
   }
 
-  /** The next wait that is necessary before the devices of an insert have the series of their templates. */
+  /** Returns the next step needed before the insert's devices have their template series, if any. */
   #templateWait(write: CheckedWrite, ownersDone: Set<string>): Wait | undefined {
     const { leaderReady, lastIndex } = this.#requireLeader();
     const { agreed, createsSeries } = this.#parts;
     const devices = templatesOf(write, agreed.templates);
     if (devices.size === 0) return undefined;
     if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
-    // A late repeat must not bring back what was deactivated since.
+    // A late retry must not reactivate a template that has been deactivated since.
     if (this.#isRepeat(write)) return undefined;
     const { schema, appliedIndex } = this.#parts.storage();
     const deletion = this.#changes.deletionNear([...devices.keys()], appliedIndex);
     if (deletion !== undefined) return (deadline) => this.waitUntilApplied(deletion, deadline);
     const series = missingSeries(devices, write, schema, createsSeries);
-    // These come first: once the device has its own series, no later insert looks for the others.
+    // Create these first: once the device has its own series, no later insert checks for the nested ones.
     const others = seriesElsewhere(series, agreed.templates, schema, ownersDone);
     if (others.length > 0) return () => this.#parts.ensureSeries(others);
     for (const { path } of series) {
@@ -154,7 +151,9 @@ export class LeaderWrites {
     return series.length === 0 ? undefined : (deadline) => this.#ensure(series, write.epoch, deadline);
   }
 
-  /** Appends without a pause: once this node knows that a template is unset, no use of it enters the log. */
+  /**
+   * Appends without yielding, so that no activation enters the log after this node learns that the template is unset.
+   */
   #ensure(series: readonly SeriesDefinition[], epoch: number, deadline: Deadline): Promise<Applied> {
     const payload = encodeCommand(undefined, { kind: "ensureSeries", series, existing: "keep" }, epoch);
     const check = this.#parts.storage().check(payload, true, this.#parts.agreed.writeRules)[Symbol.iterator]();
@@ -175,14 +174,14 @@ export class LeaderWrites {
     return status;
   }
 
-  /** Returns the next wait that is necessary before the rows can be settled. Undefined when none is. */
+  /** Returns the next step needed before the rows' types and timestamps can be resolved, if any. */
   #nextWait(
     write: CheckedWrite,
     earlier: { readonly term: number; readonly place: LogPlace } | undefined,
     now: bigint,
   ): Wait | undefined {
     const { leaderReady, lastIndex, term } = this.#requireLeader();
-    // What earlier leaders acknowledged has to be applied here first.
+    // The entries of earlier leaders must be applied first.
     if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
     const applied = this.#parts.storage().appliedIndex;
     if (earlier?.term === term && earlier.place.index > applied)
@@ -196,7 +195,7 @@ export class LeaderWrites {
     return undefined;
   }
 
-  /** The last entry that changes the series of these rows and is not applied yet. */
+  /** Returns an unapplied entry that changes the series of these rows, if there is one. */
   #pendingChange(rows: readonly WrittenRow[], applied: number): LogPlace | undefined {
     const deletion = this.#changes.deletion(rows, applied);
     if (deletion !== undefined) return deletion;
@@ -207,7 +206,7 @@ export class LeaderWrites {
     return undefined;
   }
 
-  /** The values whose series the schema does not have. */
+  /** Yields the values whose series are not in the schema. */
   *#missing(rows: readonly WrittenRow[]) {
     const { schema } = this.#parts.storage();
     for (const { device, measurements, values } of rows)
@@ -218,12 +217,12 @@ export class LeaderWrites {
       }
   }
 
-  /** True when the request took effect before. The request table then answers it, whatever its payload is. */
+  /** True if the request has already been applied. The request table then answers it, whatever its payload is. */
   #isRepeat({ request }: CheckedWrite): boolean {
     return request !== undefined && !this.#parts.storage().isNew(request);
   }
 
-  /** Settles the rows and appends them without a pause. So no other write can change their series in between. */
+  /** Resolves and appends the rows without yielding, so that no other write can change their series in between. */
   #appendRows(request: GroupRequest, write: CheckedWrite, now: bigint, timeoutMs: number): Promise<Applied> {
     const { numbers, isAligned = false } = write;
     const rows = this.#isRepeat(write) ? [] : this.#settle(write.rows ?? [], now, numbers);
@@ -235,13 +234,13 @@ export class LeaderWrites {
   }
 
   /**
-   * Creates the series that the log would create as DOUBLE for these rows. It stands before the rows in the log, so that
-   * these take its types.
+   * Creates as FLOAT the series that applying these rows would create as DOUBLE. This entry precedes the rows in the
+   * log, so they take its types.
    */
   #createFloats(rows: readonly WrittenRow[], of: CheckedWrite, timeoutMs: number): Promise<Applied> | undefined {
     const { epoch, isAligned } = of;
     if (!this.#parts.createsSeries) return undefined;
-    /** The first value of a series decides. */
+    /** The first value of a series determines its type. */
     const types = new Map<string, DataType | undefined>();
     for (const { device, measurement, value } of this.#missing(rows)) {
       const path = `${device}.${measurement}`;
@@ -274,7 +273,7 @@ export class LeaderWrites {
     markPathsNest(payload, knows(agreed, "nestedSeries"));
     const place: LogPlace = { index: Number.POSITIVE_INFINITY };
     const before = this.#last;
-    // A refused write takes the place of the one before it, for callers that wait for it.
+    // For callers that wait for it, a rejected write takes the position of the previous one.
     const placed = (index: number) => {
       place.index = index === 0 ? before.index : index;
     };
@@ -288,7 +287,7 @@ export class LeaderWrites {
     return applied;
   }
 
-  /** Waits until an entry is applied, but not longer than LOOK_AGAIN_MS. The caller checks again. */
+  /** Waits until an entry is applied, for at most LOOK_AGAIN_MS. The caller must check again. */
   async waitUntilApplied({ index }: LogPlace, deadline: Deadline): Promise<void> {
     const { clock, raft } = this.#parts;
     if (index === Number.POSITIVE_INFINITY) return yieldTurn(clock);
@@ -303,7 +302,7 @@ export class LeaderWrites {
     }
   }
 
-  /** Finds free times for rows of a device. Writes to the same device share one search. */
+  /** Finds free timestamps for a device. Writes to the same device share one search. */
   #searchFreeTimes(device: string, count: number, now: bigint, deadline: Deadline): Promise<void> {
     const running = this.#searches.get(device);
     if (running !== undefined) return running;
@@ -316,7 +315,7 @@ export class LeaderWrites {
     return search;
   }
 
-  /** Waits until everything is applied that is in the log now, or on its way there. */
+  /** Waits until all entries that are in the log or already proposed have been applied. */
   async #drain(term: number, deadline: Deadline): Promise<void> {
     for (const place of [this.#last, { index: this.#requireLeader().lastIndex }])
       while (place.index > this.#parts.storage().appliedIndex) {
@@ -325,7 +324,7 @@ export class LeaderWrites {
       }
   }
 
-  /** Times of the device's rows, including rows that were on their way to the log at the call. */
+  /** Yields the device's timestamps, including those of rows that were only proposed at the time of the call. */
   async *#rowTimes(device: string, from: bigint, deadline: Deadline): AsyncGenerator<bigint> {
     await this.#drain(this.#term, deadline);
     const storage = this.#parts.storage();
@@ -339,7 +338,7 @@ export class LeaderWrites {
           yield* timesOf(storage.scan({ ...request, signal: new AbortController().signal }));
           return;
         } catch (error) {
-          // A damaged file does not stop a row without a time: the next scan leaves the file out.
+          // A damaged file must not block a row without a timestamp, so the next scan skips the file.
           const known = storage.damagedFiles().length;
           if (!hasCode(error, "DISK_CORRUPT") || known <= damaged) throw error;
           damaged = known;
@@ -352,14 +351,11 @@ export class LeaderWrites {
 
   #tooLate(): RingtideError {
     const name = groupName(this.#parts.raft.group);
-    return new RingtideError(
-      "OVERLOADED",
-      `${name} has not applied in time what was written before: nothing was written`,
-    );
+    return new RingtideError("OVERLOADED", `${name} did not apply earlier writes in time: nothing was written`);
   }
 }
 
-/** The number of rows without a time, by device. */
+/** Counts the rows without a timestamp, by device. */
 function countWithoutTime(rows: readonly WrittenRow[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { device, time } of rows) if (time === undefined) counts.set(device, (counts.get(device) ?? 0) + 1);
@@ -371,22 +367,16 @@ async function* timesOf(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<big
     for (let row = 0; times !== undefined && row < rows; row++) yield timeAt(times, row);
 }
 
-/**
- * The position of a proposal in the log. Infinity before it is appended. A refused proposal has the position of the one
- * before it.
- */
+/** A proposal's log index: Infinity until it is appended, and that of the previous proposal if it is rejected. */
 interface LogPlace {
   index: number;
 }
 
-/** Changes of series that are in the log, or on their way there, and not applied yet. */
+/** Tracks schema changes that are proposed but not yet applied. */
 class SchemaChanges {
-  /**
-   * The last creation for each path, in the order of the log. The path is a series, or a device whose series may all be
-   * created.
-   */
+  /** The last creation per path, in log order. The path is a series, or a device of which any series may be created. */
   readonly #creations = new Map<string, LogPlace>();
-  /** Deletions in the order of the log. */
+  /** In log order. */
   #deletions: { readonly patterns: readonly PathPattern[]; readonly place: LogPlace }[] = [];
 
   add({ creates, spans, deletes }: Effects, place: LogPlace, applied: number): void {
@@ -397,8 +387,7 @@ class SchemaChanges {
     if (this.#deletions.length > 0) this.#deletions = this.#deletions.filter((one) => one.place.index > applied);
     if (deletes.length > 0) this.#deletions.push({ patterns: deletes, place });
     for (const path of creates) this.#addCreation(path, place);
-    // While a deletion is pending, a series that exists now may be gone when this write is applied, which then creates
-    // it again.
+    // A pending deletion may remove a series that exists now, and this write would then recreate it.
     if (this.#deletions.length > 0) for (const { device } of spans) this.#addCreation(device, place);
   }
 
@@ -407,7 +396,7 @@ class SchemaChanges {
     this.#creations.set(path, place);
   }
 
-  /** The last pending deletion that may concern any series of these devices. */
+  /** Returns the last pending deletion that may affect any series of these devices. */
   deletionNear(devices: readonly string[], applied: number): LogPlace | undefined {
     const isNear = ({ exactPrefix }: PathPattern) => {
       const prefix = exactPrefix.join(".") || "root";
@@ -416,7 +405,7 @@ class SchemaChanges {
     return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isNear))?.place;
   }
 
-  /** The last pending deletion that concerns a series of these rows. Undefined: the series that exist now will stay. */
+  /** Returns the last pending deletion that affects a series of these rows, if there is one. */
   deletion(rows: readonly Pick<WrittenRow, "device" | "measurements">[], applied: number): LogPlace | undefined {
     if (!this.#deletions.some(({ place }) => place.index > applied)) return undefined;
     const series = new Set(
@@ -427,7 +416,7 @@ class SchemaChanges {
     return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isHit))?.place;
   }
 
-  /** The pending creation that may create this series, which the schema does not have. Undefined: there is none. */
+  /** Returns the pending entry that may create this missing series, if there is one. */
   creation(device: string, measurement: string, applied: number): LogPlace | undefined {
     if (this.#creations.size === 0) return undefined;
     for (const path of [device, `${device}.${measurement}`]) {

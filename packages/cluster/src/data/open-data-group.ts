@@ -21,7 +21,7 @@ import { DataGroup, type DataGroupParts, type Replica } from "./data-group.ts";
 import { DataMachine } from "./data-machine.ts";
 import type { OpenedStorage, SplitHost } from "./splitting.ts";
 
-/** What a node provides to its replicas of data groups. */
+/** The services that a node provides to its data group replicas. */
 export interface DataGroupHost
   extends GroupHost,
     Pick<
@@ -36,7 +36,7 @@ export interface DataGroupHost
   readonly shares: GroupShares;
 }
 
-/** Where the files and the records of the replica are. */
+/** Returns the location of a replica's files and records. */
 export function installOptions(
   options: Pick<ClusterOptions, "dataDirectory"> & { readonly ports: Pick<Ports, "disk" | "clock" | "logger"> },
   kv: Kv,
@@ -55,8 +55,9 @@ export function installOptions(
 }
 
 /**
- * Divides what the disk has of a replica. Parts that this node has by other means are left alone. Meanwhile the logs of
- * the others begin: writes wait, and both take long on a busy disk. A log that cannot begin now does so with its replica.
+ * Splits a replica's stored state, skipping parts that this node already has. The new parts' logs are created
+ * concurrently, because writes are waiting and both steps are slow on a busy disk. A log that cannot be created now is
+ * created when its replica opens.
  */
 async function divide(
   { options, kv, log, holds }: DataGroupHost,
@@ -78,7 +79,7 @@ async function divide(
   await begun;
 }
 
-/** What disk and key-value store hold of a data group's replica while it is not open. */
+/** Gives access to the files and records of a data group replica that is not open. */
 export function storedDataGroup(options: ClusterOptions, kv: Kv, group: GroupNumber): StoredReplica {
   const place = installOptions(options, kv, group);
   return {
@@ -89,7 +90,7 @@ export function storedDataGroup(options: ClusterOptions, kv: Kv, group: GroupNum
   };
 }
 
-/** Removes what disk and key-value store hold of a data group's replica, which must not be open. */
+/** Removes the files and records of a data group replica, which must not be open. */
 export function removeDataGroup(options: ClusterOptions, kv: Kv, group: GroupNumber): Promise<void> {
   return Engine.remove(installOptions(options, kv, group));
 }
@@ -135,7 +136,7 @@ async function openReplica(host: DataGroupHost, group: GroupNumber): Promise<Rep
       checkpointTerm: stateOf(storage)?.term,
       configuration,
       priority: agreed.homeOf(group) === self ? 0 : LATER_PRIORITY,
-      // Clients ask the leader, which knows of the commit already.
+      // Clients read from the leader, which already knows of the commit.
       commitNoticeTicks: 1,
     });
     return { storage, configuration, core };
@@ -145,7 +146,7 @@ async function openReplica(host: DataGroupHost, group: GroupNumber): Promise<Rep
   }
 }
 
-/** Opens this node's replica of a data group from its disk. Creates an empty one when there is none. */
+/** Opens this node's replica of a data group from disk, or creates an empty one. */
 export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Promise<DataGroup> {
   const { options, shares, agreed } = host;
   const { storage, configuration, core } = await openReplica(host, group);

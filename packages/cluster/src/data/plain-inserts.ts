@@ -11,24 +11,27 @@ import { MAX_PLAIN_BYTES, type PlainRow } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { KnownTemplates } from "./first-use.ts";
 
-/** What a leader takes of the plain inserts that it was sent. */
+/** The plain inserts that a leader accepts out of those that it received. */
 export interface Sifted {
   readonly epoch: number;
   readonly taken: readonly PlainInsert[];
-  /** The entry with `taken`. */
+  /** The log entry for `taken`. */
   readonly payload: Uint8Array;
-  /** The answer for all that were sent, from that for `taken`. */
+  /** Maps the result for `taken` to a result for all received inserts. */
   readonly answer: (applied: Applied) => Applied;
 }
 
 /**
- * Keeps out of the log what would be declined there, and rows that make their device use a template. FRAME_MALFORMED when
- * the payload has anything but plain inserts. Without `templates`, no insert begins to use one.
+ * Filters out inserts that `apply` would decline, and those that would activate a template. Without `templates`, no
+ * insert activates one. Throws FRAME_MALFORMED if the payload has anything but plain inserts.
  */
 export function siftPlain(sent: Uint8Array, schema: OwnSchema, templates: KnownTemplates | undefined): Sifted {
   const { request, epoch, write } = decodeWrite(sent);
   if (write.kind !== "insertPlain" || request !== undefined || bytesOf(write.inserts) > MAX_PLAIN_BYTES)
-    throw new RingtideError("FRAME_MALFORMED", `plain inserts have own requests, and ${MAX_PLAIN_BYTES} bytes at most`);
+    throw new RingtideError(
+      "FRAME_MALFORMED",
+      `plain inserts must have their own request ids and at most ${MAX_PLAIN_BYTES} bytes`,
+    );
   const beginsUse = ({ device }: PlainRow) =>
     templates?.isEmpty === false &&
     (templates.setOn(device)?.template.series.length ?? 0) > 0 &&
@@ -45,7 +48,7 @@ export function siftPlain(sent: Uint8Array, schema: OwnSchema, templates: KnownT
   return { epoch, taken, payload: encodeCommand(undefined, { kind: "insertPlain", inserts: taken }, epoch), answer };
 }
 
-/** The most that any of them take together, whichever are left out. */
+/** Returns an upper bound on the encoded size of any subset of the inserts. */
 function bytesOf(inserts: readonly PlainInsert[]): number {
   return inserts.reduce((sum, insert) => sum + plainInsertBytes(insert), 0);
 }

@@ -1,16 +1,16 @@
 import { type Deadline, RingtideError, within } from "@ringtide/common";
 import type { EngineReader, ReplicaStorage, Series, TimeRange } from "@ringtide/engine";
 
-/** Each span is one more deletion at the sync target, so only the widest gaps are left out. */
+/** Each span costs the sync target one more deletion, so only the widest gaps are kept. */
 const MAX_GAPS = 8;
-/** A block is decoded to look for gaps if it covers more than this share of the time. So at most three are. */
+/** A block is decoded to find gaps only if it covers over 1/WIDE_SHARE of the time range, so at most three are. */
 const WIDE_SHARE = 4n;
 
 type Reader = Pick<EngineReader, "pieces">;
 
 /**
- * Runs `read` for at most half of the time that a write has left. After that it aborts the signal and resolves at once,
- * because the engine may read many files before it looks at the signal. The caller uses what `read` has completed by then.
+ * Runs `read` for at most half of a write's remaining time. It then aborts the signal and resolves immediately, because
+ * the engine may read many files before it checks the signal. The caller uses the partial result.
  */
 export async function readBeforeWrite(
   storage: Pick<ReplicaStorage, "hold">,
@@ -30,8 +30,8 @@ export async function readBeforeWrite(
 }
 
 /**
- * The time spans in which a series has points, within `range`. Gaps longer than `minGap` separate spans: another cluster may
- * have rows there from before this one was reinstalled or restored.
+ * Returns the time spans within `range` in which a series has points. Gaps longer than `minGap` separate spans, because
+ * the target cluster may have rows there from before this cluster was reinstalled or restored.
  */
 export async function rowSpans(
   reader: Reader,
@@ -73,7 +73,7 @@ async function readSpans(
   return spans;
 }
 
-/** Counts the points of a series in `range`. Stops early when `isEnough` says so, but not before it has found one. */
+/** Counts the points of a series in `range`. Stops early once it has found one and `isEnough` returns true. */
 export async function countRows(
   reader: Reader,
   { device, measurement }: Series,
@@ -89,7 +89,7 @@ export async function countRows(
   return { rows, isExact: true };
 }
 
-/** Joins pieces that come in order of time. */
+/** Merges time ranges, added in ascending order, into spans. */
 class Spans {
   readonly #minGap: bigint;
   readonly list: { readonly from: bigint; to: bigint }[] = [];

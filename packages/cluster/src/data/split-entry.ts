@@ -2,19 +2,19 @@ import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DigestVersion, knownDigestVersion, type SlotRun, type SplitPart } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 
-/** What a SPLIT entry says. */
+/** The payload of a SPLIT entry. */
 export interface SplitEntry {
-  /** The epoch that the split ends. A SPLIT that names another one has no effect: the group has split since. */
+  /** The epoch that the split ends. A SPLIT for another epoch has no effect, because the group has split since. */
   readonly epoch: number;
-  /** For the file that the split closes. */
+  /** The versions for the split's flush. */
   readonly encoderVersion: EncoderVersion;
   readonly digestVersion: DigestVersion;
-  /** The first part has the number of the group. */
+  /** The first part keeps the group's number. */
   readonly parts: readonly SplitPart[];
 }
 
 const VERSION = 1;
-/** Version of entries that ask for a state digest. */
+/** The version of entries that request a state digest. */
 const DIGEST_VERSION = 2;
 
 export function encodeSplit({ epoch, encoderVersion, digestVersion, parts }: SplitEntry): Uint8Array {

@@ -25,16 +25,16 @@ interface SplitProposerParts {
 }
 
 /**
- * One group splits after the other, so that few writes wait at a time. But a group that cannot split, such as one that
- * has lost its majority, holds up each of the others no longer than this.
+ * Groups split one at a time, so that few writes wait at once. A group that cannot split, for example because it has
+ * lost its majority, delays each of the others by at most this long.
  */
 const MAX_WAIT_MS = 5000;
 
-/** Splits the group when the plan of the cluster says so. Runs at the group's leader. */
+/** Proposes a split when the cluster plan calls for one. Runs on the group's leader. */
 export class SplitProposer {
   readonly #parts: SplitProposerParts;
   #isRunning = false;
-  /** How many groups are to split before this one. */
+  /** Tracks the number of planned splits that precede this group's. */
   readonly #before: Unchanged;
 
   constructor(parts: SplitProposerParts) {
@@ -45,13 +45,13 @@ export class SplitProposer {
   tick(): void {
     const { raft, agreed, logger } = this.#parts;
     const parts = agreed.partsOf(raft.group);
-    if (parts === undefined) this.#before.forMs(0); // while splits are paused, no group holds up the others
+    if (parts === undefined) this.#before.forMs(0); // paused time does not count toward MAX_WAIT_MS
     if (parts === undefined || this.#isRunning || !this.#isNext() || !this.#isStable()) return;
     this.#isRunning = true;
     this.#split()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("a group is to split a little later", { code, group: groupName(raft.group), reason: message });
+        logger.warn("proposing a split failed; retrying", { code, group: groupName(raft.group), reason: message });
       })
       .finally(() => {
         this.#isRunning = false;
@@ -64,7 +64,7 @@ export class SplitProposer {
     return this.#before.forMs(before) >= before * MAX_WAIT_MS;
   }
 
-  /** False while members change: the parts would inherit that. */
+  /** False during a membership change, which the parts would inherit. */
   #isStable(): boolean {
     const { raft, storage, agreed } = this.#parts;
     const { leaderReady, configuration, configurationIndex, commit } = raft.status();
@@ -76,12 +76,12 @@ export class SplitProposer {
 
   async #split(): Promise<void> {
     const { raft, storage, files, agreed, writeTimeoutMs } = this.#parts;
-    // Writes wait for the file that the split closes, so most of it is written before. The parts would inherit compactions
-    // too, and those begin only when a file is closed.
+    // Writes wait for the split's own flush, so flush most of the data beforehand. This also starts pending
+    // compactions, which the parts would otherwise inherit.
     await files.flushMemtable(writeTimeoutMs);
     await storage().compacted({ mayUseReserve: true });
     if (!this.#isStable() || storage().pendingCompactions > 0) return;
-    // Only now: meanwhile the group may have split by an earlier attempt, and the plan may name other parts or none.
+    // Read the plan only now: an earlier attempt may have split the group, and the planned parts may have changed.
     const parts = agreed.partsOf(raft.group);
     if (parts === undefined) return;
     const { encoderVersion } = agreed;

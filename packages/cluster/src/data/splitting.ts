@@ -11,12 +11,12 @@ export interface OpenedStorage {
   readonly configuration: Configuration;
 }
 
-/** What the node does for a replica that splits. */
+/** The services that the node provides to a splitting replica. */
 export interface SplitHost {
-  /** Divides what the disk has of the replica, which rests at the checkpoint of the split. */
+  /** Splits the replica's stored state, which is frozen at the split's checkpoint. */
   readonly divide: (split: SplitEntry, index: number) => Promise<void>;
   readonly openStorage: () => Promise<OpenedStorage>;
-  /** The disk has replicas of these groups, unless they have moved away. Called again after a restart. */
+  /** Reports the new parts, whose replicas are on disk unless they have moved away. Called again after a restart. */
   readonly onSplit: (parts: readonly GroupNumber[], origin: GroupNumber, index: number) => void;
 }
 
@@ -24,13 +24,13 @@ interface SplittingParts {
   readonly raft: RaftGroup;
   readonly split: SplitHost;
   readonly storage: () => ReplicaStorage;
-  /** The replica continues with what is left of it. */
+  /** Switches the replica to the storage of its remaining part. */
   readonly replace: (opened: OpenedStorage) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** The split that a storage is at and that the replica has not carried out. */
+/** Returns the split that a storage has applied but not yet carried out. */
 export function pendingSplit(storage: ReplicaStorage): SplitEntry | undefined {
   const split = lastSplit(storage);
   return split?.epoch === storage.epoch ? split : undefined;
@@ -41,20 +41,20 @@ function lastSplit(storage: ReplicaStorage): SplitEntry | undefined {
   return state?.split === undefined ? undefined : decodeSplit(state.split);
 }
 
-/** Pause after the disk could not take the parts. */
+/** The retry delay after the parts could not be written to disk. */
 const RETRY_MS = 1000;
 const REOPEN_PAUSES = { firstPauseMs: 100, longestPauseMs: 1000 };
 
 /**
- * Carries out a split that was applied. The log stays in service meanwhile, but entries after the split wait. Reads that
- * began before go on with the old storage.
+ * Carries out an applied split. The log stays in service, but later entries wait to be applied. Reads that started
+ * earlier continue on the old storage.
  */
 export class Splitting {
   readonly #parts: SplittingParts;
   #running: Promise<void> | undefined;
   #isDividing = false;
   #retryMs = 0;
-  /** Storages that only serve reads which began before a split. */
+  /** Storages that only serve reads from before a split. */
   readonly #retired = new Set<ReplicaStorage>();
   #isTold = false;
 
@@ -62,12 +62,12 @@ export class Splitting {
     this.#parts = parts;
   }
 
-  /** True while the state on the disk changes. */
+  /** True while the state on disk is changing. */
   get isDividing(): boolean {
     return this.#isDividing;
   }
 
-  /** Called at each tick with the split that waits to be carried out. */
+  /** Called at each tick with the pending split, if any. */
   tick(split: SplitEntry | undefined): void {
     const { raft, clock, logger } = this.#parts;
     if (raft.stopped !== undefined || raft.isSuspended || this.#running !== undefined) return;
@@ -81,7 +81,7 @@ export class Splitting {
         this.#retryMs = clock.monotonicMs() + RETRY_MS;
         const { code, message } = asRingtideError(error);
         if (raft.stopped === undefined)
-          logger.warn("a group could not split yet", { code, group: groupName(raft.group), reason: message });
+          logger.warn("split failed; retrying", { code, group: groupName(raft.group), reason: message });
       })
       .finally(() => {
         this.#running = undefined;
@@ -143,12 +143,15 @@ export class Splitting {
     old
       .closeAfterReads()
       .catch((error: unknown) =>
-        logger.warn("files from before a split stay open", { group: groupName(raft.group), reason: String(error) }),
+        logger.warn("could not close the files from before a split", {
+          group: groupName(raft.group),
+          reason: String(error),
+        }),
       )
       .finally(() => this.#retired.delete(old));
   }
 
-  /** Call it when the group has stopped and its storage is closed. */
+  /** Call this after the group has stopped and its storage is closed. */
   async close(): Promise<void> {
     await this.#running;
     for (const storage of this.#retired) await storage.close();

@@ -47,41 +47,41 @@ export interface SyncedWritesParts {
     readonly ttls: readonly Ttl[];
     readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];
   };
-  /** Brings `agreed` up to date, if that can be done in a moment. */
+  /** Brings `agreed` up to date, if that is possible quickly. */
   readonly catchUpMeta: () => Promise<unknown>;
 }
 
-/** The log of the leader, for one write. */
+/** The leader's log, as one write uses it. */
 interface Log {
-  /** Resolves when everything is applied that is in the log now, or on its way there. */
+  /** Resolves when all entries that are in the log or already proposed have been applied. */
   readonly drain: (deadline: Deadline) => Promise<void>;
   /** Fails when another leader may have written since `drain`. */
   readonly append: (payload: Uint8Array, deadline: Deadline) => Promise<Applied>;
 }
 
-/** A shorter pause between two rows does not end a span. */
+/** A shorter gap between two rows does not end a span. */
 const MIN_GAP_MS = 3_600_000n;
 const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /**
- * Prepares deletions and changes of series for sync, at the leader of a data group. In a cluster that sends, the entry gets
- * the time spans of the rows that are visible now. In a cluster that receives, imports are compared with its own state.
+ * Prepares deletions and series changes for sync, on the leader of a data group. In a source cluster, it adds the time
+ * spans of the currently visible rows to the entry. In a target cluster, it checks imports against the local state.
  */
 export class SyncedWrites {
   readonly #parts: SyncedWritesParts;
-  /** One for each write that is being prepared. */
+  /** One per write that is being prepared. */
   readonly #watchers = new Set<(span: DeviceSpan) => void>();
 
   constructor(parts: SyncedWritesParts) {
     this.#parts = parts;
   }
 
-  /** Call it for each write that is appended to the log. */
+  /** Call this for each write that is appended to the log. */
   wrote(spans: readonly DeviceSpan[]): void {
     if (this.#watchers.size > 0) for (const watch of this.#watchers) for (const span of spans) watch(span);
   }
 
-  /** The command of a write that has to go through `propose`. Undefined for all others. */
+  /** Returns the write's command if it must go through `propose`, and otherwise undefined. */
   commandOf(payload: Uint8Array, { rows, spans }: CheckedWrite): Command | undefined {
     if (rows !== undefined || spans.length > 0) return undefined;
     // After a restart, the meta state of this node may be too old to tell the cluster version.
@@ -99,7 +99,7 @@ export class SyncedWrites {
     return this.#parts.agreed.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
   }
 
-  /** A feed that the meta state does not have yet may be one of sync. */
+  /** A feed that is not in the meta state yet may be a sync feed. */
   get #hasUnknownFeed(): boolean {
     const { agreed, storage } = this.#parts;
     const own = storage().feeds();
@@ -110,7 +110,7 @@ export class SyncedWrites {
     const { clock, storage, options, catchUpMeta } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     const prefixes = prefixesOf(command);
-    // A TTL may have been set a moment ago.
+    // A TTL may have been set just now.
     if (prefixes.length > 0 || !this.#isKnown) await catchUpMeta();
     const visibleFrom = this.#visibleFrom();
     const written = new Map<string, TimeRange>();
@@ -118,7 +118,7 @@ export class SyncedWrites {
     this.#watchers.add(watch);
     try {
       await log.drain(deadline);
-      // A sender may repeat what was applied here. The rows that followed a deletion would then look like rows that it left.
+      // Skip items that a retry repeats. Otherwise rows written after a deletion would look like conflicts with it.
       const items = command.kind === "import" ? storage().missingOf(command) : [];
       const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
@@ -133,7 +133,7 @@ export class SyncedWrites {
     }
   }
 
-  /** The first time of a device that reads show. A storage group that is being deleted still has the TTLs that it had. */
+  /** Finds each device's first visible timestamp. A storage group that is being deleted keeps its former TTLs. */
   #visibleFrom(): (device: string) => bigint {
     const { agreed, time, options } = this.#parts;
     const ttlMsOf = ttlFinder([...agreed.ttls, ...agreed.drops.flatMap(({ ttls = [] }) => ttls)]);
@@ -181,7 +181,7 @@ export class SyncedWrites {
         }
     });
     if (skipped > 0)
-      logger.warn("a deletion is too large or hits a damaged file: sync targets keep the rows of some series", {
+      logger.warn("deletion is too large or hits a damaged file; sync targets keep the rows of some series", {
         ...{ group: groupName(storage.group), series: skipped },
       });
     return bySeries;
@@ -192,14 +192,14 @@ interface Room {
   bytes: number;
 }
 
-/** Takes the bytes from the room if it has them. */
+/** Reserves the bytes if they fit. */
 function fits(room: Room, bytes: number): boolean {
   if (bytes > room.bytes) return false;
   room.bytes -= bytes;
   return true;
 }
 
-/** For a read that has failed: true when its series was deleted meanwhile, false when a file is damaged. */
+/** Classifies a failed read: true if its series was deleted meanwhile, false if a file is damaged. */
 function isGone(error: unknown): boolean {
   if (!hasCode(error, "PATH_NOT_FOUND", "DISK_CORRUPT")) throw error;
   return error.code === "PATH_NOT_FOUND";
@@ -223,10 +223,10 @@ function noteWritten(
   });
 }
 
-/** More prefixes than this are not compared with each write. */
+/** More prefixes than this are replaced with `root`, so that each write is compared with few. */
 const MAX_PREFIXES = 16;
 
-/** Paths at or below which the command deletes. Empty when it deletes nothing. */
+/** Returns the paths at or below which the command deletes, if any. */
 function prefixesOf(command: Command): readonly string[] {
   const paths =
     command.kind === "import"
@@ -241,7 +241,7 @@ function patternsOf(command: Command): readonly PathPattern[] {
   return texts.map((text) => new PathPattern(text));
 }
 
-/** The series that the command deletes from, and the times. Each list is taken at once, because the schema may change. */
+/** Yields the series and time ranges that the command deletes. Each list is a copy, because the schema may change. */
 function* deletedBy(command: Command, schema: SchemaView): Generator<readonly [readonly Series[], TimeRange]> {
   if (command.kind === "import")
     for (const item of command.items)

@@ -8,14 +8,17 @@ import {
   sealedJson,
 } from "@ringtide/common";
 
-/** What the file has. It is apart from the identity, because released versions write that one without what they do not know. */
+/**
+ * The stored generations (ages). They are not in the identity file, because released versions drop unknown fields when
+ * they rewrite it.
+ */
 export interface StoredAges {
   readonly node: string;
   readonly age: number;
   readonly heard: Readonly<Record<string, number>>;
 }
 
-/** Two files with the same content, written one after the other: without their ages, a node of a cluster cannot start. */
+/** Two identical files, written one after the other, because a cluster member cannot start without its generations. */
 export const AGES_FILES = ["ages.json", "ages-copy.json"] as const;
 
 interface Place {
@@ -24,7 +27,7 @@ interface Place {
   readonly dataDirectory: string;
 }
 
-/** On return, both files have it. */
+/** Writes both files durably. */
 export async function writeAges({ disk, dataDirectory }: Place, ages: StoredAges): Promise<void> {
   const bytes = sealedJson({ format: 1, ...ages });
   const paths = AGES_FILES.map((name) => `${dataDirectory}/${name}`);
@@ -32,8 +35,8 @@ export async function writeAges({ disk, dataDirectory }: Place, ages: StoredAges
 }
 
 /**
- * Reads the first of the files that can be read. After a crash, the second may be older. It still has every age that others
- * have heard. Undefined when there is none, DISK_CORRUPT when none can be read.
+ * Reads the first readable file. After a crash the second may be older, but it still has every generation that other
+ * nodes have seen. Returns undefined if neither exists, and throws DISK_CORRUPT if neither is readable.
  */
 export async function readAges({ disk, logger, dataDirectory }: Place): Promise<StoredAges | undefined> {
   let damage: RingtideError | undefined;
@@ -41,7 +44,7 @@ export async function readAges({ disk, logger, dataDirectory }: Place): Promise<
     try {
       const found = await readOne(disk, `${dataDirectory}/${name}`);
       if (found === undefined) continue;
-      if (damage !== undefined) logger.warn(`${damage.message}. ${name} beside it is used`, { code: damage.code });
+      if (damage !== undefined) logger.warn(`${damage.message}; using ${name} instead`, { code: damage.code });
       return found;
     } catch (error) {
       damage ??= asRingtideError(error);
@@ -51,7 +54,7 @@ export async function readAges({ disk, logger, dataDirectory }: Place): Promise<
   if (!hasCode(damage, "DISK_CORRUPT")) throw damage;
   throw new RingtideError(
     "DISK_CORRUPT",
-    `${damage.message}, and ${AGES_FILES[1]} beside it is of no use either: put both back from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --replace`,
+    `${damage.message}, and ${AGES_FILES[1]} is unusable too: restore both from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --replace`,
   );
 }
 
@@ -60,10 +63,10 @@ async function readOne(disk: Disk, path: string): Promise<StoredAges | undefined
   if (fields === undefined) return undefined;
   const { format, node, age, heard } = fields;
   if (format !== 1)
-    throw new RingtideError("FORMAT_UNKNOWN", `${path} has format ${String(format)}; this version knows 1`);
+    throw new RingtideError("FORMAT_UNKNOWN", `${path} has format ${String(format)}; this release reads format 1`);
   const isSound = typeof node === "string" && isAge(age) && typeof heard === "object" && heard !== null;
   if (isSound && Object.values(heard).every(isAge)) return { node, age, heard: heard as StoredAges["heard"] };
-  throw new RingtideError("DISK_CORRUPT", `${path} has no ages`);
+  throw new RingtideError("DISK_CORRUPT", `${path} has no valid generations`);
 }
 
 function isAge(value: unknown): value is number {

@@ -6,7 +6,7 @@ interface AgesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly dataDirectory: string;
-  /** How often the age of a running node rises. Default: every hour. */
+  /** How often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number | undefined;
   readonly onFatal: (error: Error) => void;
 }
@@ -15,20 +15,20 @@ const HOUR_MS = 3_600_000;
 const RETRY_MS = 1000;
 
 /**
- * The age of a node is a number that rises with every start and every hour. Its disk has it before anybody hears it, and
- * the other members keep the highest that they have heard. So a directory whose age is below that is an older copy: it has
- * forgotten what its node acknowledged since, and for whom it voted.
+ * Detects stale copies of a data directory. A node's generation (`age`) increases at every start and every hour. It is
+ * durable before any peer sees it, and each member keeps the highest that it has seen. A directory with a lower
+ * generation is therefore a stale copy, which has forgotten the node's later acknowledgments and votes.
  *
- * The age rises only once another member has answered. A copy that starts again and again while it is alone must not catch
- * up with what the others have heard.
+ * The generation increases only after another member has responded, so that a stale copy cannot catch up by restarting
+ * repeatedly in isolation.
  */
 export class Ages {
   readonly #options: AgesOptions;
   readonly #nodeUuid: string;
   #own: number;
-  /** By node UUID. Under this node's own: what others have told that is above its age. */
+  /** The highest generation seen, by node UUID. This node's own entry is set only if peers have seen a higher one. */
   readonly #heard: Map<string, number>;
-  /** Nodes that came with a lower age than was heard of them before. */
+  /** The nodes that reported a lower generation than before. */
   readonly #olderCopies = new Set<string>();
   #hasMet = false;
   #isSaved = true;
@@ -43,43 +43,46 @@ export class Ages {
     this.#heard = new Map(heard);
   }
 
-  /** Reads the ages of a data directory. What was heard of nodes that are no `members` any more is forgotten. */
+  /** Loads the generations from the data directory, and drops those of nodes that are no longer `members`. */
   static async load(options: AgesOptions, nodeUuid: string, members: readonly string[]): Promise<Ages> {
     const isAlone = members.every((uuid) => uuid === nodeUuid);
     const stored = await readAges(options).catch((error: unknown): StoredAges | undefined => {
       if (!isAlone || !hasCode(error, "DISK_CORRUPT")) throw error;
-      options.logger.warn("the age of this node is lost, and begins anew: no other node has heard it", {
+      options.logger.warn("node generation lost; resetting it, which is safe because there is no other member", {
         reason: asRingtideError(error).message,
       });
       return undefined;
     });
-    // A crash may have left the file of the node that was here before.
+    // After a crash, the file may still be that of the node that this one replaced.
     if (stored?.node !== nodeUuid) return new Ages(options, nodeUuid, 0, []);
     const known = Object.entries(stored.heard).filter(([uuid]) => uuid === nodeUuid || members.includes(uuid));
     return new Ages(options, nodeUuid, stored.age, known);
   }
 
-  /** The age that others may hear: it is on the disk. */
+  /** This node's durable generation, which peers may see. */
   get own(): number {
     return this.#own;
   }
 
-  /** The highest age that this node has heard of another. 0: none. */
+  /** Returns the highest generation that this node has seen of another, or 0. */
   heardOf(nodeUuid: string): number {
     return this.#heard.get(nodeUuid) ?? 0;
   }
 
-  /** The UUIDs of nodes that were last met with an older copy of their data directory. */
+  /** The UUIDs of the nodes that were last seen running on a stale copy of their data directory. */
   get olderCopies(): ReadonlySet<string> {
     return this.#olderCopies;
   }
 
-  /** This directory is an older copy. */
+  /** True if this data directory is a stale copy. */
   get isOlderCopy(): boolean {
     return this.heardOf(this.#nodeUuid) > this.#own;
   }
 
-  /** There is nobody else to ask, or another member has answered and has heard this of this node. 0: it does not say. */
+  /**
+   * Records a member's response, with the generation that it has seen of this node. 0 means that it reported none, or
+   * that there is no other member.
+   */
   met(heardOfThis: number): void {
     if (heardOfThis > this.#own) {
       this.#heard.set(this.#nodeUuid, heardOfThis);
@@ -88,20 +91,20 @@ export class Ages {
   }
 
   /**
-   * False until another member has answered since the start, and for an older copy. Until then nothing that the members of
-   * the groups tell this node may have an effect: it could vote, or acknowledge what it lacks.
+   * False until another member has responded since the start, and always for a stale copy. Until then the node must
+   * ignore all Raft messages, or it could vote or acknowledge entries that it has lost.
    *
-   * It does not wait for a majority of the others. With three nodes that would be both of them, and two have to work while
-   * the third is down, though it may be the only one that knows. Waiting a while for it would help only when it comes just
-   * then, and each start with a node down would take that much longer.
+   * One response is enough. With three nodes, a majority of the others would be both, but two nodes must work while the
+   * third is down, even if only the third has seen the newer generation. A bounded wait would help only if that node
+   * returned just then, and would slow down every start while a node is down.
    */
   get mayTakePart(): boolean {
     return this.#hasMet && !this.isOlderCopy;
   }
 
   /**
-   * Another node says its age. It may be told late, after a higher one. 0: it does not say. An empty UUID: no member any
-   * more.
+   * Records the generation that a peer reports, possibly out of order. Ignores 0, which means that it reported none,
+   * and an empty UUID, which means that it is no longer a member.
    */
   hear(nodeUuid: string, age: number): void {
     if (nodeUuid === "" || age === 0) return;
@@ -113,14 +116,14 @@ export class Ages {
     this.#isSaved = false;
   }
 
-  /** Makes the age rise, if another member has answered. Its disk has it on return. */
+  /** Durably increases the generation, if another member has responded. */
   async rise(): Promise<void> {
     if (!this.#hasMet) return;
     await this.#write(this.#own + 1);
     this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.ageIntervalMs ?? HOUR_MS);
   }
 
-  /** Called at each tick. Writes what is new, at most one thing after the other. Ends the node of an older copy. */
+  /** Called at each tick. Saves changes, one write at a time, and terminates a node that runs on a stale copy. */
   tick(): void {
     const { clock, logger, onFatal } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -135,7 +138,7 @@ export class Ages {
     this.#writing = (rises ? this.rise() : this.#write(this.#own))
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("the age of this node is written again", { code, reason: message });
+        logger.warn("saving the node generation failed; retrying", { code, reason: message });
         this.#isSaved = false;
         this.#pauseUntilMs = clock.monotonicMs() + RETRY_MS;
       })
@@ -144,7 +147,7 @@ export class Ages {
       });
   }
 
-  /** Writes what was heard, if that has changed. */
+  /** Saves the generations if they have changed. */
   async save(): Promise<void> {
     if (!this.#isSaved) await this.#write(this.#own);
   }
@@ -152,7 +155,7 @@ export class Ages {
   async #write(own: number): Promise<void> {
     this.#isSaved = true;
     await writeAges(this.#options, { node: this.#nodeUuid, age: own, heard: Object.fromEntries(this.#heard) });
-    // Others may hear it only now: after a loss of power, the directory would be taken for an older copy.
+    // Publish it only now. Otherwise the directory would look like a stale copy after a power failure.
     this.#own = own;
   }
 
@@ -160,12 +163,12 @@ export class Ages {
     await this.#writing;
   }
 
-  /** What to tell the operator of an older copy. */
+  /** Returns the error that explains a stale copy to the operator. */
   error(): RingtideError {
     const { dataDirectory } = this.#options;
     return new RingtideError(
       "DATA_DIR_STALE",
-      `${dataDirectory} is an older copy of this node's data directory: its age is ${this.#own}, and other nodes have heard ${this.heardOf(this.#nodeUuid)}. It lacks what the node acknowledged since. Put the newest directory back, or start the node with add-node.sh --replace: it joins again, and keeps the data files that are still good`,
+      `${dataDirectory} is a stale copy of this node's data directory: its generation is ${this.#own}, but other nodes have seen ${this.heardOf(this.#nodeUuid)}. It is missing writes that the node has acknowledged since. Restore the newest directory, or start the node with add-node.sh --replace, which rejoins the cluster and reuses the intact data files`,
     );
   }
 }

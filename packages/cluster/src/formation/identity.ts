@@ -15,24 +15,22 @@ import {
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
 
 /**
- * What a data directory says about its node. The node UUID is created on the first start and never changes. A wiped
- * directory becomes another node.
+ * The content of `identity.json`. The node UUID is created at the first start and never changes, so a wiped directory
+ * becomes a different node.
  */
 export interface Identity {
   readonly format: 1;
   readonly nodeUuid: string;
   readonly formation: FormationRecord | undefined;
-  /**
-   * The members of the cluster, as the meta group had them at that log index. Undefined: those of the formation record.
-   */
+  /** The cluster's members as of a meta log index. If absent, those of the formation record apply. */
   readonly known?: KnownMembers;
-  /** The data groups of which the node has a replica. Undefined: those that the formation record gives it. */
+  /** The data groups of which the node has a replica. If absent, they follow from the formation record. */
   readonly replicas?: readonly GroupNumber[];
   /** The node was removed from the cluster. */
   readonly isRemoved?: true;
   /**
-   * Log and key-value store were made. From then on the node needs both to keep what it promised: its votes, and the
-   * entries that it acknowledged.
+   * The log and the key-value store have been created. From then on, the node needs both to honor its votes and
+   * acknowledgments.
    */
   readonly storesMade: boolean;
 }
@@ -43,13 +41,13 @@ export interface KnownMembers {
   readonly nodes: readonly NodeRecord[];
 }
 
-/** The members of the cluster, as the data directory knows them. */
+/** Returns the cluster's members as recorded in the data directory. */
 export function membersIn({ known, formation }: Pick<Identity, "known" | "formation">): readonly NodeRecord[] {
   return known?.nodes ?? formation?.members ?? [];
 }
 
 const FILE = "identity.json";
-/** Key of the UUID of the node that the key-value store belongs to. */
+/** The key that holds the UUID of the node that owns the key-value store. */
 const OWNER_KEY = utf8Bytes("node/uuid");
 
 /** Reads the identity of a data directory. An empty directory gets a new node UUID, durably. */
@@ -61,25 +59,25 @@ export async function loadIdentity(disk: Disk, directory: string, random: Random
   return identity;
 }
 
-/** Undefined when the directory has none. */
+/** Returns undefined if the directory has no identity. */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
   const path = `${directory}/${FILE}`;
   const fields = await readSealedJson(disk, path, { isOld: true }).catch(throwWithWayBack);
   return fields === undefined ? undefined : checkIdentity(fields, path);
 }
 
-/** For damage to what a node needs to keep its promises, which no other node has. */
+/** Rethrows an error, adding recovery advice to damage that no other node can repair. */
 export function throwWithWayBack(error: unknown): never {
   const { code, message, details } = asRingtideError(error);
   if (code !== "DISK_CORRUPT") throw error;
   throw new RingtideError(
     code,
-    `${message}. Put back a copy of the whole data directory that was made after the node's last stop, or replace this node: add-node.sh --replace with an empty data directory`,
+    `${message}. Restore a copy of the whole data directory that was made after the node's last stop, or replace this node: add-node.sh --replace with an empty data directory`,
     { details, cause: error },
   );
 }
 
-/** Throws `damage` when there is no identity: then nobody knows which node the damaged store belongs to. */
+/** Throws `damage` if there is no identity, because the owner of the damaged store is then unknown. */
 export async function requireIdentity(disk: Disk, directory: string, damage: RingtideError): Promise<void> {
   if ((await disk.stat(`${directory}/${FILE}`)) === undefined) throw damage;
 }
@@ -90,8 +88,11 @@ export async function saveIdentity(disk: Disk, directory: string, identity: Iden
 
 function checkIdentity(identity: Partial<Identity>, path: string): Identity {
   if (identity.format !== 1)
-    throw new RingtideError("FORMAT_UNKNOWN", `${path} has format ${String(identity.format)}; this version knows 1`);
-  if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} lacks nodeUuid`);
+    throw new RingtideError(
+      "FORMAT_UNKNOWN",
+      `${path} has format ${String(identity.format)}; this release reads format 1`,
+    );
+  if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} has no nodeUuid`);
   const formation = identity.formation === undefined ? undefined : checkFormation(identity.formation, path);
   const { nodeUuid, known, replicas, isRemoved } = identity;
   return {
@@ -106,8 +107,8 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
 }
 
 /**
- * The loss to repair, when the store is empty though one was made before. Undefined when the store is this node's.
- * Throws DATA_DIR_FOREIGN for the store of another node.
+ * Returns the loss to repair if the key-value store is empty although one was created before, and otherwise undefined.
+ * Throws DATA_DIR_FOREIGN if the store belongs to another node.
  */
 export async function lossOf(kv: Kv, directory: string, identity: Identity): Promise<RingtideError | undefined> {
   const owner = await kv.get(OWNER_KEY);
@@ -118,22 +119,22 @@ export async function lossOf(kv: Kv, directory: string, identity: Identity): Pro
   if (utf8Text(owner) === identity.nodeUuid) return undefined;
   throw new RingtideError(
     "DATA_DIR_FOREIGN",
-    `${directory}/kv belongs to node '${utf8Text(owner)}', ${FILE} beside it says '${identity.nodeUuid}'`,
+    `${directory}/kv belongs to node '${utf8Text(owner)}', but ${FILE} names '${identity.nodeUuid}'`,
   );
 }
 
-/** Notes, durably, that log and key-value store were made. Must be called before the node promises anything. */
+/** Durably records that the log and the key-value store exist. Call this before the node votes or acknowledges. */
 export async function markStoresMade(disk: Disk, kv: Kv, directory: string, identity: Identity): Promise<void> {
   await ownStore(kv, identity.nodeUuid);
   await saveIdentity(disk, directory, { ...identity, storesMade: true });
 }
 
-/** Marks the store, durably, as that node's. */
+/** Durably marks the store as belonging to that node. */
 export async function ownStore(kv: Kv, nodeUuid: string): Promise<void> {
   await kv.write([{ op: "put", key: OWNER_KEY, value: utf8Bytes(nodeUuid) }], { sync: true });
 }
 
-/** The identity of a running node. It changes as the cluster does, and the disk has each change first. */
+/** The identity of a running node. It changes with the cluster, and each change is written to disk first. */
 export class IdentityFile {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -159,7 +160,7 @@ export class IdentityFile {
   }
 }
 
-/** Checks a record that came over the network or from disk. `source` names it in errors. */
+/** Validates a record from the network or from disk. `source` names it in errors. */
 export function checkFormation(value: unknown, source: string): FormationRecord {
   const record = value as FormationRecord;
   const sound =

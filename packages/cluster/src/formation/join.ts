@@ -17,7 +17,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import { checkFormation, type KnownMembers } from "./identity.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
-/** What a node needs to start as a member of a running cluster. Sent as JSON. */
+/** The data that a node needs to start as a member of a running cluster. Sent as JSON. */
 export interface JoinAnswer {
   readonly formation: FormationRecord;
   readonly node: NodeId;
@@ -30,7 +30,7 @@ export interface JoinOptions {
   readonly location?: string | undefined;
   /** Any members of the cluster. */
   readonly seeds: readonly NodeAddresses[];
-  /** This node takes the place of the member with the same addresses, whose data directory is gone. */
+  /** This node replaces the member with the same addresses, whose data directory is lost. */
   readonly replace: boolean;
   readonly net: Net;
   readonly clock: Clock;
@@ -40,15 +40,15 @@ export interface JoinOptions {
   readonly unresolvedOf?: ClusterOptions["unresolvedOf"];
 }
 
-/** An admission is a write of the meta group, which may first have to elect a leader. */
+/** Joining is a write to the meta group, which may first have to elect a leader. */
 const ASK_TIMEOUT_MS = 15_000;
 const PAUSE_MS = 500;
-/** Seeds that cannot be reached, or a cluster without a leader, are waited for this long once all seeds have names. */
+/** How long to wait for unreachable seeds or for a leader, once all seed host names resolve. */
 const MAX_WAIT_MS = 10_000;
 
 /**
- * Asks the members of a running cluster to take in this node. Tries one after the other, in random order. Throws the
- * refusal of a member, which names what is wrong, or the last reason why nobody could answer.
+ * Asks the members of a running cluster to admit this node, one at a time, starting with a random one. Throws a
+ * member's rejection, which names the problem, or the last error if no member could respond.
  */
 export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
   const { clock, logger, signal, random } = options;
@@ -68,11 +68,11 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
       const { code, message } = known;
       const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
       if (unresolved.length > 0) deadline = new Deadline(clock, MAX_WAIT_MS);
-      // A cluster that this node has waited for may have formed just now, and not have agreed on its version yet.
+      // A cluster that this node has waited for may have only just formed, and not agreed on its version yet.
       const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && attempt > 0);
       if (!mayPass || deadline.isOver) throw new RingtideError(code, `${addressText(seed)}: ${message}`);
       if (!unresolved.includes(seed.host))
-        logger.warn("a node of the cluster could not take this node in: the next one is asked", {
+        logger.warn("join request failed; trying the next seed", {
           code,
           seed: addressText(seed),
           reason: message,
@@ -91,8 +91,8 @@ async function ask(
     const addresses = JSON.stringify({ ...selfAddresses, location });
     const request = encodeMessage(JoinRequest, { hello: helloOf(self), addresses, replace });
     const reply = await connection.unary("Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
-    const answer = JSON.parse(decodeMessage(JsonText, reply, "answer to a join").json) as JoinAnswer;
-    checkFormation(answer.formation, `answer of ${addressText(seed)}`);
+    const answer = JSON.parse(decodeMessage(JsonText, reply, "join response").json) as JoinAnswer;
+    checkFormation(answer.formation, `response of ${addressText(seed)}`);
     return answer;
   } catch (error) {
     if (hasCode(error, "UNSUPPORTED"))

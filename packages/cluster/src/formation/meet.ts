@@ -8,7 +8,7 @@ import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts"
 
 const HELLO_TIMEOUT_MS = 1000;
 
-/** What the node at an address says of itself. Undefined when none answers that has the same cluster_name. */
+/** Sends Hello to an address. Returns undefined unless a node with the same cluster_name responds. */
 export async function meet(
   address: NodeAddresses,
   { clusterName, internalSecret, ports }: ClusterOptions,
@@ -16,7 +16,7 @@ export async function meet(
   clusterUuid: string,
   { timeoutMs = HELLO_TIMEOUT_MS, age = 0 } = {},
 ): Promise<HelloMessage | undefined> {
-  // Members agreed on their configuration when they became members.
+  // No keys to compare: members agreed on their configuration when they joined.
   const self: SelfDescription = { nodeUuid, clusterName, internalSecret, agreement: {} };
   const connection = connectMeta(ports.net, address, self);
   try {
@@ -24,7 +24,10 @@ export async function meet(
     const reply = await connection.unary("Hello", request, { timeoutMs });
     return decodeMessage(HelloMessage, reply, `hello of ${addressText(address)}`);
   } catch (error) {
-    ports.logger.debug("no member answers there", { at: addressText(address), reason: asRingtideError(error).message });
+    ports.logger.debug("no member responds at this address", {
+      at: addressText(address),
+      reason: asRingtideError(error).message,
+    });
     return undefined;
   } finally {
     connection.close();
@@ -32,10 +35,10 @@ export async function meet(
 }
 
 /**
- * Reads the ages of the data directory. Then asks the other members, once, what age they have heard of this node.
- * DATA_DIR_STALE when it is above that of the directory. When none answers, the node may start: the first heartbeat of
- * another member then tells, and before that this node takes part in no vote. So nodes that start all at once need not
- * wait for each other.
+ * Loads the generations, and asks each other member once which generation it has seen of this node. Throws
+ * DATA_DIR_STALE if one has seen a higher generation than the directory's. If none responds, the node starts anyway,
+ * but does not vote until another member's first heartbeat settles the question. Nodes that start together therefore
+ * need not wait for each other.
  */
 export async function currentAges(options: ClusterOptions, identity: Identity): Promise<Ages> {
   const { formation, nodeUuid } = identity;
@@ -51,7 +54,7 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   );
   for (const hello of met) if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) ages.met(hello?.heardAge ?? 0);
   if (!ages.isOlderCopy) return ages;
-  // The next start need not find anybody who knows.
+  // Remember it, because the next start may not reach a member that knows.
   await ages.save();
   throw ages.error();
 }

@@ -20,7 +20,7 @@ import { NEWEST_CLUSTER_VERSION } from "../base/version.ts";
 import { checkFormation } from "./identity.ts";
 import type { RestorePlan } from "./restored.ts";
 
-/** What a node tells another when they meet. */
+/** The information that a node sends in its Hello. */
 export interface SelfDescription {
   readonly nodeUuid: string;
   readonly clusterName: string;
@@ -37,7 +37,7 @@ export interface FormationOptions {
   readonly groupsPerHeader: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
-  /** The seeds have the rows of a backup. */
+  /** Set if the seeds were restored from a backup. */
   readonly restorePlan?: RestorePlan | undefined;
   readonly net: Net;
   readonly clock: Clock;
@@ -49,7 +49,7 @@ export interface FormationOptions {
 
 const ROUND_MS = 300;
 const HELLO_TIMEOUT_MS = 1000;
-/** The wait for other seeds is logged once in so many rounds. */
+/** The wait for other seeds is logged once per this many rounds. */
 const REPORT_EVERY_ROUNDS = 20;
 
 interface Answer {
@@ -58,10 +58,10 @@ interface Answer {
 }
 
 /**
- * Meets the other seeds until the cluster has formed, and returns its formation record. The first seed of the list
- * creates the record, once every seed has answered that it is empty and agrees on the configuration. The others fetch
- * it. So no cluster forms while a seed is missing or already belongs to a cluster. This keeps two wiped seeds of three
- * from forming a second cluster.
+ * Exchanges Hello with the other seeds until the cluster has formed, and returns the formation record. The first seed
+ * in the list creates the record once every seed has responded that it is empty and has the same configuration. The
+ * others fetch it. No cluster forms while a seed is missing or belongs to a cluster, which keeps two wiped seeds out of
+ * three from forming a second one.
  */
 export async function formCluster(options: FormationOptions): Promise<FormationRecord> {
   const others = options.seeds.filter((seed) => addressText(seed) !== addressText(options.selfAddresses));
@@ -119,7 +119,7 @@ async function meetAll(
   return answers;
 }
 
-/** The Hello of a node that has no formation record. InternalDoors adds cluster UUID and record. */
+/** Builds the Hello of a node without a formation record. InternalDoors adds the cluster UUID and the record. */
 export function helloOf(self: SelfDescription): Init<HelloMessage> {
   return {
     nodeUuid: self.nodeUuid,
@@ -131,8 +131,8 @@ export function helloOf(self: SelfDescription): Init<HelloMessage> {
 }
 
 /**
- * Throws the first difference that keeps two nodes from being in one cluster. When one of them is in a cluster already,
- * only the keys count that both name: a node that joins leaves out what matters only when a cluster forms.
+ * Throws the first difference that keeps two nodes from being in one cluster. If either is already in a cluster, only
+ * keys that both send are compared, because a joining node omits those that matter only for formation.
  */
 export function checkAgreement(
   self: SelfDescription,
@@ -172,7 +172,7 @@ function recordFrom(answer: Answer, options: FormationOptions): FormationRecord 
   if (hello.formation === "") {
     throw new RingtideError(
       "ALREADY_FORMED",
-      `seed ${addressText(seed)} belongs to cluster ${hello.clusterUuid}, which does not know this node's data directory: it is empty or was wiped. Restore it, or add the node to the cluster: add-node.sh, with --replace if it takes the place of a lost one`,
+      `seed ${addressText(seed)} belongs to cluster ${hello.clusterUuid}, which does not know this node's data directory: it is empty or was wiped. Restore it, or add the node to the cluster: add-node.sh, with --replace if it replaces a lost node`,
     );
   }
   let parsed: unknown;

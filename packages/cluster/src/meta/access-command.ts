@@ -1,11 +1,11 @@
 import { isPrivilege, type Privilege } from "@ringtide/common";
 import type { CommandFields } from "./part.ts";
 
-/** The commands that change users, roles and what they may do. */
+/** The commands that change users, roles and privileges. */
 export type AccessCommand =
-  /** A credential proves a password without containing it. */
+  /** A credential verifies a password without containing it. */
   | { readonly kind: "createUser" | "setCredential"; readonly user: string; readonly credential: string }
-  /** The same password with a stronger credential. Does nothing when the user has another one than `before` by now. */
+  /** Replaces the credential with a stronger one for the same password. No effect unless it still is `before`. */
   | { readonly kind: "renewCredential"; readonly user: string; readonly before: string; readonly credential: string }
   | { readonly kind: "dropUser"; readonly user: string }
   | { readonly kind: "createRole" | "dropRole"; readonly role: string }
@@ -16,11 +16,10 @@ export interface PrivilegeChange {
   readonly grantee: "user" | "role";
   readonly name: string;
   readonly privileges: readonly Privilege[];
-  /** Each privilege holds for these paths and everything below them. */
+  /** Each privilege applies to these paths and everything below them. */
   readonly paths: readonly string[];
 }
 
-/** Undefined when the fields are no such command. */
 export function readAccessCommand(fields: CommandFields): AccessCommand | undefined {
   const { kind, user, role, before, credential, grantee, name, privileges, paths } = fields;
   switch (kind) {

@@ -10,16 +10,16 @@ import type { ApplyOutcome } from "@ringtide/engine";
 import type { AccessCommand, PrivilegeChange } from "./access-command.ts";
 import type { MetaPart } from "./part.ts";
 
-/** The user who may do everything, and who always exists. */
+/** The superuser, which always exists. */
 export const ROOT_USER = "root";
 
-/** The path of privileges that hold for the whole cluster. */
+/** The path of cluster-wide privileges. */
 const EVERYWHERE = "root";
 
-/** What somebody may do, by path. */
+/** The privileges of a user or role, by path. */
 type Grants = Map<string, Set<Privilege>>;
 
-/** One path of a user or role, and what it may do there. */
+/** The privileges that a user or role has on one path. */
 export interface GrantedPath {
   readonly path: string;
   /** In the order of PRIVILEGES. */
@@ -34,7 +34,7 @@ interface User {
 }
 
 interface StoredAccess {
-  /** Missing while there is no user but root, with its initial password. */
+  /** Absent while root is the only user and has its initial password. */
   readonly access?: StoredUsers;
 }
 
@@ -48,7 +48,7 @@ interface StoredUsers {
   readonly roles: readonly { readonly name: string; readonly grants: readonly GrantedPath[] }[];
 }
 
-/** More than any cluster has people and programs. Bounds the state that each node holds in memory. */
+/** Bounds the state that each node holds in memory. */
 const MAX_USERS = 100_000;
 
 const DONE: ApplyOutcome = { ok: true, affected: 1 };
@@ -95,7 +95,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     return { access };
   }
 
-  /** Rises with each change, so that others can remember what they have checked. Differs between nodes. */
+  /** Increases with each change, so that callers can cache their checks. The value differs between nodes. */
   get changes(): number {
     return this.#changes;
   }
@@ -105,12 +105,12 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     return this.credentialOf(ROOT_USER) === undefined;
   }
 
-  /** True when there are other users than root. */
+  /** True if there are users other than root. */
   get hasUsers(): boolean {
     return this.#users.size > 1;
   }
 
-  /** Undefined for a user who does not exist, and for root with its initial password. */
+  /** Returns undefined for an unknown user, and for root with its initial password. */
   credentialOf(user: string): string | undefined {
     return this.#users.get(user)?.credential;
   }
@@ -123,12 +123,12 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     return this.#roles.has(role);
   }
 
-  /** Whether the user may do that, by himself or by a role. `path` matters for privileges that have one. */
+  /** True if the user has the privilege, directly or through a role. `path` matters only for path privileges. */
   may(user: string, privilege: Privilege, path: string = EVERYWHERE): boolean {
     const known = this.#users.get(user);
     if (known === undefined) return false;
     if (user === ROOT_USER) return true;
-    // Who looks after the cluster has to see it.
+    // Maintaining the cluster requires monitoring it.
     if (privilege === "MONITOR" && this.may(user, "MAINTAIN")) return true;
     if (allows(known.grants, privilege, path)) return true;
     for (const role of known.roles) {
@@ -139,8 +139,8 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   }
 
   /**
-   * Where around a path the user may do that, by himself or by a role: a path that covers it, or else those below it.
-   * Empty when he may do nothing of it.
+   * Returns where the user has the privilege, directly or through a role: a granted path that covers `path`, or else
+   * the granted paths below it, if any.
    */
   allowedPaths(user: string, privilege: PathPrivilege, path: string): readonly string[] {
     if (user === ROOT_USER) return [EVERYWHERE];
@@ -171,7 +171,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     return [...(this.#users.get(user)?.roles ?? [])].sort();
   }
 
-  /** What was granted to a user or role itself, sorted by path. */
+  /** Returns the privileges granted directly to a user or role, sorted by path. */
   grantsTo(grantee: "user" | "role", name: string): readonly GrantedPath[] {
     if (grantee === "user" && name === ROOT_USER) return [{ path: EVERYWHERE, privileges: PRIVILEGES }];
     return listOf(this.#grantsTo(grantee, name) ?? new Map());
@@ -201,7 +201,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
           return { ok: false, code: "ACCESS_INVALID", message: "the user root cannot be dropped" };
         return this.#users.delete(command.user) ? DONE : missing(`there is no user ${command.user}`);
       case "createRole":
-        if (this.#roles.has(command.role)) return exists(`role ${command.role} exists already`);
+        if (this.#roles.has(command.role)) return exists(`role ${command.role} already exists`);
         if (this.#roles.size >= MAX_USERS) return tooMany("roles");
         this.#roles.set(command.role, new Map());
         return DONE;
@@ -218,7 +218,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   }
 
   #createUser(name: string, credential: string): ApplyOutcome {
-    if (this.#users.has(name)) return exists(`user ${name} exists already`);
+    if (this.#users.has(name)) return exists(`user ${name} already exists`);
     if (this.#users.size >= MAX_USERS) return tooMany("users");
     this.#users.set(name, { credential, roles: new Set(), grants: new Map() });
     return DONE;
@@ -236,7 +236,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     if (user === undefined) return missing(`there is no user ${name}`);
     if (!this.#roles.has(role)) return missing(`there is no role ${role}`);
     if (isGranted === user.roles.has(role))
-      return isGranted ? exists(`user ${name} has role ${role} already`) : missing(`user ${name} has no role ${role}`);
+      return isGranted ? exists(`user ${name} already has role ${role}`) : missing(`user ${name} has no role ${role}`);
     if (isGranted) user.roles.add(role);
     else user.roles.delete(role);
     return DONE;
@@ -254,13 +254,17 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
         if (changeGrant(grants, path, privilege, isGranted)) affected++;
     if (affected > 0) return { ok: true, affected };
     return isGranted
-      ? exists(`${grantee} ${name} has this already`)
-      : missing(`${grantee} ${name} was not granted this on that path`);
+      ? exists(`${grantee} ${name} already has these privileges`)
+      : missing(`${grantee} ${name} was not granted these privileges on that path`);
   }
 }
 
 function tooMany(what: string): ApplyOutcome {
-  return { ok: false, code: "ACCESS_INVALID", message: `there are ${MAX_USERS} ${what}: drop some` };
+  return {
+    ok: false,
+    code: "ACCESS_INVALID",
+    message: `the limit of ${MAX_USERS} ${what} is reached: drop some first`,
+  };
 }
 
 function allows(grants: Grants, privilege: Privilege, path: string): boolean {
@@ -268,7 +272,7 @@ function allows(grants: Grants, privilege: Privilege, path: string): boolean {
   return findPrefix(path, (prefix) => grants.get(prefix)?.has(privilege) === true) !== undefined;
 }
 
-/** Returns false when nothing changes. */
+/** Returns false if nothing changed. */
 function changeGrant(grants: Grants, path: string, privilege: Privilege, isGranted: boolean): boolean {
   const there = grants.get(path);
   if (isGranted) {

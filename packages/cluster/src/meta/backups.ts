@@ -3,14 +3,13 @@ import type { LastBackup } from "@ringtide/proto";
 import type { CommandFields, MetaPart } from "./part.ts";
 
 export type BackupNote =
-  /** Does nothing when a later backup is known. */
+  /** No effect if a later backup is recorded. */
   | ({ readonly kind: "noteBackup" } & LastBackup)
-  /** The first day of a restored cluster begins. Does nothing when it has begun before. */
+  /** Records the start of a restored cluster's first day. No effect if it is already recorded. */
   | { readonly kind: "noteFirstDay"; readonly beganMs: number };
 
 const isWhole = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
-/** Undefined when the fields are no such command. */
 export function readBackupNote({ kind, beganMs, sizeBytes }: CommandFields): BackupNote | undefined {
   if (!isWhole(beganMs)) return undefined;
   if (kind === "noteFirstDay") return { kind, beganMs };
@@ -23,11 +22,11 @@ interface Known {
 }
 
 interface StoredBackups {
-  /** Missing while nothing is known. */
+  /** Absent until something is recorded. */
   readonly backups?: Known;
 }
 
-/** What the cluster knows of its backups, and of having been restored from one. */
+/** Records the cluster's last backup and, for a restored cluster, when it started. */
 export class Backups implements MetaPart<BackupNote, StoredBackups> {
   #known: Known | undefined;
 

@@ -14,7 +14,7 @@ import { PartitionTable } from "./partition-table.ts";
 import type { PlanCommand } from "./plan-command.ts";
 
 interface StoredPlan {
-  /** Missing while members and replicas are as the cluster was formed: nodes of the first release do not know the plan. */
+  /** Absent until members or replicas change, because nodes of 0.1.0 do not know the plan. */
   readonly plan?: StoredNodesAndGroups;
 }
 
@@ -22,7 +22,7 @@ interface StoredNodesAndGroups {
   readonly nodes: readonly NodeRecord[];
   readonly lastNode: NodeId;
   readonly replicas: number;
-  /** The last group that split off from another. Missing before the first. */
+  /** The last group created by a split. Absent if no group has split. */
   readonly lastPart?: GroupNumber;
   readonly isPaused?: true;
   readonly groups: readonly StoredGroup[];
@@ -32,11 +32,11 @@ const DONE: ApplyOutcome = { ok: true, affected: 1 };
 const NOTHING: ApplyOutcome = { ok: true, affected: 0 };
 
 /**
- * The members of the cluster, and where the replicas of the data groups should be. It begins as the cluster was formed.
- * The logs of the groups have their real members, and their leaders follow this plan.
+ * The cluster plan: the members, and where the replicas of the data groups should be. It starts from the formation
+ * record. A group's actual members are in its own log, and its leader changes them to follow the plan.
  */
 export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
-  /** The table with which the cluster began. */
+  /** The partition table at formation. */
   readonly formed: PartitionTable;
   readonly #formation: FormationRecord;
   #nodes: ReadonlyMap<NodeId, NodeRecord> = new Map();
@@ -84,7 +84,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return Array.from(this.#nodes.values());
   }
 
-  /** The highest id that a node ever had. */
+  /** The highest node id ever assigned. */
   get lastNode(): NodeId {
     return this.#lastNode;
   }
@@ -94,7 +94,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return this.#replicas;
   }
 
-  /** No replica starts to move. */
+  /** While true, no replica move starts. */
   get isPaused(): boolean {
     return this.#isPaused;
   }
@@ -103,12 +103,12 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return this.#table;
   }
 
-  /** The nodes that should be in the meta group: those that are there, until none of their replicas is left. */
+  /** The nodes that should be in the meta group: all but lost nodes and leaving nodes that have no replica left. */
   get metaMembers(): readonly NodeId[] {
     return this.nodes.flatMap(({ id, isLeaving, isLost }) => (isLost || (isLeaving && !this.isUsed(id)) ? [] : [id]));
   }
 
-  /** True when a data group has a replica on the node, or should get one there. */
+  /** True if a data group has a replica on the node, or is about to get one there. */
   isUsed(node: NodeId): boolean {
     return this.#table.groups.some(({ group }) => this.#table.holdersOf(group).includes(node));
   }
@@ -168,7 +168,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return { ok: true, affected: id };
   }
 
-  /** The node that uses one of these ports on the same host. */
+  /** Returns the node that uses one of these ports on the same host. */
   #ownerOf({ host, metaPort, dataPort, clientPort }: NodeAddresses): NodeRecord | undefined {
     return this.nodes.find(
       ({ addresses: other, isLost }) =>
@@ -208,7 +208,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       return {
         ok: false,
         code: "CLUSTER_TOO_SMALL",
-        message: `without node ${id} there are ${left} nodes, and each slot has ${this.#replicas} replicas`,
+        message: `without node ${id} only ${left} nodes would remain, but each slot has ${this.#replicas} replicas`,
       };
     return this.#change(id, () => ({ ...node, isLeaving: true }));
   }
@@ -240,12 +240,12 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     if (stranger !== undefined) return unknownNode(stranger);
     if (plan === undefined) return { ok: false, code: "NODE_UNKNOWN", message: `there is no data group ${group}` };
     if (plan.parts !== undefined)
-      return { ok: false, code: "MOVE_PENDING", message: `${groupName(group)} splits first` };
+      return { ok: false, code: "MOVE_PENDING", message: `${groupName(group)} must finish splitting first` };
     const { wanted: _, ...rest } = plan;
     return this.#plan({ ...rest, home, ...(!areSame(plan.members, wanted) && { wanted }) });
   }
 
-  /** A late message about an earlier move changes nothing. */
+  /** A late report of an earlier move changes nothing. */
   #groupMoved(group: GroupNumber, members: readonly NodeId[]): ApplyOutcome {
     const plan = this.#table.plan(group);
     if (plan?.wanted === undefined || !areSame(plan.wanted, members)) return NOTHING;
@@ -253,21 +253,21 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return this.#plan({ ...rest, members: wanted });
   }
 
-  /** Groups split only while none of them moves. */
+  /** Splits are planned only while no group is splitting or moving. */
   #splitGroups(parts: number): ApplyOutcome {
     const busy = this.#table.groups.find((plan) => plan.parts !== undefined || plan.wanted !== undefined);
     if (busy !== undefined)
       return {
         ok: false,
         code: "MOVE_PENDING",
-        message: `${groupName(busy.group)} splits or moves: wait until that is done`,
+        message: `${groupName(busy.group)} is splitting or moving: wait until that is done`,
       };
     this.#table = this.#table.planSplit(parts, this.#lastPart + 1);
     this.#lastPart += this.#table.groups.reduce((count, plan) => count + (plan.parts?.length ?? 1) - 1, 0);
     return DONE;
   }
 
-  /** What the group's log says becomes the plan. A late message about an earlier split changes nothing. */
+  /** Updates the plan from the group's log. A late report of an earlier split changes nothing. */
   #groupSplit({ group, index, slots }: Extract<PlanCommand, { kind: "groupSplit" }>): ApplyOutcome {
     const own = slots ?? this.#table.plannedSlots(group);
     const table = own && this.#table.afterSplit(group, index, own);
@@ -287,7 +287,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       return {
         ok: false,
         code: "CLUSTER_TOO_SMALL",
-        message: `${replicas} replicas need as many nodes, and there are ${staying}`,
+        message: `${replicas} replicas need as many nodes, but the cluster has ${staying}`,
       };
     if (replicas === this.#replicas) return NOTHING;
     this.#replicas = replicas;

@@ -46,7 +46,7 @@ const OF_COPIES: ReadonlySet<string> = new Set<(FeedCommand | SourceCommand | Ex
   "forgetExport",
 ]);
 
-/** True for commands about copies of rows outside of the cluster, or from there. */
+/** True for the commands of sync and export: feeds, sources and export tasks. */
 export function isOfCopies({ kind }: MetaCommand): boolean {
   return OF_COPIES.has(kind);
 }
@@ -72,8 +72,8 @@ export type PartCommand<Part extends PartName = PartName> = {
 }[Part];
 
 /**
- * Payload of a PHYSICAL_PLAN entry of the meta group: the request, then the command as JSON, because commands are rare
- * and small.
+ * Encodes a PHYSICAL_PLAN entry of the meta group: the request id, then the command. Commands are rare and small, so
+ * they are JSON.
  */
 export function encodeMetaCommand(request: RequestId | undefined, command: MetaCommand): Uint8Array {
   const writer = new ByteWriter();
@@ -85,7 +85,7 @@ export function encodeMetaCommand(request: RequestId | undefined, command: MetaC
   return writer.text(JSON.stringify(command)).finish();
 }
 
-/** Reads and checks what encodeMetaCommand wrote, so that it can be applied. Throws FRAME_MALFORMED or PATH_INVALID. */
+/** Decodes and validates the output of encodeMetaCommand. Throws FRAME_MALFORMED or PATH_INVALID. */
 export function decodeMetaCommand(payload: Uint8Array): PartCommand & { readonly request: RequestId | undefined } {
   const reader = new ByteReader(payload, "meta command");
   const request = {
@@ -116,5 +116,5 @@ function readObject(reader: ByteReader): CommandFields {
   } catch {
     return reader.fail("not JSON");
   }
-  return typeof parsed === "object" && parsed !== null ? { ...parsed } : reader.fail("no JSON object");
+  return typeof parsed === "object" && parsed !== null ? { ...parsed } : reader.fail("not a JSON object");
 }

@@ -2,11 +2,11 @@ import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
 import type { ProgressNote } from "../base/progress.ts";
 import type { CommandFields } from "./part.ts";
 
-/** Bound the state that each node holds in memory. */
+/** These limits bound the state that each node holds in memory. */
 export const MAX_CONTINUOUS_SQL_LENGTH = 8192;
 export const MAX_CONTINUOUS_ERROR_LENGTH = 500;
 
-/** A continuous query as it was created. Nodes parse `sql` as the session of its creator did. */
+/** The definition of a continuous query. Nodes parse `sql` with the settings of its creator's session. */
 export interface ContinuousOrder {
   readonly name: string;
   readonly sql: string;
@@ -17,7 +17,7 @@ export interface ContinuousOrder {
   readonly created: string;
 }
 
-/** A query goes to a node, if it still has the attempt `before`. */
+/** Assigns a query to a node, provided that its attempt number is still `before`. */
 export interface Assignment {
   readonly place: number;
   readonly before: number;
@@ -25,11 +25,11 @@ export interface Assignment {
 }
 
 export type ContinuousCommand =
-  /** `salt` is that of the creator's credential: it tells him from a later user of his name. */
+  /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   | { readonly kind: "createContinuousQuery"; readonly order: ContinuousOrder; readonly salt: string }
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "assignContinuousQueries"; readonly assignments: readonly Assignment[] }
-  /** All queries of the node get a new attempt. Its number is the outcome. */
+  /** Gives all of the node's queries a new attempt number, which is returned as the outcome. */
   | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
   | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] };
 
@@ -38,7 +38,6 @@ const isText = (value: unknown, maxLength = MAX_CONTINUOUS_SQL_LENGTH): value is
   typeof value === "string" && value.length <= maxLength;
 const isTicks = (value: unknown): value is string => typeof value === "string" && /^-?\d{1,20}$/.test(value);
 
-/** Undefined when the fields are no such command. */
 export function readContinuousCommand(fields: CommandFields): ContinuousCommand | undefined {
   const { kind, name, node, salt } = fields;
   switch (kind) {

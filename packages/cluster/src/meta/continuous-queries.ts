@@ -9,28 +9,28 @@ import type { MetaPart } from "./part.ts";
 // Do not reword those listed in iotdb/src/apply-errors.ts.
 
 export interface ContinuousQuery {
-  /** The lowest number that no other query had when it was created. Its reserved session follows from it. */
+  /** The lowest number that was unused when the query was created. It determines the query's reserved session. */
   readonly place: number;
   readonly order: ContinuousOrder;
   /** Its creator was dropped. */
   readonly isOrphan?: true;
-  /** The node that runs it. 0: none yet. */
+  /** The node that runs it, or 0 if it is unassigned. */
   readonly node: NodeId;
-  /** Rises with each assignment, also from one query of a place to the next. */
+  /** Increases with each assignment, even across successive queries with the same `place`. */
   readonly attempt: number;
-  /** That of the note of this attempt from which `progress` is. 0: there was none. */
+  /** The serial of this attempt's report that `progress` comes from, or 0 if there was none. */
   readonly serial: number;
   readonly progress: ContinuousProgress;
 }
 
 interface StoredQueries {
-  /** Missing while there has been no query. */
+  /** Absent until the first query is created. */
   readonly continuous?: { readonly lastAttempt: number; readonly queries: readonly ContinuousQuery[] };
 }
 
 const NO_PROGRESS: ContinuousProgress = { skipped: 0 };
 
-/** The continuous queries: what each does, which node runs it, and how far it is. */
+/** The continuous queries, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
   readonly #access: Access;
   /** By place. */
@@ -42,7 +42,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#access = access;
   }
 
-  /** In the order of their creation. The same list for as long as nothing changes. */
+  /** In order of creation. Returns the same array until something changes. */
   get list(): readonly ContinuousQuery[] {
     this.#list ??= Array.from(this.#queries.values());
     return this.#list;
@@ -66,7 +66,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     }
   }
 
-  /** A later user of that name is somebody else. */
+  /** Orphans the user's queries, so that a later user with the same name does not inherit them. */
   userDropped(user: string): void {
     for (const query of this.list) if (query.order.user === user) this.#set({ ...query, isOrphan: true });
   }
@@ -79,7 +79,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     if (this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
-      const message = `there are ${MAX_CONTINUOUS_QUERIES} continuous queries: drop some, or join them with wildcards`;
+      const message = `the limit of ${MAX_CONTINUOUS_QUERIES} continuous queries is reached: drop some, or combine them with wildcards`;
       return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
     }
     let place = 0;
@@ -132,14 +132,14 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 }
 
-/** False for a note of a node that was replaced, and for one that a later note has overtaken. */
+/** False for a report from an earlier assignment, and for one that a later report has superseded. */
 export function isNews({ attempt, serial }: ProgressNote, query: ContinuousQuery): boolean {
   return attempt === query.attempt && serial > query.serial;
 }
 
 /**
- * The state of the meta group for a backup, as JSON: that from after its groups were taken, but with the progress from
- * before. The groups may lack the points of later runs, so a restored cluster has to do these again.
+ * Builds the meta state for a backup, as JSON: the state from after the data groups were captured, but with the query
+ * progress from before. The groups may be missing the points of later runs, so a restored cluster must repeat them.
  */
 export function withEarlierProgress(after: string, before: string): string {
   const state = JSON.parse(after) as StoredQueries;

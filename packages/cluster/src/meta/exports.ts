@@ -4,18 +4,18 @@ import { type EndedExport, EXPORT_MODES, type ExportOrder, type ExportTask, expo
 import type { Feeds } from "./feeds.ts";
 import type { CommandFields, MetaPart } from "./part.ts";
 
-/** Each has no effect when it comes again. `id` names the task. */
+/** The commands that change export tasks. All are idempotent. `id` identifies the task. */
 export type ExportCommand = { readonly id: number } & (
   | { readonly kind: "createExport"; readonly order: ExportOrder }
   | ({ readonly kind: "endExport" } & Pick<EndedExport, "outcome" | "endedMs" | "reason">)
   | { readonly kind: "retryExport"; readonly retries: number }
-  /** `by` takes the place of `feed`. */
+  /** Replaces the task's feed `feed` with the new feed `by`. */
   | { readonly kind: "renewExport"; readonly feed: number; readonly by: number }
-  /** A deleted task cannot go on exactly any more. */
+  /** Drops the feed of a deleted task, after which it can no longer resume exactly. */
   | { readonly kind: "forgetExport" }
 );
 
-/** A task that was deleted, and whose feed is still there. */
+/** A deleted task whose feed still exists. */
 interface DeletedExport extends ExportTask {
   readonly endedMs: number;
 }
@@ -27,7 +27,6 @@ const OUTCOMES: readonly EndedExport["outcome"][] = ["SUCCESS", "DELETED", "REFU
 const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 const isText = (value: unknown): value is string => typeof value === "string" && value.length <= MAX_TEXT_LENGTH;
 
-/** Undefined when the fields are no such command. */
 export function readExportCommand(fields: CommandFields): ExportCommand | undefined {
   const { kind, id, endedMs, reason, retries, feed, by } = fields;
   if (!isNumber(id) || id === 0) return undefined;
@@ -63,19 +62,19 @@ function readOrder({ path, from, destination, user, createdMs, ...others }: Comm
 interface Lists {
   readonly tasks: readonly ExportTask[];
   readonly deleted: readonly DeletedExport[];
-  /** The newest first. */
+  /** Newest first. */
   readonly history: readonly EndedExport[];
 }
 
 interface StoredExports {
-  /** Missing while there has been no task. */
+  /** Absent until the first task is created. */
   readonly exports?: Lists;
 }
 
 const NOTHING: Lists = { tasks: [], deleted: [], history: [] };
 const UNCHANGED: ApplyOutcome = { ok: true, affected: 0 };
 
-/** The tasks that export rows to tables. Each has a feed, which begins and ends in the same step as the task. */
+/** The export tasks. Each has a change feed, which is created and dropped in the same command that changes the task. */
 export class Exports implements MetaPart<ExportCommand, StoredExports> {
   readonly #feeds: Feeds;
   #lists = NOTHING;
@@ -114,7 +113,7 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
       return {
         ok: false,
         code: "EXPORT_REFUSED",
-        message: `a task exports ${order.path} to ${order.destination} already: delete it first`,
+        message: `a task already exports ${order.path} to ${order.destination}: delete it first`,
       };
     const before = this.#lists.deleted.find(isSame);
     const goesOn = before?.mode === order.mode && before.from === order.from;
@@ -122,7 +121,7 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
       this.#forget(before);
       let created = this.#createFeed(id, order);
       if (!created.ok && this.#lists.deleted.length > 0) {
-        // Nobody can end the feed of a task that is deleted already.
+        // Free a feed here, because no user command can drop the feed of a deleted task.
         this.#forget(this.#lists.deleted[0]);
         created = this.#createFeed(id, order);
       }

@@ -3,26 +3,25 @@ import type { CopyFeed, CopySettings } from "@ringtide/proto";
 import type { CommandFields, MetaPart } from "./part.ts";
 
 export type FeedCommand =
-  /** `id` is a random number above 0. Does nothing when there is a feed of that name. */
+  /** `id` is a random number above 0. No effect if a feed with that name exists. */
   | {
       readonly kind: "createFeed";
       readonly id: number;
       readonly name: string;
       readonly settings: CopySettings;
     }
-  /** A feed that is paused gets no new ranges. Does nothing when there is no feed of that name. */
+  /** A paused feed gets no new ranges. No effect if there is no feed with that name. */
   | { readonly kind: "pauseFeed"; readonly name: string; readonly isPaused: boolean }
-  /** The data groups forget it later. A new feed of the same name is another one. */
+  /** The data groups drop their records later. A new feed with the same name is unrelated. */
   | { readonly kind: "dropFeed"; readonly name: string };
 
 const MAX_NAME_LENGTH = 256;
 const MAX_SETTING_LENGTH = 4096;
-/** Each feed costs a record and two borders in every group. */
+/** Each feed costs a record and two feed positions in every group. */
 const MAX_FEEDS = 64;
-/** A feed that sends ahead is known to one group only. */
+/** An "ahead" feed exists in only one group, so more are allowed. */
 const MAX_AHEAD = 1024;
 
-/** Undefined when the fields are no such command. */
 export function readFeedCommand(fields: CommandFields): FeedCommand | undefined {
   const { kind, id, name, isPaused } = fields;
   if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH) return undefined;
@@ -55,11 +54,11 @@ function settingsOf(value: unknown): CopySettings | undefined {
 }
 
 interface StoredFeeds {
-  /** Missing while there has been no feed. */
+  /** Absent until the first feed is created. */
   readonly feeds?: readonly CopyFeed[];
 }
 
-/** The copies of the cluster's rows outside. Each data group knows how far they are. */
+/** The cluster's change feeds, for sync targets and exports. Each data group tracks their progress. */
 export class Feeds implements MetaPart<FeedCommand, StoredFeeds> {
   #list: readonly CopyFeed[] | undefined;
 
@@ -108,5 +107,5 @@ export class Feeds implements MetaPart<FeedCommand, StoredFeeds> {
 const TOO_MANY: ApplyOutcome = {
   ok: false,
   code: "UNSUPPORTED",
-  message: `the cluster has ${MAX_FEEDS} copies outside already: end one that is not needed any more`,
+  message: `the cluster already has ${MAX_FEEDS} sync targets and exports: remove one that is no longer needed`,
 };

@@ -15,17 +15,17 @@ import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
 const UPKEEP_INTERVAL_MS = 1000;
-/** A change is in a checkpoint after at most this long. */
+/** A change reaches a checkpoint within this time. */
 const CHECKPOINT_INTERVAL_MS = 30_000;
-/** What older releases cannot do. A command of these parts would stop their meta group. */
+/** The parts that older releases do not support. A command of such a part would stop their meta group. */
 const NEWER_PARTS = {
   plan: "cannot change the members of the cluster",
-  feeds: "does not know copies outside of the cluster",
-  sources: "does not take rows of other clusters",
-  backups: "does not know backups",
+  feeds: "does not support sync or export",
+  sources: "cannot receive rows from other clusters",
+  backups: "does not support backups",
   mode: "cannot be read-only",
-  templates: "does not know templates",
-  continuousQueries: "does not know continuous queries",
+  templates: "does not support templates",
+  continuousQueries: "does not support continuous queries",
 } as const;
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {
@@ -104,7 +104,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.WRITE: {
         // A command that cannot be decoded must not enter the log: applying it would stop the group.
         const { part, command } = decodeMetaCommand(payload);
-        // `dropDone` is always taken, so that a deletion that has begun can end.
+        // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
         if (isNewer(part)) this.#requireKnown(part);
         if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
@@ -114,16 +114,19 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.NEXT_RANGE:
       case RequestKind.COMPARE:
       case RequestKind.FLUSH_IF_CHANGED:
-        throw new RingtideError("FRAME_MALFORMED", `the meta group has no files: it takes no request of kind ${kind}`);
+        throw new RingtideError(
+          "FRAME_MALFORMED",
+          `the meta group has no files: it accepts no request of kind ${kind}`,
+        );
     }
   }
 
-  /** Only a leader that has applied what was committed before knows the version of the cluster. */
+  /** Only a leader that has applied all earlier entries knows the cluster version. */
   #requireKnown(part: keyof typeof NEWER_PARTS): void {
     if (knows(this.state, part)) return;
     const { leaderReady, leader, self } = this.raft.status();
     if (!leaderReady)
-      throw new RingtideError("NO_LEADER", `node ${self} does not lead the meta group, or not yet`, {
+      throw new RingtideError("NO_LEADER", `node ${self} is not the leader of the meta group, or is not ready yet`, {
         details: { leader: leader === self ? 0 : leader },
       });
     throw new RingtideError(
@@ -147,7 +150,7 @@ export class MetaGroup implements GroupReplica {
     this.#leadership.tick();
   }
 
-  /** Writes a checkpoint when one is due, and cuts the log before it. */
+  /** Writes a checkpoint when one is due, and truncates the log before it. */
   #upkeep(): void {
     const { log, snapshots, options } = this.#host;
     const nowMs = options.ports.clock.monotonicMs();
@@ -173,8 +176,8 @@ export class MetaGroup implements GroupReplica {
 }
 
 /**
- * Opens the core at the position of the state in memory. That may be after the checkpoint, when a snapshot could not be
- * installed.
+ * Opens the core at the position of the in-memory state, which may be past the checkpoint after a failed snapshot
+ * installation.
  */
 function coreOf(host: GroupHost, store: MetaStore): Promise<RaftCore> {
   const { options, record, self } = host;
@@ -184,7 +187,7 @@ function coreOf(host: GroupHost, store: MetaStore): Promise<RaftCore> {
     checkpointTerm: term,
     configuration,
     priority: record.members[0]?.id === self ? 0 : LATER_PRIORITY,
-    // All nodes depend on the meta state: they learn of a commit at once.
+    // All nodes depend on the meta state, so they learn of a commit immediately.
     commitNoticeTicks: 0,
   });
 }

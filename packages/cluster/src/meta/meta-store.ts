@@ -19,7 +19,7 @@ import type { SnapshotInstaller, StoredReplica } from "../group/group-replica.ts
 import { decodeGroupState, encodeGroupState, type GroupState } from "../group/group-state.ts";
 import { MetaState } from "./state.ts";
 
-/** A value of a Kv has at most 1 MiB. */
+/** A key-value store value is limited to 1 MiB. */
 const PART_BYTES = 512 * 1024;
 const DIGITS = 6;
 
@@ -27,7 +27,7 @@ function keyOf(name: string, part: number): Uint8Array {
   return utf8Bytes(`${name}/${String(part).padStart(DIGITS, "0")}`);
 }
 
-/** Reads the value that `writeParts` wrote, and its number of parts. Undefined when there is none. */
+/** Reads a value that `writeParts` wrote, with its number of parts. Returns undefined if there is none. */
 export async function readParts(
   kv: Kv,
   name: string,
@@ -38,8 +38,8 @@ export async function readParts(
 }
 
 /**
- * Writes a value of any size in parts and removes what is left of the `oldCount` parts of the value before. Atomic and
- * durable. Returns the new number of parts.
+ * Atomically and durably writes a value of any size in parts, and removes any surplus of the `oldCount` previous parts.
+ * Returns the new number of parts.
  */
 export async function writeParts(kv: Kv, name: string, value: Uint8Array, oldCount: number): Promise<number> {
   const changes: KvChange[] = [];
@@ -64,7 +64,7 @@ const CHECKPOINT_ENTRIES = 256;
 /** The meta state and its durable checkpoint. */
 export class MetaStore implements StateMachine {
   readonly state: MetaState;
-  /** The state is too small to use up memory. */
+  /** The state is too small to exhaust memory. */
   readonly isFull = false;
   readonly isSplitting = false;
   readonly #kv: Kv;
@@ -105,8 +105,8 @@ export class MetaStore implements StateMachine {
   }
 
   /**
-   * Position of the state in memory: the next entry to apply is the one after `index`. The term is undefined when the
-   * state comes from an old checkpoint without a term.
+   * The position of the in-memory state; `index` is the last applied entry. The term is undefined if the state comes
+   * from an old checkpoint without one.
    */
   get applied(): { readonly index: number; readonly term: number | undefined; readonly configuration: Configuration } {
     return { index: this.state.appliedIndex, term: this.#term, configuration: this.#configuration };
@@ -137,9 +137,9 @@ export class MetaStore implements StateMachine {
   }
 
   /**
-   * What a node has to know after a crash, before it hears of others: users and passwords, that the cluster is read-only
-   * or has templates, and what all members know. It may lead a data group by then, and would write entries as for an older
-   * cluster.
+   * A fingerprint of the state that a node needs after a crash, before it hears from others: users and passwords,
+   * read-only mode, whether templates exist, and the cluster version. The node may already lead a data group by then,
+   * and would otherwise write entries for an older cluster version.
    */
   get #neededAtStart(): string {
     const { access, isReadOnly, clusterVersion, templates } = this.state;
@@ -154,14 +154,14 @@ export class MetaStore implements StateMachine {
       this.#parts = await writeParts(this.#kv, SNAPSHOT_NAME, encoded, this.#parts);
       this.#checkpoint = { index, groupState };
     } catch (error) {
-      // A store that failed otherwise than for want of room has ended the node already.
+      // Any store failure other than a full disk has already terminated the node.
       const { code, message } = asRingtideError(error);
-      const then = code === "DISK_FULL" ? "; it is tried again later" : "";
+      const then = code === "DISK_FULL" ? "; retrying later" : "";
       this.#logger.error(`could not write the meta checkpoint${then}`, { code, reason: message });
     }
   }
 
-  /** Writes the present state as one file into `directory`. */
+  /** Writes the current state as one file into `directory`. */
   async exportSnapshot(directory: string): Promise<SnapshotManifest> {
     const groupState = encodeGroupState(this.#groupState);
     const index = this.state.appliedIndex;
@@ -172,12 +172,12 @@ export class MetaStore implements StateMachine {
   }
 
   /**
-   * Replaces the state by that of a snapshot, durably. DISK_CORRUPT when the file is not what the manifest says: then
-   * nothing has changed.
+   * Durably replaces the state with a snapshot. Throws DISK_CORRUPT, and changes nothing, if the file does not match
+   * the manifest.
    */
   async install(directory: string, manifest: SnapshotManifest): Promise<void> {
     while (this.#saving !== undefined) await this.#saving;
-    // Blocks checkpoints meanwhile: one of the old state must not overwrite the new state.
+    // Block checkpoints meanwhile, so that one of the old state cannot overwrite the new state.
     const installing = this.#install(directory, manifest).finally(() => {
       this.#saving = undefined;
     });
@@ -200,7 +200,7 @@ export class MetaStore implements StateMachine {
   }
 }
 
-/** What disk and key-value store hold of the meta group while it is not open. */
+/** Gives access to the stored state of the meta group while it is not open. */
 export function storedMetaGroup(kv: Kv, disk: Disk, formation: FormationRecord): StoredReplica {
   return {
     checkpointIndex: async () => new MetaState(formation, (await readParts(kv, SNAPSHOT_NAME))?.value).appliedIndex,
@@ -214,9 +214,7 @@ export async function writeMetaState(kv: Kv, state: Uint8Array): Promise<void> {
   await writeParts(kv, SNAPSHOT_NAME, state, (await readParts(kv, SNAPSHOT_NAME))?.count ?? 0);
 }
 
-/**
- * A snapshot of the meta group is one small file. It is always fetched, and read as a whole before anything changes.
- */
+/** A meta snapshot is one small file. It is always fetched, and is verified in full before anything changes. */
 export const SMALL_SNAPSHOT: Pick<SnapshotInstaller, "present" | "check"> = {
   present: async () => new Set(),
   check: async (_, { files }) => files,
@@ -226,7 +224,7 @@ async function readSnapshot(disk: Disk, directory: string, manifest: SnapshotMan
   const path = `${directory}/${SNAPSHOT_FILE}`;
   const state = await disk.readFile(path);
   if ((await digestOf(state)) === manifest.files.find(({ name }) => name === SNAPSHOT_FILE)?.digest) return state;
-  throw new RingtideError("DISK_CORRUPT", `${path} is not the file of the snapshot's manifest`);
+  throw new RingtideError("DISK_CORRUPT", `${path} does not match the snapshot's manifest`);
 }
 
 function initialConfiguration(state: MetaState): Configuration {

@@ -1,23 +1,22 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
 
-/** Only for members that know `mode`. */
+/** Requires the feature `mode`. */
 export interface ModeCommand {
   readonly kind: "setMode";
   readonly isReadOnly: boolean;
 }
 
-/** Undefined when the fields are no such command. */
 export function readModeCommand({ kind, isReadOnly }: CommandFields): ModeCommand | undefined {
   return kind === "setMode" && typeof isReadOnly === "boolean" ? { kind, isReadOnly } : undefined;
 }
 
 interface StoredMode {
-  /** Missing while the cluster takes writes. */
+  /** Absent while the cluster is writable. */
   readonly isReadOnly?: true;
 }
 
-/** Whether the cluster takes writes. */
+/** Records whether the cluster is read-only. */
 export class Mode implements MetaPart<ModeCommand, StoredMode> {
   #isReadOnly = false;
 

@@ -1,20 +1,20 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 
-/** The fields of a command that came as JSON. */
+/** The fields of a command, parsed from JSON but not yet validated. */
 export type CommandFields = Readonly<Record<string, unknown>>;
 
-/** Reads and checks a command of one part. Undefined when the fields are none. */
+/** Validates a command of one part. Returns undefined if the fields are not such a command. */
 export type ReadCommand<Command> = (fields: CommandFields) => Command | undefined;
 
 /**
- * A part of the state that all nodes share. `Stored` are its fields in the snapshot of that state; no other part has
- * fields of these names.
+ * One part of the meta state. `Stored` lists its fields in the state's snapshot; their names must be unique among
+ * parts.
  */
 export interface MetaPart<Command, Stored extends object> {
-  /** Has to do the same on every node: it may depend on the command and the state only. */
+  /** Must be deterministic: the outcome may depend only on the command and the state. */
   execute(command: Command): ApplyOutcome;
-  /** Leaves out what an older node would not know, for as long as nothing has changed it. */
+  /** Omits fields that an older node would not know, as long as they have their initial values. */
   store(): Stored;
-  /** Takes the place of the state before. Fields are missing where an older node stored them. */
+  /** Replaces the current state. Fields may be missing if an older node stored them. */
   restore(stored: Partial<Stored>): void;
 }

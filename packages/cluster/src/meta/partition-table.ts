@@ -2,7 +2,7 @@ import { assert, dataGroup, type GroupNumber, type NodeId, RingtideError } from 
 import { type KnownSplit, ownsSlot, type SlotRun } from "@ringtide/engine";
 import { type DataGroupPlan, type FormationRecord, holdersOf, type StoredGroup } from "../base/members.ts";
 
-/** Divides runs of slots into at most `count` parts of about one size. */
+/** Divides ranges of slots into at most `count` parts of about equal size. */
 function divide(runs: readonly SlotRun[], count: number): readonly (readonly SlotRun[])[] {
   const total = runs.reduce((sum, [from, to]) => sum + to - from, 0);
   const parts: SlotRun[][] = [];
@@ -20,16 +20,13 @@ function divide(runs: readonly SlotRun[], count: number): readonly (readonly Slo
   return parts;
 }
 
-/**
- * Says which data group owns which slot, and which nodes have a replica of each data group. Immutable, and the same on
- * all nodes.
- */
+/** Maps slots to data groups, and data groups to nodes. It is immutable, and the same on all nodes. */
 export class PartitionTable {
   /** Ordered by group number. */
   readonly groups: readonly DataGroupPlan[];
   /** slots[i] is the group that owns slot i. */
   readonly slots: Uint32Array;
-  /** The groups that are to split, in this order. */
+  /** The groups with a planned split, in the order in which they split. */
   readonly splitting: readonly DataGroupPlan[];
   readonly #byGroup: ReadonlyMap<GroupNumber, DataGroupPlan>;
 
@@ -42,9 +39,9 @@ export class PartitionTable {
   }
 
   /**
-   * The table that a cluster begins with. The ring is the nodes in the order of their ids. Every node heads
-   * `groupsPerHeader` groups, each with `replicas` neighbours on the ring as members. The slot counts of two groups
-   * differ by at most one. A restored cluster begins with the groups of its backup.
+   * Builds a new cluster's table. Every node is the header of `groupsPerHeader` groups, whose members are `replicas`
+   * consecutive nodes on the ring (the nodes ordered by id). The groups' slot counts differ by at most one. A restored
+   * cluster starts with the groups of its backup instead.
    */
   static formed({ members, replicas, groupsPerHeader, slotStrategy, restored }: FormationRecord): PartitionTable {
     if (restored !== undefined) return PartitionTable.restore(restored.groups, slotStrategy.slotCount);
@@ -87,12 +84,12 @@ export class PartitionTable {
     return group;
   }
 
-  /** Undefined for a group that is not in the table. */
+  /** Returns undefined for a group that is not in the table. */
   plan(group: GroupNumber): DataGroupPlan | undefined {
     return this.#byGroup.get(group);
   }
 
-  /** The groups from which this one has split off, one after the other, and the log index of each split. */
+  /** Returns the groups that this one descends from, nearest first, with the log index of each split. */
   originsOf(group: GroupNumber): readonly NonNullable<DataGroupPlan["origin"]>[] {
     const origins: NonNullable<DataGroupPlan["origin"]>[] = [];
     for (let origin = this.plan(group)?.origin; origin !== undefined; origin = this.plan(origin.group)?.origin)
@@ -101,8 +98,8 @@ export class PartitionTable {
   }
 
   /**
-   * The splits of a group, and those of the groups from which it has split off, as far as it has come out of them. `epoch` is
-   * the log index of the split, and `parts` are the groups that it has made.
+   * Returns the splits of a group, and those of its ancestors up to the split that it descends from. `epoch` is a
+   * split's log index, and `parts` are the groups that it created.
    */
   splitsOf(group: GroupNumber): readonly KnownSplit[] {
     return [{ group, index: Number.POSITIVE_INFINITY }, ...this.originsOf(group)].flatMap(
@@ -116,26 +113,26 @@ export class PartitionTable {
     );
   }
 
-  /** The group that is to split, or has split, into this one and others, while the table does not know this one. */
+  /** Returns the group whose planned split creates this one, as long as the table does not have it yet. */
   #parentOf(group: GroupNumber): DataGroupPlan | undefined {
     return this.groups.find(({ parts }) => parts?.some((part) => part.group === group));
   }
 
-  /** The preferred leader of a group. 0: any node. */
+  /** Returns the preferred leader of a group, or 0 if there is none. */
   homeOf(group: GroupNumber): NodeId {
     return (this.#byGroup.get(group) ?? this.#parentOf(group))?.home ?? 0;
   }
 
   /**
-   * The nodes that have a replica of the group or get one. Empty for a group that this table does not know: the node may
-   * still have to learn of a split.
+   * Returns the nodes that have a replica of the group or are about to receive one. Empty for an unknown group, which
+   * may come from a split that this node has not learned of yet.
    */
   holdersOf(group: GroupNumber): readonly NodeId[] {
     const plan = this.#byGroup.get(group) ?? this.#parentOf(group);
     return plan === undefined ? [] : holdersOf(plan);
   }
 
-  /** The same table with another plan for one group. */
+  /** Returns a copy with one group's plan replaced. */
   with(changed: DataGroupPlan): PartitionTable {
     const groups = this.groups.map((plan) => (plan.group === changed.group ? changed : plan));
     return new PartitionTable(groups, this.slots);
@@ -153,8 +150,8 @@ export class PartitionTable {
   }
 
   /**
-   * The table once a group says that it has split at that log index of its own, and has these slots now. Undefined when
-   * the table has that already, or when the slots do not fit it.
+   * Returns the table after a group has reported that it split at `index` and now has `slots`. Returns undefined if the
+   * table already reflects that, or if the slots do not match it.
    */
   afterSplit(group: GroupNumber, index: number, slots: readonly SlotRun[]): PartitionTable | undefined {
     const plan = this.#byGroup.get(group);
@@ -165,12 +162,12 @@ export class PartitionTable {
     return isKept ? this.with({ ...plan, epoch: index }) : undefined;
   }
 
-  /** The slots that a group will have when it has split as planned. Undefined when it is not to split. */
+  /** Returns the slots that a group keeps in its planned split, or undefined if none is planned. */
   plannedSlots(group: GroupNumber): readonly SlotRun[] | undefined {
     return this.#byGroup.get(group)?.parts?.find((part) => part.group === group)?.slots;
   }
 
-  /** The group has split at that log index of its own. Its parts have the same replicas. */
+  /** Returns the table after the group's planned split at `index`. The parts have the same replicas. */
   split(group: GroupNumber, index: number): PartitionTable {
     const { parts = [], ...plan } = this.#byGroup.get(group) as DataGroupPlan;
     const slots = this.slots.slice();
@@ -182,7 +179,7 @@ export class PartitionTable {
     return new PartitionTable([...this.groups.filter((other) => other.group !== group), ...made], slots);
   }
 
-  /** The groups that have now the slots which `group` had in an earlier table. */
+  /** Returns the groups that now own the slots that `group` owned in an earlier table. */
   heirsOf(group: GroupNumber, earlier: PartitionTable): readonly GroupNumber[] {
     return [...new Set(this.slots.filter((_, slot) => earlier.slots[slot] === group))];
   }

@@ -3,18 +3,18 @@ import type { SlotRun } from "@ringtide/engine";
 import type { NodeAddresses, NodeRecord } from "../base/members.ts";
 import type { CommandFields } from "./part.ts";
 
-/** Where a node is, as it says itself. */
+/** A node's addresses and location, as the node itself reports them. */
 export type NodePlace = Pick<NodeRecord, "addresses" | "location">;
 
 /** The commands that change the members of the cluster, or where replicas should be. */
 export type PlanCommand =
-  /** The outcome's `affected` is the node's id. Repeating it does no harm. `replaces`: the data directory of that node is gone. */
+  /** Idempotent. The outcome's `affected` is the node's id. `replaces` names a node whose data directory is lost. */
   | (NodePlace & { readonly kind: "addNode"; readonly uuid: string; readonly replaces?: NodeId })
-  /** Begins to remove a node: its replicas move away first. */
+  /** Starts removing a node. Its replicas move away first. */
   | { readonly kind: "removeNode"; readonly node: NodeId }
-  /** The node stays after all. Its replicas that have moved already stay where they are. */
+  /** Cancels a removal. Replicas that have already moved stay where they are. */
   | { readonly kind: "keepNode"; readonly node: NodeId }
-  /** No group has a replica on the node any more. Ends the removal. */
+  /** Completes a removal, once no group has a replica on the node. */
   | { readonly kind: "forgetNode"; readonly node: NodeId }
   | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId })
   /** The group's replicas should be on these nodes, and `home` should lead it. */
@@ -24,11 +24,11 @@ export type PlanCommand =
       readonly home: NodeId;
       readonly wanted: readonly NodeId[];
     }
-  /** The group has these members now, as its own log says. */
+  /** Reports the group's new members, according to its own log. */
   | { readonly kind: "groupMoved"; readonly group: GroupNumber; readonly members: readonly NodeId[] }
-  /** Every data group is to split into so many parts. */
+  /** Plans to split every data group into this many parts. */
   | { readonly kind: "splitGroups"; readonly parts: number }
-  /** The group has split at that index of its own log, and has these slots now. Without `slots`: those that were planned. */
+  /** Reports that the group split at `index` of its log, and now has `slots` (by default, the planned ones). */
   | {
       readonly kind: "groupSplit";
       readonly group: GroupNumber;
@@ -38,10 +38,9 @@ export type PlanCommand =
   | { readonly kind: "setReplicas"; readonly replicas: number }
   | { readonly kind: "pauseMoves"; readonly isPaused: boolean };
 
-/** The most parts into which a group splits at once. */
+/** The maximum number of parts in one split. */
 export const MAX_PARTS = 64;
 
-/** Undefined when the fields are no such command. */
 export function readPlanCommand(fields: CommandFields): PlanCommand | undefined {
   const { kind, node, group, uuid, replaces, home, replicas, isPaused, parts, index } = fields;
   const where = nodePlaceOf(fields);
@@ -85,7 +84,7 @@ function isId(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
 }
 
-/** At least one id, each once. */
+/** Accepts a non-empty list of distinct ids. */
 function idsOf(value: unknown): readonly NodeId[] | undefined {
   if (!Array.isArray(value) || value.length === 0 || !value.every(isId)) return undefined;
   return new Set(value).size === value.length ? value : undefined;
@@ -98,7 +97,7 @@ function runsOf(value: unknown): readonly SlotRun[] | undefined {
 
 const MAX_PORT = 65_535;
 
-/** Undefined when the fields do not say where a node is. */
+/** Returns undefined if the addresses or the location are invalid. */
 export function nodePlaceOf({ addresses, location }: CommandFields): NodePlace | undefined {
   const { host, metaPort, dataPort, clientPort } = (addresses ?? {}) as Partial<NodeAddresses>;
   if (typeof host !== "string" || host === "") return undefined;

@@ -7,11 +7,11 @@ interface StoredRequests {
   readonly requests: string;
 }
 
-/** The requests that were carried out, so that a repeat has no effect. No command changes them. */
+/** The meta group's request table, which deduplicates retried commands. It has no commands of its own. */
 export class Requests implements MetaPart<never, StoredRequests> {
   #table = new RequestTable();
 
-  /** Executes a request, or returns the outcome that it had. */
+  /** Executes a request, or returns its earlier outcome. */
   once(request: RequestId | undefined, execute: () => ApplyOutcome): ApplyOutcome {
     return this.#table.once(request, execute);
   }

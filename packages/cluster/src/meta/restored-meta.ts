@@ -11,7 +11,7 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import type { FormationRecord } from "../base/members.ts";
 import { MetaState } from "./state.ts";
 
-/** Stands for the cluster that is still to form, while the state is checked. */
+/** A placeholder for the future cluster, used to validate the state. */
 const ANY_CLUSTER: FormationRecord = {
   ...{ clusterUuid: "", clusterName: "", replicas: 1, groupsPerHeader: 1, precision: "ms" },
   members: [{ id: 1, uuid: "", addresses: { host: "", metaPort: 0, dataPort: 0, clientPort: 0 } }],
@@ -19,20 +19,20 @@ const ANY_CLUSTER: FormationRecord = {
 };
 
 /**
- * The state of the meta group in a backup, as a new cluster takes it over: whole, but for members and places, feeds, export
- * tasks and what it knew of backups. It takes writes. What counts on must not begin anew. A drop with an old number would look like a repeat to
- * the data groups, and a part with an old number would make files whose names exist.
+ * A backup's meta state, as a new cluster inherits it: everything except the plan, feeds, export tasks, backup records
+ * and read-only mode. Counters must continue rather than restart. A drop with a reused number would look like a retry
+ * to the data groups, and a part with a reused number would create files whose names exist.
  */
 export class RestoredMeta {
   readonly storageGroups: readonly string[];
   readonly ttls: readonly Ttl[];
   readonly encoderVersion: EncoderVersion;
-  /** The last group that split off from another. Undefined: none has. */
+  /** The last group created by a split, if any. */
   readonly lastPart: GroupNumber | undefined;
   readonly #fields: object;
   readonly #names: ReadonlySet<string>;
 
-  /** FORMAT_UNKNOWN for the state of a newer release, FRAME_MALFORMED for what is no such state. */
+  /** Throws FORMAT_UNKNOWN for the state of a newer release, and FRAME_MALFORMED for invalid input. */
   constructor(json: string, { withoutTtl = false } = {}) {
     try {
       const { plan, feeds: _feeds, exports: _exports, backups: _backups, ...kept } = JSON.parse(json) as Stored;

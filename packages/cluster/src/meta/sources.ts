@@ -1,15 +1,15 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
 
-/** Another cluster that sends its rows to this one. */
+/** A source cluster, which syncs its rows to this one. */
 export interface SourcePlan {
-  /** The number that the sending cluster gave to this copy of its rows. Data groups note it with the rows. */
+  /** The id of the change feed in the source cluster. Data groups record it with the imported rows. */
   readonly feed: number;
   readonly clusterUuid: string;
   readonly clusterName: string;
   /** Its rows arrive below this path. */
   readonly targetPath: string;
-  /** Clusters whose rows it has because they send them, with the path below which it has them. */
+  /** The clusters whose rows the source has received and forwards, each with the path under which it stores them. */
   readonly passesOn: readonly PassedOn[];
 }
 
@@ -19,15 +19,14 @@ interface PassedOn {
 }
 
 export type SourceCommand =
-  /** Takes the place of what is known of the same feed. Does nothing when that is the same. */
+  /** Replaces the record of the same feed. No effect if nothing changed. */
   (SourcePlan & { readonly kind: "noteSource" }) | { readonly kind: "forgetSource"; readonly feed: number };
 
 const MAX_TEXT_LENGTH = 4096;
 const MAX_SOURCES = 10_000;
-/** All nodes have the list in memory, and write it with each checkpoint of the meta state. */
+/** Every node keeps the list in memory, and writes it with each meta checkpoint. */
 const MAX_PASSED_ON = 10_000;
 
-/** Undefined when the fields are no such command. */
 export function readSourceCommand(fields: CommandFields): SourceCommand | undefined {
   const { kind, clusterUuid, clusterName, targetPath } = fields;
   const feed = Number(fields["feed"]);
@@ -53,7 +52,7 @@ function isText(value: unknown): value is string {
 }
 
 interface StoredSources {
-  /** Missing while there has been no source. */
+  /** Absent until the first source is recorded. */
   readonly sources?: readonly SourcePlan[];
 }
 
@@ -92,5 +91,5 @@ export class Sources implements MetaPart<SourceCommand, StoredSources> {
 const TOO_MANY: ApplyOutcome = {
   ok: false,
   code: "UNSUPPORTED",
-  message: `more than ${MAX_SOURCES} clusters would send rows to this one, or pass them on: forget those that are gone`,
+  message: `more than ${MAX_SOURCES} clusters would send rows to this one, directly or indirectly: remove the sources that no longer exist`,
 };

@@ -41,7 +41,7 @@ import { Versions } from "./versions.ts";
 
 type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], object> };
 
-/** The parts of the state, in the order in which a snapshot has their fields. */
+/** Creates the parts of the state, in the order of their fields in a snapshot. */
 function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
   const access = new Access();
@@ -71,11 +71,11 @@ function inOrder(parts: AnyParts): readonly MetaPart<never, object>[] {
 interface Snapshot {
   readonly format: 1;
   readonly index: number;
-  /** Hexadecimal; see GroupState. Missing in states from before there were snapshots. */
+  /** Hexadecimal; see GroupState. Absent in states that predate snapshots. */
   readonly groupState?: string;
 }
 
-/** The state that the meta group replicates, and so all nodes share. */
+/** The meta state, which the meta group replicates to all nodes. */
 export class MetaState {
   readonly formation: FormationRecord;
   readonly #parts: ReturnType<typeof makeParts>;
@@ -89,13 +89,12 @@ export class MetaState {
   }
 
   /**
-   * Takes over a state that `encode` wrote, here or on another node. FRAME_MALFORMED for anything else: then nothing
-   * has changed.
+   * Restores a state that `encode` wrote on any node. Throws FRAME_MALFORMED, and changes nothing, if it is invalid.
    */
   restore(snapshot: Uint8Array): void {
     const saved = parseSnapshot(snapshot);
     const groupState = hexBytes(saved.groupState ?? "");
-    // What cannot be taken over throws here.
+    // Restore into scratch parts first, so that invalid input throws before anything changes.
     for (const part of inOrder(makeParts(this.formation))) part.restore(saved);
     for (const part of inOrder(this.#parts)) part.restore(saved);
     this.#appliedIndex = saved.index;
@@ -107,22 +106,22 @@ export class MetaState {
     return this.#groupState;
   }
 
-  /** The copies of the cluster's rows outside. */
+  /** The change feeds of sync targets and exports. */
   get feeds(): readonly CopyFeed[] {
     return this.#parts.feeds.list;
   }
 
-  /** The clusters that send their rows to this one, by the feed that each has there. */
+  /** The clusters that sync their rows to this one, by the id of their feed. */
   get sources(): ReadonlyMap<number, SourcePlan> {
     return this.#parts.sources.byFeed;
   }
 
-  /** The tasks that export rows to tables, and those that have ended. */
+  /** The current and the ended export tasks. */
   get exports(): Exports["lists"] {
     return this.#parts.exports.lists;
   }
 
-  /** The last good backup, and since when a restored cluster runs. */
+  /** The last successful backup, and the start time of a restored cluster. */
   get backups(): Backups["known"] {
     return this.#parts.backups.known;
   }
@@ -132,7 +131,7 @@ export class MetaState {
     return this.#parts.mode.isReadOnly;
   }
 
-  /** The same list for as long as none of them changes. */
+  /** Returns the same array until a query changes. */
   get continuousQueries(): readonly ContinuousQuery[] {
     return this.#parts.continuousQueries.list;
   }
@@ -154,7 +153,7 @@ export class MetaState {
     return this.plan.table;
   }
 
-  /** The nodes that have a replica of a group or get one. All nodes are in the meta group. */
+  /** Returns the nodes that have a replica of a group or are about to receive one. For the meta group, that is all. */
   membersOf(group: GroupNumber): readonly NodeId[] {
     return group === META_GROUP ? this.members.map(({ id }) => id) : this.table.holdersOf(group);
   }
@@ -165,12 +164,12 @@ export class MetaState {
     return this.plan.formed.plan(group)?.members ?? [];
   }
 
-  /** The data groups with which a node began when the cluster formed. */
+  /** Returns the data groups that a node had when the cluster formed. */
   foundedBy(node: NodeId): readonly GroupNumber[] {
     return this.plan.formed.groups.filter(({ members }) => members.includes(node)).map(({ group }) => group);
   }
 
-  /** The preferred leader of a group. 0: any node. */
+  /** Returns the preferred leader of a group, or 0 if there is none. */
   homeOf(group: GroupNumber): NodeId {
     return this.table.homeOf(group);
   }
@@ -180,17 +179,17 @@ export class MetaState {
     return this.table.plan(group)?.epoch ?? 0;
   }
 
-  /** The parts into which a data group is to split. Undefined: none, or no group splits now because moves are paused. */
+  /** Returns the parts of a group's planned split. Undefined if none is planned or moves are paused. */
   partsOf(group: GroupNumber): readonly SplitPart[] | undefined {
     return this.plan.isPaused ? undefined : this.table.plan(group)?.parts;
   }
 
-  /** How many groups are to split before this one. */
+  /** Returns the number of planned splits that precede this group's. */
   splitsBefore(group: GroupNumber): number {
     return this.table.splitting.findIndex((plan) => plan.group === group);
   }
 
-  /** True while any data group is to split. */
+  /** True while any data group has a planned split. */
   get isSplitting(): boolean {
     return !this.plan.isPaused && this.table.splitting.length > 0;
   }
@@ -203,17 +202,17 @@ export class MetaState {
     return this.plan.nodes;
   }
 
-  /** The newest encoder that all members know. */
+  /** The newest encoder that all members support. */
   get encoderVersion(): EncoderVersion {
     return this.#parts.versions.encoder;
   }
 
-  /** The newest cluster version that all members know; see `knows`. */
+  /** The newest cluster version that all members support; see `knows`. */
   get clusterVersion(): ClusterVersion {
     return this.#parts.versions.cluster;
   }
 
-  /** The newest rules allow writes that nodes of the first release refuse. */
+  /** The newest rules allow writes that nodes of 0.1.0 reject. */
   get writeRules(): WriteRules {
     return knows(this, "newestWriteRules") ? "newest" : "first release";
   }
@@ -245,7 +244,7 @@ export class MetaState {
     this.#appliedIndex = entry.index;
     if (entry.kind !== EntryKind.PHYSICAL_PLAN) return { ok: true, affected: 0 };
     const { request, ...command } = decodeMetaCommand(entry.payload);
-    // Not stored as the outcome of the request, so that a repeat is judged again.
+    // Not stored in the request table, so that a retry is evaluated again.
     const busy = this.#parts.storageGroups.whileDropping(command.command);
     return busy ?? this.#parts.requests.once(request, () => this.#execute(command));
   }
@@ -257,7 +256,7 @@ export class MetaState {
     return outcome;
   }
 
-  /** What a command of one part means for another. */
+  /** Applies the effects that a command of one part has on other parts. */
   #follow(command: MetaCommand): void {
     if (command.kind === "deleteStorageGroups") this.#parts.templates.unsetWithin(command.paths);
     if (command.kind === "dropUser") this.#parts.continuousQueries.userDropped(command.user);

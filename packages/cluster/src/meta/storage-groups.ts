@@ -3,13 +3,15 @@ import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
 import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
 
-/** What `CREATE DATABASE … WITH` says besides the time to live, by its names in upper case. It is kept, and has no effect. */
+/**
+ * The settings of `CREATE DATABASE … WITH` other than the TTL, by upper-case name. They are stored but have no effect.
+ */
 export type StorageGroupSettings = Readonly<Record<string, number>>;
 
-/** What a command sets for a storage group. All but `ttlMs` only for members that know `ttlOfPaths`. */
+/** The values that a command sets for a storage group. All but `ttlMs` require the feature `ttlOfPaths`. */
 export interface StorageGroupChange {
   readonly ttlMs?: number;
-  /** `ttlMs` is a user's, and not `default_ttl`. */
+  /** `ttlMs` was set by a user, and is not `default_ttl`. */
   readonly isTtlChosen?: true;
   readonly settings?: StorageGroupSettings;
 }
@@ -17,19 +19,19 @@ export interface StorageGroupChange {
 /** The commands that change storage groups. */
 export type StorageGroupCommand =
   | ({ readonly kind: "createStorageGroup"; readonly path: string } & StorageGroupChange)
-  /** These two only for members that know `ttlOfPaths`. */
+  /** These two require the feature `ttlOfPaths`. */
   | ({ readonly kind: "alterStorageGroup"; readonly path: string } & StorageGroupChange)
   | { readonly kind: "setTtlOfPath"; readonly path: string; readonly reach: TtlReach; readonly ttlMs?: number }
   /**
-   * Without `ttlMs` the points of the storage group do not expire. `reachesBelow`: the command holds for all storage
-   * groups at and below the path. Only for members that know `ttlBelow`.
+   * Without `ttlMs`, the storage group's points do not expire. With `reachesBelow`, which requires the feature
+   * `ttlBelow`, the command applies to all storage groups at and below the path.
    */
   | { readonly kind: "setTtl"; readonly path: string; readonly ttlMs?: number; readonly reachesBelow?: boolean }
-  /** The storage groups vanish at once. `dropDone` follows when every data group has dropped their series. */
+  /** The storage groups disappear immediately. `dropDone` follows when every data group has dropped their series. */
   | { readonly kind: "deleteStorageGroups"; readonly paths: readonly string[] }
   | { readonly kind: "dropDone"; readonly path: string; readonly number: number };
 
-/** PATH_INVALID for a path that cannot be a storage group. */
+/** Throws PATH_INVALID for a path that cannot be a storage group. */
 export function readStorageGroupCommand(fields: CommandFields): StorageGroupCommand | undefined {
   const { kind, path, paths, number, ttlMs, reachesBelow, settings, isTtlChosen } = fields;
   if (!(ttlMs === undefined || isTtl(ttlMs))) return undefined;
@@ -81,12 +83,12 @@ function areSettings(value: unknown): value is StorageGroupSettings {
 
 function checkPath(path: string): void {
   if (splitPath(path).length < 2)
-    throw new RingtideError("PATH_INVALID", `'${path}' is no storage group: it needs a name below root`);
+    throw new RingtideError("PATH_INVALID", `'${path}' is not a storage group: it needs a name below root`);
 }
 
 /**
- * A deleted storage group whose series the data groups still have to drop. `number` rises with each deletion, so it
- * tells two deletions of one path apart.
+ * A deleted storage group whose series the data groups still have to drop. `number` increases with each deletion, and
+ * distinguishes two deletions of one path.
  */
 export interface Drop {
   readonly path: string;
@@ -100,15 +102,15 @@ interface StoredStorageGroups {
   readonly ttls: readonly Ttl[];
   readonly drops: readonly Drop[];
   readonly lastDrop: number;
-  /** Missing while no storage group has any. */
+  /** Absent while no storage group has settings. */
   readonly storageGroupSettings?: readonly (readonly [path: string, settings: StorageGroupSettings])[];
 }
 
 function noStorageGroup(path: string): ApplyOutcome {
-  return { ok: false, code: "STORAGE_GROUP_NOT_FOUND", message: `${path} is no storage group` };
+  return { ok: false, code: "STORAGE_GROUP_NOT_FOUND", message: `${path} is not a storage group` };
 }
 
-/** Storage groups, their times to live, and those that are being deleted. */
+/** The storage groups, their TTLs, and the deletions in progress. */
 export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorageGroups> {
   readonly #names = new Set<string>();
   readonly #ttls = new Ttls(this.#names);
@@ -136,20 +138,20 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return this.#settings.get(storageGroup) ?? {};
   }
 
-  /** Drops that are under way, in the order of the deletions. */
+  /** The deletions in progress, oldest first. */
   get drops(): readonly Drop[] {
     return Array.from(this.#drops.values()).sort((a, b) => a.number - b.number);
   }
 
   /**
-   * The storage group that contains the path. This is asked for every write, so it looks up the path's prefixes instead
-   * of walking through all storage groups.
+   * Returns the storage group that contains the path. Every write calls this, so it looks up the path's prefixes
+   * instead of scanning all storage groups.
    */
   groupOf(path: string): string | undefined {
     return findPrefix(path, (prefix) => this.#names.has(prefix));
   }
 
-  /** The outcome of a command that has to wait until a deletion is done. Undefined for all others. */
+  /** Returns a rejection if the command must wait for a deletion to finish, and otherwise undefined. */
   whileDropping(command: { readonly kind: string; readonly path?: string }): ApplyOutcome | undefined {
     const { kind, path } = command;
     if (kind !== "createStorageGroup" || path === undefined) return undefined;
@@ -159,7 +161,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       : {
           ok: false,
           code: "OVERLOADED",
-          message: `${busy} is still being deleted, with ${this.#drops.size} storage groups in all: try again`,
+          message: `${busy} is still being deleted (${this.#drops.size} storage groups in total): retry shortly`,
         };
   }
 
@@ -188,6 +190,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
         return {
           ok: false,
           code: "STORAGE_GROUP_EXISTS",
+          // This imitates IoTDB's wording. Do not change it.
           message: `${existing} has already been set to storage group`,
         };
       }
@@ -196,7 +199,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return this.#change(command);
   }
 
-  /** `default_ttl` does not take the place of what was set for `path.**` before the storage group was there. */
+  /** `default_ttl` does not override a TTL that was set for `path.**` before the storage group existed. */
   #change({ path, ttlMs, isTtlChosen, settings }: { readonly path: string } & StorageGroupChange): ApplyOutcome {
     if (ttlMs !== undefined && isTtlChosen) this.#ttls.replace(path, ttlMs);
     else if (ttlMs !== undefined) this.#ttls.add(path, ttlMs);
@@ -204,7 +207,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return { ok: true, affected: 1 };
   }
 
-  /** A path without `.**` that has storage groups at or below it means each of them. */
+  /** A path without `.**` that has storage groups at or below it applies to each of them. */
   #setTtlOfPath({ path, reach, ...ttl }: Extract<StorageGroupCommand, { kind: "setTtlOfPath" }>): ApplyOutcome {
     if (reach === "below") return this.#ttls.set(path, reach, ttl.ttlMs);
     const outcome = this.#setTtl({ ...ttl, kind: "setTtl", path, reachesBelow: true });
@@ -216,7 +219,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     const groups = Array.from(this.#names).filter((group) =>
       reachesBelow ? isPrefixPath(path, group) : group === path,
     );
-    // What was set for the path as a whole goes too.
+    // Unsetting also removes the TTL of the path itself.
     const removed = ttlMs === undefined ? this.#ttls.replace(path, undefined) : 0;
     if (groups.length === 0) return removed === 0 ? noStorageGroup(path) : { ok: true, affected: 1 };
     for (const group of groups) this.#ttls.replace(group, ttlMs);
@@ -238,7 +241,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return { ok: true, affected: paths.length };
   }
 
-  /** A late repeat must not end a later drop of a storage group that was created and deleted again. */
+  /** A late retry must not complete a later drop of a storage group that was recreated and deleted again. */
   #dropDone({ path, number }: Drop): number {
     return this.#drops.get(path)?.number === number && this.#drops.delete(path) ? 1 : 0;
   }

@@ -15,7 +15,7 @@ export type TemplateCommand =
   | { readonly kind: "dropTemplate"; readonly name: string }
   | { readonly kind: "setTemplate" | "unsetTemplate"; readonly name: string; readonly path: string };
 
-/** Undefined when the fields are no such command. PATH_INVALID for a path that is none. */
+/** Throws PATH_INVALID for an invalid path. */
 export function readTemplateCommand(fields: CommandFields): TemplateCommand | undefined {
   const { kind, name, isAligned, measurement, path } = fields;
   if (typeof name !== "string" || name === "") return undefined;
@@ -64,14 +64,14 @@ const MAX_TEMPLATE_SIZE = 1024 * 1024;
 const MAX_SIZE_OF_ALL = 8 * MAX_TEMPLATE_SIZE;
 const SERIES_OVERHEAD = 64;
 
-/** About the characters that series take in a checkpoint. */
+/** Estimates the size of the series in a checkpoint, in characters. */
 function sizeOf(series: readonly TemplateSeries[]): number {
   const texts = series.map(({ measurement, encoding, compression }) => measurement + encoding + compression);
   return texts.reduce((sum, { length }) => sum + length + SERIES_OVERHEAD, 0);
 }
 
 interface StoredTemplates {
-  /** Missing while there is no template. */
+  /** Absent while there are no templates. */
   readonly templates?: readonly (Template & { readonly paths: readonly string[] })[];
 }
 
@@ -81,11 +81,11 @@ function refusal(code: ErrorCode, message: string): ApplyOutcome {
   return { ok: false, code, message };
 }
 
-/** Templates, and the paths that they are set on. Which devices use one is known to the data groups only. */
+/** The templates, and the paths that they are set on. Only the data groups know which devices use one. */
 export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
   readonly #storageGroups: Pick<StorageGroups, "groupOf">;
   readonly #byName = new Map<string, Template>();
-  /** Names by path. No path lies below another. */
+  /** Template names by path. No path is below another. */
   readonly #set = new Map<string, string>();
 
   constructor(storageGroups: Pick<StorageGroups, "groupOf">) {
@@ -105,14 +105,14 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     return this.#byName.get(name);
   }
 
-  /** The paths that a template is set on, or any if `name` is undefined. Sorted. */
+  /** Returns the sorted paths on which the template is set, or on which any is set if `name` is undefined. */
   pathsOf(name: string | undefined): readonly string[] {
     return Array.from(this.#set)
       .flatMap(([path, set]) => (name === undefined || set === name ? [path] : []))
       .sort();
   }
 
-  /** The template that is set on the device or above it, and where. */
+  /** Returns the template that is set on or above the device, and the path on which it is set. */
   setOn(device: string): (TemplateUse & { readonly path: string }) | undefined {
     const path = findPrefix(device, (prefix) => this.#set.has(prefix));
     const template = path === undefined ? undefined : this.#byName.get(this.#set.get(path) ?? "");
@@ -139,7 +139,7 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     }
   }
 
-  /** A deleted storage group takes along what was set within it. */
+  /** Unsets the templates that were set within deleted storage groups. */
   unsetWithin(storageGroups: readonly string[]): void {
     const deleted = new Set(storageGroups);
     for (const path of this.#set.keys())
@@ -151,7 +151,7 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     if (name.length > MAX_NAME_LENGTH)
       return refusal("TEMPLATE_LIMIT", `the name of a template has at most ${MAX_NAME_LENGTH} characters`);
     if (this.#byName.size >= MAX_TEMPLATES)
-      return refusal("TEMPLATE_LIMIT", `there are ${MAX_TEMPLATES} templates, which is the most: drop one first`);
+      return refusal("TEMPLATE_LIMIT", `the limit of ${MAX_TEMPLATES} templates is reached: drop one first`);
     return this.#extend({ name, isAligned, series: [] }, series);
   }
 
@@ -176,7 +176,7 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     return DONE;
   }
 
-  /** Takes out a series, or all that are nested below a path. */
+  /** Removes a series, or all series nested below a path. */
   #prune(template: Template, measurement: string): ApplyOutcome {
     const series = template.series.filter((one) => !isPrefixPath(measurement, one.measurement));
     if (series.length === template.series.length)
@@ -198,15 +198,15 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
 
   #setOnPath({ name }: Template, path: string): ApplyOutcome {
     if (this.#storageGroups.groupOf(path) === undefined)
-      return refusal("STORAGE_GROUP_NOT_FOUND", `${path} lies in no storage group: create one for it first`);
-    // The first by name: the order of the map differs between nodes that were restored at different times.
+      return refusal("STORAGE_GROUP_NOT_FOUND", `${path} is not in any storage group: create one for it first`);
+    // Sort, because the map's order differs between nodes that were restored at different times.
     const [other] = [...this.#set.keys()].filter((one) => isPrefixPath(one, path) || isPrefixPath(path, one)).sort();
     if (other !== undefined)
       return refusal("TEMPLATE_CONFLICT", `template ${this.#set.get(other)} is set on ${other}: a device has only one`);
     if (this.#set.size >= MAX_PATHS)
       return refusal(
         "TEMPLATE_LIMIT",
-        `templates are set on ${MAX_PATHS} paths, which is the most: set them higher up`,
+        `templates are set on ${MAX_PATHS} paths, which is the limit: set them higher up`,
       );
     this.#set.set(path, name);
     return DONE;

@@ -1,15 +1,15 @@
 import { isPrefixPath, type Ttl, ttlTopOf } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 
-/** Which devices a command means: those at and below its path, those below it, or the one with that path. */
+/** The devices that a TTL command applies to: those at and below its path, those below it, or the one at the path. */
 export type TtlReach = "all" | "below" | "device";
 
 export const TTL_REACHES: readonly TtlReach[] = ["all", "below", "device"];
 
-/** Each query carries all of them to its replicas. Those of storage groups do not count. */
+/** Limited because every query sends all TTLs to its replicas. TTLs of storage groups do not count. */
 const MAX_OF_OTHER_PATHS = 1000;
 
-/** The times to live of a cluster. Paths are written as `Ttl` says. */
+/** The TTLs of a cluster. See `Ttl` for the path notation. */
 export class Ttls {
   readonly #byPath = new Map<string, number>();
   readonly #storageGroups: ReadonlySet<string>;
@@ -19,7 +19,7 @@ export class Ttls {
     this.#storageGroups = storageGroups;
   }
 
-  /** Sorted by path. Every write asks for it, so it stays the same array until something changes. */
+  /** Sorted by path. Every write reads it, so it stays the same array until something changes. */
   get list(): readonly Ttl[] {
     this.#list ??= Array.from(this.#byPath, ([path, ttlMs]) => ({ path, ttlMs })).sort((a, b) =>
       a.path < b.path ? -1 : 1,
@@ -32,7 +32,7 @@ export class Ttls {
     this.#byPath.set(path, ttlMs);
   }
 
-  /** Takes the place of all that was set for this very path. Returns how many there were. */
+  /** Replaces all TTLs that were set for exactly this path. Returns how many there were. */
   replace(path: string, ttlMs: number | undefined): number {
     this.#list = undefined;
     const removed = [path, `${path}.**`, `${path}!`].filter((one) => this.#byPath.delete(one)).length;
@@ -40,16 +40,16 @@ export class Ttls {
     return removed;
   }
 
-  /** For a path that need not be a storage group. */
+  /** Sets or unsets the TTL of a path that need not be a storage group. */
   set(path: string, reach: TtlReach, ttlMs: number | undefined): ApplyOutcome {
     const marked = { all: path, below: `${path}.**`, device: `${path}!` }[reach];
-    // What is below a storage group has the time to live of that group, which clients of every release see.
+    // A TTL for everything below a storage group is stored as the group's own, which clients of every release see.
     const key = reach === "below" && this.#storageGroups.has(path) ? path : marked;
     if (ttlMs !== undefined && !this.#byPath.has(key) && !this.#storageGroups.has(key) && this.#isFull)
       return {
         ok: false,
         code: "SQL_SEMANTIC",
-        message: `${MAX_OF_OTHER_PATHS} paths besides storage groups have a time to live: set one for a path above several`,
+        message: `${MAX_OF_OTHER_PATHS} paths other than storage groups have a TTL, which is the limit: set one TTL on a common parent path`,
       };
     this.#list = undefined;
     let removed = this.#byPath.delete(marked) ? 1 : 0;
@@ -65,7 +65,7 @@ export class Ttls {
     );
   }
 
-  /** Forgets those at and below a storage group. */
+  /** Removes the TTLs at and below a storage group. */
   forget(storageGroup: string): void {
     this.#list = undefined;
     for (const path of this.#byPath.keys()) if (isPrefixPath(storageGroup, ttlTopOf(path))) this.#byPath.delete(path);

@@ -3,14 +3,14 @@ import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import { type ClusterVersion, knownClusterVersion } from "../base/version.ts";
 import type { CommandFields, MetaPart } from "./part.ts";
 
-/** The commands that switch to a newer version of something. */
+/** The commands that switch the cluster to a newer encoder or cluster version. */
 export type VersionCommand =
-  /** All members know this block encoder, so it is used from now on. */
+  /** All members support this block encoder, so it is used from now on. */
   | { readonly kind: "setEncoderVersion"; readonly version: EncoderVersion }
-  /** All members know this version, so they may send and write what is new in it. */
+  /** All members support this version, so they may use its features. */
   | { readonly kind: "setClusterVersion"; readonly version: ClusterVersion };
 
-/** FORMAT_UNKNOWN when this program is too old for the version. */
+/** Throws FORMAT_UNKNOWN if this release is too old for the version. */
 export function readVersionCommand({ kind, version }: CommandFields): VersionCommand | undefined {
   if (typeof version !== "number") return undefined;
   if (kind === "setEncoderVersion") return { kind, version: knownEncoderVersion(version) };
@@ -18,13 +18,13 @@ export function readVersionCommand({ kind, version }: CommandFields): VersionCom
 }
 
 interface StoredVersions {
-  /** Missing in old states: means 1. */
+  /** Absent in old states, which means 1. */
   readonly encoderVersion?: number;
-  /** Missing while the cluster has version 1. */
+  /** Absent while the cluster has version 1. */
   readonly clusterVersion?: number;
 }
 
-/** The newest versions that all members know. */
+/** The newest versions that all members support. */
 export class Versions implements MetaPart<VersionCommand, StoredVersions> {
   #encoder: EncoderVersion = 1;
   #cluster: ClusterVersion = 1;
@@ -38,7 +38,7 @@ export class Versions implements MetaPart<VersionCommand, StoredVersions> {
   }
 
   execute(command: VersionCommand): ApplyOutcome {
-    // A command of an earlier leader may be applied late.
+    // Versions never decrease, because a command of an earlier leader may be applied late.
     if (command.kind === "setEncoderVersion") {
       if (command.version > this.#encoder) this.#encoder = command.version;
     } else if (command.version > this.#cluster) this.#cluster = command.version;
@@ -46,7 +46,7 @@ export class Versions implements MetaPart<VersionCommand, StoredVersions> {
   }
 
   store(): StoredVersions {
-    // Left out while members may run the first release, which does not write it.
+    // The cluster version is omitted while members may run 0.1.0, which does not write it.
     return { encoderVersion: this.#encoder, ...(this.#cluster > 1 && { clusterVersion: this.#cluster }) };
   }
 
