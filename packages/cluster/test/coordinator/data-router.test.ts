@@ -10,10 +10,10 @@ import { MetaState } from "../../src/meta/state.ts";
 
 const GROUP = dataGroup(1, 0);
 
-/** A write to a known storage group asks for nothing else. */
+/** A write to a known storage group needs no other dependency. */
 const unexpected = () => expect.unreachable();
 
-/** The state of a cluster of one node and one data group, which is to split. */
+/** The state of a cluster with one node and one data group, which has a planned split. */
 function stateBeforeSplit(): MetaState {
   const addresses = { host: "h", metaPort: 1, dataPort: 3, clientPort: 5 };
   const state = new MetaState(
@@ -37,7 +37,9 @@ function apply(state: MetaState, command: MetaCommand): void {
   expect(outcome).toMatchObject({ ok: true });
 }
 
-/** Sends a write to a group that refuses the last of these attempts, because it has split. Returns what its part gets. */
+/**
+ * Sends a write to a group that rejects the last attempt because it has split. Returns the request that its part gets.
+ */
 async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | undefined> {
   const metaState = stateBeforeSplit();
   let sent: { readonly request: RequestId | undefined; readonly epoch: number } | undefined;
@@ -81,7 +83,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
   return sent?.request;
 }
 
-it("a write that a split refused counts as a repeat only if an earlier attempt may have taken effect", async () => {
+it("a write rejected by a split counts as a retry only if an earlier attempt may have taken effect", async () => {
   expect(await sentToPart([false])).toMatchObject({ sequence: 1, retry: false });
   expect(await sentToPart([false, true])).toMatchObject({ sequence: 1, retry: true });
 });

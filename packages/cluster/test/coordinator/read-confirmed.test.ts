@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { readConfirmed } from "../../src/coordinator/read-confirmed.ts";
 import type { RaftGroup } from "../../src/group/raft-group.ts";
 
-/** A read of three messages at a leader whose confirmation the test decides. Notes what happens to the read. */
+/** Starts a read of three messages on a leader whose confirmation the test controls, and records what happens to it. */
 function start(status: { readonly leaderReady: boolean; readonly applied: number; readonly commit: number }) {
   const notes: string[] = [];
   const confirmation = Promise.withResolvers<number>();
@@ -32,12 +32,12 @@ function start(status: { readonly leaderReady: boolean; readonly applied: number
   return { notes, confirmation, reading };
 }
 
-/** Lets more turns of the event loop pass than a read needs to begin or end. */
+/** Runs more event loop iterations than a read needs to start or end. */
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-it("begins a read while the leader is confirmed, and hands it out afterwards", async () => {
+it("starts a read during the confirmation, and returns its result afterward", async () => {
   const { notes, confirmation, reading } = start({ leaderReady: true, applied: 7, commit: 7 });
   let isHandedOut = false;
   void reading.then(() => (isHandedOut = true));
@@ -49,7 +49,7 @@ it("begins a read while the leader is confirmed, and hands it out afterwards", a
   expect(notes).toEqual(["made 1", "made 2", "made 3", "ended"]);
 });
 
-it("hands nothing out when the leader is not confirmed, and ends the read", async () => {
+it("returns nothing when the leader is not confirmed, and ends the read", async () => {
   const { notes, confirmation, reading } = start({ leaderReady: true, applied: 7, commit: 7 });
   await turns();
   confirmation.reject(new RingtideError("NOT_LEADER", "another node leads"));
@@ -68,7 +68,7 @@ it("ends the read when its caller leaves before the first message", async () => 
 it.each([
   ["has not applied all that is committed", { leaderReady: true, applied: 6, commit: 7 }],
   ["does not know yet what earlier leaders committed", { leaderReady: false, applied: 7, commit: 7 }],
-])("waits with the read while the leader %s", async (_, status) => {
+])("delays the read while the leader %s", async (_, status) => {
   const { notes, confirmation, reading } = start(status);
   await turns();
   expect(notes).toEqual([]);

@@ -7,7 +7,7 @@ import type { Leaders } from "../../src/coordinator/leaders.ts";
 const GROUP = 16;
 const ALL = [1, 2, 3];
 
-/** A group whose replicas are all damaged until `wholeAtMs`. `wait` returns how long a read has waited for a whole one. */
+/** A group whose replicas are all damaged until `wholeAtMs`. `wait` returns how long a read waited for a repair. */
 function damagedUntil(wholeAtMs: number) {
   const world = new World(1);
   const { clock } = world.addMachine("node1").start();
@@ -32,17 +32,17 @@ function damagedUntil(wholeAtMs: number) {
   return wait;
 }
 
-it("waits for the repair of new damage to all replicas, also on a busy machine", async () => {
+it("waits for the repair of new damage to all replicas, even on a busy machine", async () => {
   expect(await damagedUntil(15_000)()).toEqual({ fit: ALL, seconds: 15 });
 });
 
-it("holds up reads only shortly when the damage stays", async () => {
+it("delays reads only briefly when the damage persists", async () => {
   const wait = damagedUntil(Number.POSITIVE_INFINITY);
   expect(await wait()).toEqual({ fit: [], seconds: 20 });
   expect(await wait()).toEqual({ fit: [], seconds: 5 });
 });
 
-it("waits as long for the next damage, though nobody has read since the last was repaired", async () => {
+it("treats later damage as new, even if there was no read after the last repair", async () => {
   const wait = damagedUntil(Number.POSITIVE_INFINITY);
   await wait();
   expect(await wait(600_000)).toEqual({ fit: [], seconds: 20 });

@@ -27,7 +27,7 @@ it("gives clients time when the last group has just split", () => {
   expect(cleaning.due([])).toEqual([]);
 });
 
-it("does not wait for ever for a group that cannot split, nor on a nearly full disk", () => {
+it("does not wait forever for a group that cannot split, and not at all on a nearly full disk", () => {
   const { now, disk, cleaning } = make(true);
   expect(cleaning.due([7])).toEqual([]);
   disk.level = 1;

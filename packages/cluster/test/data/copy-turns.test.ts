@@ -9,7 +9,7 @@ function turnsAt() {
   return { time, turns: new CopyTurns(LEADER, time) };
 }
 
-it("leaves a group to the program that asked last, for twice the time between its questions", () => {
+it("leaves a group to the last consumer for twice its polling interval", () => {
   const { time, turns } = turnsAt();
   const take = (node: number) => turns.take(FEED, node, 60_000);
   expect(turns.silentMs(FEED)).toBeUndefined();
@@ -20,13 +20,13 @@ it("leaves a group to the program that asked last, for twice the time between it
   time.nowMs += 1;
   expect([take(THIRD), take(OTHER)]).toEqual([true, false]);
   expect(turns.take(FEED + 1, OTHER, 60_000)).toBe(true);
-  // Nobody keeps a group for days.
+  // No consumer keeps a group for days.
   turns.take(FEED + 2, OTHER, 1e12);
   time.nowMs += 3_600_000;
   expect(turns.take(FEED + 2, THIRD, 60_000)).toBe(true);
 });
 
-it("hands it to the program beside the leader, but not in the middle of a range", () => {
+it("hands a group to the consumer on the leader's node, but not in the middle of a range", () => {
   const { time, turns } = turnsAt();
   const take = (node: number) => turns.take(FEED, node, 600_000);
   expect([take(OTHER), take(LEADER)]).toEqual([true, false]);
@@ -34,7 +34,7 @@ it("hands it to the program beside the leader, but not in the middle of a range"
   expect([take(THIRD), take(LEADER), take(OTHER)]).toEqual([false, true, false]);
   turns.retain(new Set());
   expect(take(OTHER)).toBe(true);
-  // The other program has stopped in the middle.
+  // The other consumer has stopped in the middle of a range.
   time.nowMs += 30_000;
   expect(take(LEADER)).toBe(true);
 });

@@ -48,7 +48,7 @@ function feedWith(borders: Partial<Pick<Feed, "done" | "end">>): Feed {
   };
 }
 
-it("says how long rows wait that no program asks for, also of a group that none has ever asked for", () => {
+it("reports how long rows have waited unrequested, even for a group that was never requested", () => {
   const progress = makeProgress();
   expect(waitingAfter(progress, 0, HOUR_MS / 2), "a new leader cannot know yet").toBeUndefined();
   expect(waitingAfter(progress, HOUR_MS / 2, 2 * HOUR_MS)).toBe(2 * HOUR_MS);
@@ -62,7 +62,7 @@ it("says how long rows wait that no program asks for, also of a group that none 
   expect(waitingAfter(progress, 4 * HOUR_MS, 5 * HOUR_MS)).toBeUndefined();
 });
 
-it("counts on after a change of the leader", () => {
+it("keeps counting after a leader change", () => {
   const flushedMs = BEGAN_MS;
   feeds = [feedWith({ done: { index: 5, name: 1, nextSeriesId: 1, flushedMs } })];
   const progress = makeProgress();

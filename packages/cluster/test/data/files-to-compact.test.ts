@@ -12,7 +12,7 @@ function choose(sizesMib: readonly number[], policy = POLICY): readonly number[]
 }
 
 describe("the files to compact next", () => {
-  it("are neighbours of about one size, the small ones first", () => {
+  it("are adjacent files of similar size, the small ones first", () => {
     expect(choose([])).toEqual([]);
     expect(choose([20, 20, 20])).toEqual([]);
     expect(choose([20, 20, 20, 20])).toEqual([10, 20, 30, 40]);
@@ -21,13 +21,13 @@ describe("the files to compact next", () => {
     expect(choose([20, 0.1, 20, 20, 0.1, 20])).toEqual([10, 20, 30, 40, 50, 60]);
   });
 
-  it("never become larger than the policy says", () => {
+  it("never exceed the policy's size limit", () => {
     expect(choose([400, 400, 400, 400])).toEqual([]);
     expect(choose([240, 240, 240, 240, 240, 240])).toEqual([10, 20, 30, 40]);
     expect(choose([600, 600, 600, 600])).toEqual([]);
   });
 
-  it("come to an end, and write each byte only a few times", () => {
+  it("eventually run out, and rewrite each byte only a few times", () => {
     let files = Array.from({ length: 0 }, () => ({ index: 0, sizeBytes: 0 }));
     let writtenMib = 0;
     for (let i = 1; i <= 500; i++) {
@@ -45,7 +45,7 @@ describe("the files to compact next", () => {
   });
 });
 
-it("all files are compacted in runs of neighbours that fit into one file", () => {
+it("all files are compacted in runs of adjacent files that fit into one file", () => {
   const runs = (...sizesMib: number[]) =>
     runsOfAll(
       sizesMib.map((mib, i) => ({ index: i, sizeBytes: mib * MIB })),

@@ -18,11 +18,11 @@ it("is one byte for nodes of released versions, and reads theirs", () => {
   expect(decodeFlush(5, new Uint8Array(0), 2)).toEqual({ encoderVersion: 1, digestVersion: 0 });
 });
 
-it("leaves out digests of the content that only newer nodes know", () => {
+it("ignores content digest versions that only newer nodes support", () => {
   expect(decodeFlush(5, Uint8Array.of(2, 1, 9), 2)).toEqual({ encoderVersion: 2, digestVersion: 1 });
 });
 
-it("refuses versions that the state depends on", () => {
+it("rejects unknown versions that the state depends on", () => {
   expect(() => decodeFlush(5, Uint8Array.of(3), 2)).toThrow("update this node");
   expect(() => decodeFlush(5, Uint8Array.of(2, 9, 0), 2)).toThrow("update this node");
 });

@@ -19,7 +19,7 @@ function make() {
   return { now, own, levels, limit };
 }
 
-it("lets a group hold little of the log while the disk here is nearly full", () => {
+it("lets a group hold little of the log while the local disk is nearly full", () => {
   const { own, limit } = make();
   expect(limit.bytes([peer(2), peer(3)])).toBe(512 * MIB);
   own.level = 1;
@@ -27,7 +27,7 @@ it("lets a group hold little of the log while the disk here is nearly full", () 
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);
 });
 
-it("reacts at once to a follower whose disk is nearly full, and then at a bounded rate", () => {
+it("reacts immediately to a follower whose disk is nearly full, and then at a bounded rate", () => {
   const { now, levels, limit } = make();
   levels.set(3, 1);
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);
@@ -37,7 +37,7 @@ it("reacts at once to a follower whose disk is nearly full, and then at a bounde
   expect(limit.bytes([peer(2), peer(3)])).toBe(MIB);
 });
 
-it("ignores the last heartbeat of a node that is away", () => {
+it("ignores the last heartbeat of an offline node", () => {
   const { levels, limit } = make();
   levels.set(3, 2);
   expect(limit.bytes([peer(2), peer(3, false)])).toBe(512 * MIB);

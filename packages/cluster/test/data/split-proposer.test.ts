@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { SplitProposer } from "../../src/data/split-proposer.ts";
 
-/** The leader of a group that is to split after two others. */
+/** The leader of a group whose split is planned after two others. */
 function make() {
   const now = { ms: 1000 };
   const agreed = { isPaused: false, before: 2 };
@@ -40,7 +40,7 @@ function make() {
   return { agreed, tickAfter };
 }
 
-it("waits for the groups before it, but not for ever", () => {
+it("waits for the groups before it, but not forever", () => {
   const { agreed, tickAfter } = make();
   expect(tickAfter(0)).toBe(0);
   expect(tickAfter(9000)).toBe(0);
@@ -57,7 +57,7 @@ it("begins when no group is before it", () => {
   expect(tickAfter(1)).toBe(1);
 });
 
-it("waits for the groups before it also after splits were paused", () => {
+it("waits for the groups before it even after splits were paused", () => {
   const { agreed, tickAfter } = make();
   expect(tickAfter(0)).toBe(0);
   agreed.isPaused = true;

@@ -4,7 +4,7 @@ import { type Entry, EntryKind } from "@ringtide/raft";
 import { expect, it } from "vitest";
 import { Applier } from "../../src/group/applier.ts";
 
-/** A main loop whose turns the test starts. Each turn has time for one entry. */
+/** An event loop that the test steps through. Each iteration has time for one entry. */
 class Turns {
   readonly #due: (() => void)[] = [];
   readonly clock: Clock = {
@@ -121,7 +121,7 @@ it("stops at an entry that cannot be applied, and names its index", () => {
   ]);
 });
 
-it("rejects callers that wait when it stops", async () => {
+it("rejects waiting callers when it stops", async () => {
   const { applier } = make();
   const waiting = applier.whenApplied(5, never);
   applier.stop(new RingtideError("SHUTTING_DOWN", "the node ends"));

@@ -9,11 +9,11 @@ const BUDGETS: GroupBudgets = {
   diskReserveBytes: 256 * MIB,
 };
 
-it("gives groups that were open before a split less, so that the shares of all still fit the budget", () => {
+it("shrinks the shares of open groups after a split, so that all shares still fit the budget", () => {
   let groups = 3;
   const shares = currentShares(BUDGETS, () => groups);
   const all = (name: keyof GroupShares) => shares[name] * groups;
-  // With the parts of 3 groups, with the replicas of a node that has lost its neighbours, and with one group left.
+  // Before and after a split of 3 groups, on a node that has lost its neighbors, and with one group left.
   for (groups of [3, 12, 192, 1]) {
     expect(all("memtableLimitBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.memtableBudgetBytes);
     expect(all("logMemoryBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.memtableBudgetBytes * (3 / 8));

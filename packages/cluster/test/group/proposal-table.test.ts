@@ -6,7 +6,7 @@ import { ProposalTable } from "../../src/group/proposal-table.ts";
 
 const PROPOSAL = { kind: EntryKind.PHYSICAL_PLAN, session: 0, sequence: 0, payload: new Uint8Array(0) };
 
-/** A table whose time passes when the test says so. */
+/** A table whose clock the test advances. */
 function make() {
   let nowMs = 0;
   const timers = new Map<() => void, number>();
@@ -31,7 +31,7 @@ function make() {
     for (const [i, one] of table.takeDrafts().entries()) table.add(first + i, 1, one);
   };
   const apply = (index: number) => table.applied({ ...PROPOSAL, index, term: 1 }, { ok: true, affected: 1 });
-  /** Returns what callers were told meanwhile. */
+  /** Advances the clock, and returns the results that callers received meanwhile. */
   const passTo = async (ms: number) => {
     nowMs = ms;
     for (const [callback, atMs] of [...timers]) if (atMs <= ms && timers.delete(callback)) callback();
@@ -41,7 +41,7 @@ function make() {
   return { table, counts, draft, place, apply, passTo };
 }
 
-it("sets one timer for many proposals that are answered in time", async () => {
+it("sets one timer for many proposals that complete in time", async () => {
   const { counts, draft, place, apply, passTo } = make();
   for (let index = 1; index <= 50; index++) {
     draft("write", 1000);
@@ -69,7 +69,7 @@ it("lets each proposal time out at its own time, whether it is in the log or not
   expect(await passTo(300)).toEqual(["long WRITE_TIMEOUT"]);
 });
 
-it("keeps the time-out of a draft when the leadership is lost", async () => {
+it("keeps the timeout of a draft when leadership is lost", async () => {
   const { table, draft, place, passTo } = make();
   draft("placed", 10);
   place(1);
@@ -79,7 +79,7 @@ it("keeps the time-out of a draft when the leadership is lost", async () => {
   expect(await passTo(100)).toEqual(["draft WRITE_TIMEOUT"]);
 });
 
-it("does not look for late proposals in each millisecond in which one is due", async () => {
+it("does not scan for timeouts in every millisecond in which one is due", async () => {
   const { counts, draft, passTo } = make();
   for (let timeoutMs = 1; timeoutMs <= 200; timeoutMs++) draft("write", timeoutMs);
   const told: string[] = [];

@@ -15,7 +15,7 @@ function rethrow(error: Error): never {
   throw error;
 }
 
-/** Node 1 of three, on a simulated machine, elected in term 1. The test speaks for the other two. */
+/** Node 1 of three, on a simulated machine, elected in term 1. The test plays the other two. */
 async function leader() {
   const world = new World(1);
   const during = <T>(work: Promise<T>) => world.scheduler.runFor(work, world.nowMs + 60_000);
@@ -42,7 +42,7 @@ async function leader() {
   return { raft, during, settle };
 }
 
-it("a leader that is replaced in the turn of a commit tells that write as a success, and later ones as unknown", async () => {
+it("a leader deposed in the iteration of a commit reports that write as a success, and later ones as unknown", async () => {
   const { raft, during, settle } = await leader();
   const outcomes = Promise.allSettled([raft.propose(WRITE, 10_000), raft.propose(WRITE, 10_000)]);
   await settle();

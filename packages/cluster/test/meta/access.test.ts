@@ -15,7 +15,7 @@ function accessAfter(...commands: readonly AccessCommand[]): Access {
   return access;
 }
 
-it("a privilege holds for its path and all below it, and for nothing beside it", () => {
+it("a privilege applies to its path and everything below it, and to nothing else", () => {
   const access = accessAfter(CREATE_ANN, grant("ann", ["READ_TIMESERIES"], ["root.a.b"], "user"));
   const allowed = (path?: string) => access.may("ann", "READ_TIMESERIES", path);
   expect([allowed("root.a.b"), allowed("root.a.b.c.s"), allowed("root.a.b.**")]).toEqual([true, true, true]);
@@ -26,7 +26,7 @@ it("a privilege holds for its path and all below it, and for nothing beside it",
   expect(access.may("bob", "READ_TIMESERIES", "root.a.b")).toBe(false);
 });
 
-it("a user may do what his roles may, as long as he has them", () => {
+it("a user has the privileges of a role for as long as it is granted", () => {
   const access = accessAfter(
     CREATE_ANN,
     { kind: "createRole", role: "readers" },
@@ -53,7 +53,7 @@ it("the user root always exists, may do everything, and is open until it has a p
   expect([access.isOpen, access.credentialOf("root")]).toEqual([false, "new"]);
 });
 
-it("says what is there already, what is not, and changes nothing then", () => {
+it("reports what already exists or is missing, and then changes nothing", () => {
   const access = accessAfter(CREATE_ANN, grant("ann", ["MONITOR"], ["root"], "user"));
   const { changes } = access;
   const refused: readonly (readonly [AccessCommand, string])[] = [
@@ -69,7 +69,7 @@ it("says what is there already, what is not, and changes nothing then", () => {
   expect(access.changes).toBe(changes);
 });
 
-it("comes back from the stored state as it was, names of any kind included", () => {
+it("is restored unchanged from its stored state, whatever the names are", () => {
   const access = accessAfter(
     ...["ann", "O'Brien", "张伟", "__proto__"].map((user) => ({ ...CREATE_ANN, user })),
     { kind: "createRole", role: "constructor" },

@@ -18,7 +18,7 @@ function plan(count: number, replicas: number): ClusterPlan {
   return new ClusterPlan(formation);
 }
 
-it("takes a node in once, however often it asks, and nobody else at its address", () => {
+it("admits a node once, however often it asks, and no other node at its address", () => {
   const cluster = plan(3, 3);
   const add = { kind: "addNode", uuid: "new", addresses: at(90) } as const;
   expect(cluster.execute(add)).toEqual({ ok: true, affected: 4 });
@@ -35,7 +35,7 @@ it("removes one node at a time, and keeps enough for all replicas", () => {
   expect(plan(3, 3).execute({ kind: "removeNode", node: 1 })).toMatchObject({ code: "CLUSTER_TOO_SMALL" });
 });
 
-it("knows where a node is and stands now, unless another node is there", () => {
+it("updates a node's addresses and location, unless another node has the addresses", () => {
   const cluster = plan(3, 3);
   const move = { kind: "setAddresses", node: 2, addresses: at(90) } as const;
   expect(cluster.execute({ ...move, location: "a/1" })).toEqual({ ok: true, affected: 1 });

@@ -33,7 +33,7 @@ describe("continuous queries in the meta state", () => {
     expect(copy.list).toEqual(queries.list);
   });
 
-  it("are bounded, and a freed place goes on with higher attempts", () => {
+  it("are bounded, and a reused place continues with higher attempt numbers", () => {
     const { queries, create } = part();
     for (let i = 0; i < MAX_CONTINUOUS_QUERIES; i++) create(`q${i}`);
     expect(create("q1")).toMatchObject({ code: "CONTINUOUS_QUERY_EXISTS" });
@@ -43,7 +43,7 @@ describe("continuous queries in the meta state", () => {
     expect(queries.list.at(-1)).toMatchObject({ place: 7, attempt: MAX_CONTINUOUS_QUERIES + 1 });
   });
 
-  it("take nothing that comes late: from a replaced node, a former leader, or overtaken", () => {
+  it("ignore late commands: from a replaced node, from a former leader, or superseded", () => {
     const { queries, create, note, assign } = part();
     create("a");
     assign(1, 1);
@@ -62,7 +62,7 @@ describe("continuous queries in the meta state", () => {
     expect(create("a", "ann", "second")).toMatchObject({ ok: true });
   });
 
-  it("have in a backup the progress from before its groups were taken", () => {
+  it("are backed up with their progress from before the data groups were captured", () => {
     const { queries, create, note } = part();
     expect(withEarlierProgress('{"format": 1}', "{}")).toBe('{"format": 1}');
     create("a");
@@ -80,16 +80,16 @@ describe("continuous queries in the meta state", () => {
     { kind: "assignContinuousQueries", assignments: [{ place: -1, before: 0, node: 1 }] },
     { kind: "noteContinuousProgress", notes: [null] },
     { kind: "renewContinuousQueries", node: "1" },
-  ])("have no command %j", (fields) => {
+  ])("reject the command %j", (fields) => {
     expect(readContinuousCommand(fields)).toBeUndefined();
   });
 });
 
 it.each([
   ["new ones go to the nodes with the fewest", [1, 0, 0], [1, 2, 3], [], [1, 2, 3]],
-  ["those of a node that is away are shared out", [1, 2, 3, 3], [1, 2], [], [1, 2, 1, 2]],
-  ["a node that has just come takes none", [1, 1, 1, 1], [1, 2], [1], [1, 1, 1, 1]],
-  ["a steady one takes its share", [1, 1, 1, 1, 1], [1, 2], [1, 2], [1, 1, 1, 2, 2]],
+  ["those of an offline node are redistributed", [1, 2, 3, 3], [1, 2], [], [1, 2, 1, 2]],
+  ["a node that has just returned gets none", [1, 1, 1, 1], [1, 2], [1], [1, 1, 1, 1]],
+  ["a stable node gets its share", [1, 1, 1, 1, 1], [1, 2], [1, 2], [1, 1, 1, 2, 2]],
 ])("assigns continuous queries: %s", (_, before, there, steady, after) => {
   const due = dueAssignments(
     before.map((node, place) => ({ node, place, attempt: 1 })),

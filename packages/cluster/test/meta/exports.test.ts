@@ -39,7 +39,7 @@ it.each([
   expect(feeds.list.map(({ id }) => id)).toEqual([feed]);
 });
 
-it("takes each command once, keeps the last 1,000 tasks, and has the same after a checkpoint", () => {
+it("applies each command once, keeps the last 1,000 tasks, and survives a checkpoint", () => {
   const { feeds, exports } = deletedTask();
   for (let id = 2; id < 1100; id++)
     for (const command of [
@@ -58,7 +58,7 @@ it("takes each command once, keeps the last 1,000 tasks, and has the same after 
   expect(restored.lists).toEqual(exports.lists);
 });
 
-it("gives up the feed of the task that was deleted first when there is no room for that of a new one", () => {
+it("drops the feed of the oldest deleted task when a new task would exceed the feed limit", () => {
   const { feeds, exports } = deletedTask();
   const create = (id: number) =>
     exports.execute({ kind: "createExport", id, order: { ...order, destination: `s3://${id}` } });

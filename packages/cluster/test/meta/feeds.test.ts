@@ -4,7 +4,7 @@ import { Feeds, readFeedCommand } from "../../src/meta/feeds.ts";
 
 const settings: CopySettings = { kind: "sync", clusterUuid: "c-1", clusterName: "centre", targetPath: "root.f7" };
 
-it("a feed has one id for as long as it is there, and leaves no trace in a cluster that never had one", () => {
+it("a feed keeps its id for as long as it exists, and leaves no trace in a cluster that never had one", () => {
   const feeds = new Feeds();
   expect([feeds.store(), feeds.list]).toEqual([{}, []]);
   expect(feeds.execute({ kind: "createFeed", id: 7, name: "centre", settings })).toEqual({ ok: true, affected: 1 });
@@ -32,7 +32,7 @@ it("pauses one feed and resumes it", () => {
   expect(feeds.list.some(({ isPaused }) => isPaused)).toBe(false);
 });
 
-it("ends the feeds that send ahead together with the one that they belong to", () => {
+it("drops ahead feeds together with the feed that they belong to", () => {
   const feeds = new Feeds();
   for (const [id, name] of ["a", "b"].entries()) feeds.execute({ kind: "createFeed", id: id + 1, name, settings });
   for (const id of ["1", "2"])
@@ -41,7 +41,7 @@ it("ends the feeds that send ahead together with the one that they belong to", (
   expect(feeds.list.map(({ name }) => name)).toEqual(["b", "2-ahead-16"]);
 });
 
-it("refuses more feeds than groups can bear, and commands of another form", () => {
+it("rejects feeds beyond the limit, and malformed commands", () => {
   const feeds = new Feeds();
   const outcomes = Array.from({ length: 65 }, (_, i) =>
     feeds.execute({ kind: "createFeed", id: i + 1, name: `copy ${i}`, settings }),

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { readParts, writeParts } from "../../src/meta/meta-store.ts";
 import { temporaryDirectory } from "../support/temporary-directory.ts";
 
-it("keeps values that are larger than one entry may be, and removes the rest of a longer value before", async () => {
+it("stores values above the size limit of one entry, and removes the surplus parts of a longer value", async () => {
   const directory = temporaryDirectory();
   const kv = await openLevelKv(`${directory.path}/kv`);
   try {

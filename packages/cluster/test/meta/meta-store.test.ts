@@ -67,9 +67,9 @@ it("a checkpoint that is due while a snapshot is installed has the state of the 
   expect((await open("behind")).state.appliedIndex).toBe(5);
 });
 
-it("remembers across a crash that the cluster asks for passwords", async () => {
+it("remembers across a crash that the cluster requires passwords", async () => {
   const store: MetaStore = await open("closed", () => {
-    // The password comes while another checkpoint is being written.
+    // The password is set while another checkpoint is being written.
     if (store.state.appliedIndex === 2)
       applyCommand(store, 3, { kind: "setCredential", user: "root", credential: "c" });
   });
@@ -80,7 +80,7 @@ it("remembers across a crash that the cluster asks for passwords", async () => {
   expect((await open("closed")).state.access.isOpen).toBe(false);
 });
 
-it("remembers across a crash which version the cluster has, so that no leader writes what older ones did", async () => {
+it("remembers the cluster version across a crash, so that no leader writes entries for an older one", async () => {
   const store: MetaStore = await open("newer", () => undefined);
   applyCommand(store, 1, { kind: "setClusterVersion", version: 3 });
   await expect.poll(() => store.checkpointIndex).toBe(1);

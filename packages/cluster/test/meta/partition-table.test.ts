@@ -12,7 +12,7 @@ const FORMATION: FormationRecord = {
   precision: "ms",
 };
 
-it("knows out of which splits a group has come, with all their parts", () => {
+it("lists the splits that a group descends from, with all their parts", () => {
   const formed = PartitionTable.formed(FORMATION);
   const [{ group: first } = { group: 0 }] = formed.groups;
   const once = formed.planSplit(3, 10).split(first, 50);

@@ -6,7 +6,7 @@ const SOURCE: SourcePlan = {
   passesOn: [{ clusterUuid: "machine", path: "root.m" }],
 };
 
-it("knows what each source said last, and leaves no trace in a cluster that never had one", () => {
+it("keeps the last report of each source, and leaves no trace in a cluster that never had one", () => {
   const sources = new Sources();
   expect([sources.store(), sources.byFeed.size]).toEqual([{}, 0]);
   const note = (source: SourcePlan) => sources.execute({ kind: "noteSource", ...source });
@@ -23,7 +23,7 @@ it("knows what each source said last, and leaves no trace in a cluster that neve
   expect(copy.store()).toEqual({ sources: [] });
 });
 
-it("refuses more sources than all nodes can keep in memory, but takes news of those that it has", () => {
+it("rejects sources beyond the limit, but accepts updates of known ones", () => {
   const sources = new Sources();
   const sourceOf = (feed: number) => ({ ...SOURCE, feed, passesOn: [] });
   sources.restore({ sources: Array.from({ length: 10_000 }, (_, i) => sourceOf(i + 1)) });
@@ -34,7 +34,7 @@ it("refuses more sources than all nodes can keep in memory, but takes news of th
   expect(sources.byFeed.size).toBe(10_000);
 });
 
-it("reads only commands of its form", () => {
+it("accepts only well-formed commands", () => {
   const command = { kind: "noteSource", ...SOURCE };
   expect(readSourceCommand({ ...command, more: 1 })).toEqual(command);
   for (const fields of [

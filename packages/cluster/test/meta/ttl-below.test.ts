@@ -26,7 +26,7 @@ function hall() {
 
 const ofHall = { kind: "setTtl", path: "root.hall", ttlMs: HOUR_MS } as const;
 
-it("a time to live holds for all storage groups at and below its path, until it is taken back", () => {
+it("a TTL applies to all storage groups at and below its path, until it is unset", () => {
   const { state, apply } = hall();
   expect(apply({ ...ofHall, reachesBelow: true })).toEqual({ ok: true, affected: 2 });
   expect(state.ttls).toEqual(["root.hall.one", "root.hall.two"].map((path) => ({ path, ttlMs: HOUR_MS })));
@@ -36,7 +36,7 @@ it("a time to live holds for all storage groups at and below its path, until it 
   expect(state.ttls).toEqual([]);
 });
 
-it("commands of releases that did not reach below are judged as they were", () => {
+it("commands of releases without reachesBelow keep their meaning", () => {
   const { state, apply } = hall();
   expect(apply(ofHall)).toMatchObject({ ok: false, code: "STORAGE_GROUP_NOT_FOUND" });
   expect(apply({ ...ofHall, path: "root.hall.one" })).toEqual({ ok: true, affected: 1 });

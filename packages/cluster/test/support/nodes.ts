@@ -79,14 +79,14 @@ export function nodeOptions(
 let lastSession = 2 ** 46;
 
 /**
- * A request number, such as a client sends with a write. With it, the write is repeated when the leader changes, which
- * may happen soon after a start.
+ * Returns a request id like a client's. It lets a write be retried after a leader change, which is likely soon after a
+ * start.
  */
 export function newRequest(): RequestId {
   return { session: ++lastSession, sequence: 1, acknowledged: 0, retry: false };
 }
 
-/** Writes as a client does: repeats the write when the leader changes. */
+/** Writes as a client does, and retries after a leader change. */
 export function writeCommand({ cluster }: ClusterNode, group: GroupNumber, command: Command): Promise<unknown> {
   const request = newRequest();
   const epoch = cluster.metaState.epochOf(group);

@@ -20,7 +20,7 @@ export async function write(node: ClusterNode, time: number, group = GROUP): Pro
   });
 }
 
-/** The answer to a read through this node, and where it was served. */
+/** Reads through this node, and returns the result and where it was served. */
 export async function read(
   clock: Clock,
   node: ClusterNode,
