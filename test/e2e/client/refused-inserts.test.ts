@@ -23,7 +23,7 @@ const rows = (length: number) => ({
 
 it("a text of any size is stored, or refused with its size, the limit and its place", async () => {
   const limit = Math.floor(session.cluster.maxWriteBytes / 3);
-  const tooLong = /^root\.texts\.d\.s: a text of 6000000 bytes is too long, one may have 5592405 /;
+  const tooLong = /^root\.texts\.d\.s: a text of 6000000 bytes is too long; the limit is 5592405 /;
   expect(limit).toBe(5_592_405);
   await expect(session.insert(rows(6_000_000))).rejects.toThrow(tooLong);
   await expect(session.insert(rawTabletFromArrays(rows(6_000_000)))).rejects.toThrow(tooLong);

@@ -256,7 +256,7 @@ it("inspect says what is in data files and whether they are whole, and asks no n
   const damaged = await runScript("nodetool.sh", ["inspect", copy]);
   rmSync(dirname(copy), { recursive: true });
   expect(damaged.code).toBe(1);
-  expect(damaged.out).toMatch(/DAMAGED: .*checksum fails/);
+  expect(damaged.out).toMatch(/DAMAGED: .*checksum mismatch/);
   expect(await runScript("nodetool.sh", ["inspect", copy])).toMatchObject({
     code: 1,
     err: expect.stringMatching(/^DISK_NOT_FOUND: there is no file or directory/) as string,

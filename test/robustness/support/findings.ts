@@ -38,7 +38,7 @@ const FOUND: Readonly<Record<string, (line: Line, upMs: number | undefined) => s
     return upMs < SCRUB_MS ? DEEP : "the scrub";
   },
   "the key-value store is damaged": () => "the start",
-  "a stretch of the log is damaged or missing": () => "the start",
+  "part of the log is damaged or missing": () => "the start",
   "replicas differ, though they have applied the same log": () => "the comparison of states",
   "this replica lacks entries that it had acknowledged: it has no vote until it has caught up": () => "its leader",
 };

@@ -7,7 +7,7 @@ const EVENTS: Readonly<Record<string, string>> = {
   "snapshot installed": "snapshot installed",
   "compaction finished": "files merged",
   "log segments unlinked": "log segment removed",
-  "torn tail of the log cut": "torn tail cut",
+  "torn tail of the log truncated": "torn tail cut",
   "torn segment removed": "torn tail cut",
   "removed a replica that has moved to another node": "replica deleted",
   "data file repaired": "data file repaired",

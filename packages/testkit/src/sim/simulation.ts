@@ -283,7 +283,7 @@ export class Simulation {
       this.#coverage.add("older copy refused");
       return;
     }
-    if (error.code === "DISK_CORRUPT" && damage !== undefined && error.message.includes("may have taken a vote")) {
+    if (error.code === "DISK_CORRUPT" && damage !== undefined && error.message.includes("a vote may be lost")) {
       // The damage coincided with a torn hard state slot. The node asks for a restore from backup, and gets it.
       this.say(`${node.name} gets back what rotted`);
       damage.repair();
