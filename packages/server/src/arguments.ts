@@ -5,15 +5,16 @@ import type { NodeOptions } from "./node-options.ts";
 
 const USAGE = `Usage: start-node.sh [-c CONF_DIR] [--KEY VALUE ...]
 
-Starts one node. On its first start it waits for the other seeds of seed_nodes and forms the cluster with them; a data directory
-that belongs to a cluster restarts from disk. It runs in the foreground until SIGTERM or Ctrl-C, which stop it cleanly.
+Starts one node in the foreground. On its first start, the node waits for the other nodes in seed_nodes and forms the
+cluster with them. Later starts resume from the data directory. SIGTERM or Ctrl-C stops the node cleanly.
 
   -c, --conf CONF_DIR   directory of ringtide-cluster.properties and ringtide-engine.properties (default: conf)
-  --home DIR            directory that relative paths start from (default: the current one)
-  --KEY VALUE           overrides a key of the configuration files; docs/configuration.md has all keys
-  --version             prints the version and ends
+  --home DIR            base directory for relative paths (default: the current directory)
+  --KEY VALUE           overrides a configuration key (see docs/configuration.md)
+  --version             prints the version and exits
 
-RINGTIDE_ROOT_PASSWORD_FILE names a file with the password that root gets if it has none yet. Until then the node serves nobody.
+RINGTIDE_ROOT_PASSWORD_FILE names a file with the first password for root. If it is set, the node serves no clients
+until root has a password.
 
 Examples:
   sbin/start-node.sh
@@ -23,25 +24,25 @@ Examples:
 
 const ADD_USAGE = `Usage: add-node.sh [-c CONF_DIR] [--KEY VALUE ...] [--replace]
 
-Starts one node and adds it to a running cluster; seed_nodes names any nodes of that cluster. The cluster then moves replicas to it.
-A data directory that belongs to a member already just starts, as with start-node.sh, which also starts it from then on.
+Starts one node and adds it to a running cluster, which then moves replicas to it. Set seed_nodes to any nodes of that
+cluster. If the node is already a member, it simply starts. Use start-node.sh for later starts.
 
   -c, --conf CONF_DIR   directory of ringtide-cluster.properties and ringtide-engine.properties (default: conf)
-  --home DIR            directory that relative paths start from (default: the current one)
-  --replace             this node takes the place of the member with the same address, whose data directory is lost or an older copy
-  --KEY VALUE           overrides a key of the configuration files; docs/configuration.md has all keys
-  --version             prints the version and ends
+  --home DIR            base directory for relative paths (default: the current directory)
+  --replace             replaces the member with the same address, whose data directory is lost or a stale copy
+  --KEY VALUE           overrides a configuration key (see docs/configuration.md)
+  --version             prints the version and exits
 
 Examples:
   sbin/add-node.sh --cluster_rpc_ip 10.0.0.4 --seed_nodes 10.0.0.1:9003:40010:55560,10.0.0.2:9003:40010:55560
   sbin/add-node.sh -c /etc/ringtide --replace
 `;
 
-/** The first argument with which add-node.sh runs the program. */
+/** The first argument that add-node.sh passes to the program. */
 const ADD = "add";
 const REPLACE = "--replace";
 
-/** What the program prints instead of starting a node. Undefined when it starts one. */
+/** Returns the help or version text if the arguments ask for one, else undefined. */
 export function textFor(argv: readonly string[]): string | undefined {
   if (argv.includes("--help") || argv.includes("-h")) return argv[0] === ADD ? ADD_USAGE : USAGE;
   return argv.includes("--version") ? `${VERSION}\n` : undefined;
@@ -57,7 +58,7 @@ export function readArguments(argv: readonly string[]): Arguments {
   const isAdd = argv[0] === ADD;
   const given = isAdd ? argv.slice(1).filter((argument) => argument !== REPLACE) : argv;
   const join = isAdd ? { replace: argv.includes(REPLACE) } : undefined;
-  // IoTDB's scripts take the directory without a flag.
+  // IoTDB's scripts take the configuration directory as a positional argument.
   const first = given[0]?.startsWith("-") === false ? ["-c"] : [];
   const flags = { ...parseFlags([...first, ...given]) };
   const directory = flags["c"] ?? flags["conf"] ?? "conf";

@@ -1,20 +1,20 @@
 import type { Clock, Logger } from "@ringtide/common";
 import type { Audit, AuditEvent } from "@ringtide/session";
 
-/** Refusals of one user at one machine that get a line each, within `WINDOW_MS`. Further ones are counted. */
+/** The number of refusals per user and host that are logged individually in `WINDOW_MS`. The rest are counted. */
 const LINES = 20;
 const WINDOW_MS = 60_000;
-/** Users at machines that are counted apart. All further ones are counted as one. */
+/** The limit on user and host pairs that are tracked separately. Further pairs share one counter. */
 const MAX_SOURCES = 1000;
 
 interface Source {
   lines: number;
-  /** The last refusal without a line. */
+  /** The last refusal that was counted but not logged. */
   last: AuditEvent | undefined;
   unwritten: number;
 }
 
-/** Writes each event as a line of JSON. Nobody can fill the disk with refusals: those that repeat share a line. */
+/** Logs each audit event as a line of JSON. Repeated refusals are summarized, so that they cannot fill the disk. */
 export function auditTo(logger: Logger, clock: Clock): Audit {
   const sources = new Map<string, Source>();
   const write = ({ event, ...fields }: AuditEvent, more: object = {}) => {

@@ -11,7 +11,7 @@ import type { Principal } from "@ringtide/session";
 import { type Fields, fieldsOf, numberOf, textOf } from "./fields.ts";
 import type { Serving } from "./readiness.ts";
 
-/** A backup has all rows, and what the cluster knows of its users. */
+/** A backup contains all rows and the cluster's user records. */
 const NEEDS = [{ privilege: "MAINTAIN" }, { privilege: "READ_TIMESERIES", path: "root" }] as const;
 
 type Answer = (serving: Serving, fields: Fields) => unknown;
@@ -34,46 +34,45 @@ const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
   distrust: ({ cluster }, fields) => cluster.backupLinks.distrust(linksIn(fields), textOf(fields, "name")),
   unlink: ({ cluster }, fields) => cluster.backupLinks.unlink(numberOf(fields, "run")),
   note: async ({ cluster }, fields) => {
-    // A time in the future would keep the cluster from ever missing a backup.
+    // A time in the future would suppress the warning about overdue backups.
     const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.nowMs));
     const sizeBytes = countOf(fields, "sizeBytes");
     await cluster.coordinator.writeMeta(undefined, { kind: "noteBackup", beganMs, sizeBytes });
   },
 };
 
-/** Answers a program that makes a backup. */
+/** Handles a command from the backup program. */
 export async function answerBackup(serving: Serving, principal: Principal, json: string): Promise<unknown> {
   const { sessions, cluster } = serving;
-  const fields = fieldsOf(json, "a command of a backup");
+  const fields = fieldsOf(json, "a backup command");
   const answer = new Map<unknown, Answer>(Object.entries(COMMANDS)).get(fields["do"]);
-  if (answer === undefined)
-    throw new RingtideError("UNSUPPORTED", `this node knows no command '${String(fields["do"])}' of backups`);
+  if (answer === undefined) throw new RingtideError("UNSUPPORTED", `unknown backup command '${String(fields["do"])}'`);
   const act = async () => {
     if ((fields["clusterUuid"] ?? cluster.record.clusterUuid) !== cluster.record.clusterUuid)
-      throw new RingtideError("CLUSTER_MISMATCH", "this node is in another cluster than the backup began with");
-    // A node that has just started may not know yet that all have this version.
+      throw new RingtideError("CLUSTER_MISMATCH", "this node is not in the cluster on which the backup started");
+    // A node that has just started may not know yet that all nodes were upgraded.
     if (!knows(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
     if (!knows(cluster.metaState, "backups"))
       throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version");
     return (await answer(serving, fields)) ?? {};
   };
-  // A plan has the hashes of all passwords, and links lead to all rows.
+  // These commands are audited: a plan contains all password hashes, and hard links give access to all rows.
   const opensFiles = fields["do"] === "link" && !cluster.backupLinks.hasLinksOf(numberOf(fields, "run"));
   if (fields["do"] === "plan" || opensFiles) return sessions.order(principal, "backup", act, NEEDS);
   await sessions.require(principal, NEEDS, "backup");
   return act();
 }
 
-/** Gives such a program the next bytes of a file. */
+/** Returns the next chunk of a file to the backup program. */
 export async function readForBackup(serving: Serving, principal: Principal, bytes: Uint8Array): Promise<Uint8Array> {
-  const request = decodeMessage(BackupReadRequest, bytes, "request for a file of a backup");
+  const request = decodeMessage(BackupReadRequest, bytes, "backup read request");
   await serving.sessions.require(principal, NEEDS, "backup");
   return encodeMessage(BackupBytes, { bytes: await serving.cluster.backupLinks.read(request) });
 }
 
 async function plan({ cluster }: Serving): Promise<BackupPlan> {
   const { record, metaState, coordinator, self } = cluster;
-  // Before the state is confirmed: all that was acknowledged until then is in the backup.
+  // Read the time before confirming the state, so that the backup has every write acknowledged by that time.
   const nowMs = Math.floor(cluster.time.nowMs);
   await coordinator.confirmMeta();
   const { clusterUuid: uuid, clusterName: name, precision, slotStrategy, formedAtVersion, restored } = record;

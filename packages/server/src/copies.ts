@@ -25,7 +25,7 @@ import { collecting, ticket } from "./exports/collectors.ts";
 import { type Fields, fieldsOf, numberOf, optionalText, textOf } from "./fields.ts";
 import type { Serving } from "./readiness.ts";
 
-/** Links wait this long for the files of a range, which may wait for their turn or for room. */
+/** How long a link request waits for the files of a change range. Their flush may be queued or need disk space. */
 const LINK_TIMEOUT_MS = 60_000;
 const APPLY_TIMEOUT_MS = 10_000;
 const APPLY_PAUSE_MS = 10;
@@ -58,20 +58,17 @@ const COMMANDS: Readonly<Record<CopyCommand["do"], Answer>> = {
   },
 };
 
-/** Answers a program that copies the rows of this node elsewhere. Its caller has to be the owner of the data directory. */
+/** Handles a command from a sync client or collector. The caller must be the owner of the data directory. */
 export async function answerCopy(serving: Serving, json: string): Promise<unknown> {
-  const fields = fieldsOf(json, "a command of a program that copies rows");
+  const fields = fieldsOf(json, "a sync or export command");
   const answer = new Map<unknown, Answer>(Object.entries(COMMANDS)).get(fields["do"]);
   if (answer === undefined)
-    throw new RingtideError(
-      "UNSUPPORTED",
-      `this node knows no command '${String(fields["do"])}' of programs that copy rows`,
-    );
+    throw new RingtideError("UNSUPPORTED", `unknown sync or export command '${String(fields["do"])}'`);
   return answer(serving, fields);
 }
 
 async function greet({ cluster }: Serving): Promise<CopySource> {
-  // Another node may have begun a copy, or paused it.
+  // A change feed may have been created or paused through another node.
   const isCurrent = (await cluster.coordinator.catchUpMetaForWrite()) !== "local";
   const { record, self, metaState } = cluster;
   const { clusterUuid, clusterName, precision, slotStrategy } = record;
@@ -93,12 +90,15 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
 
 async function begin({ cluster, random }: Serving, fields: Fields): Promise<CopyFeed> {
   const name = textOf(fields, "name");
-  // The meta group checks them.
+  // The meta group validates the settings.
   const settings = fields["settings"] as CopySettings;
   await cluster.coordinator.writeMeta(undefined, { kind: "createFeed", id: randomId(random), name, settings });
   const feed = cluster.metaState.feeds.find((one) => one.name === name);
   if (feed !== undefined) return feed;
-  throw new RingtideError("NO_LEADER", `this node does not know yet that the copy '${name}' has begun: try again`);
+  throw new RingtideError(
+    "NO_LEADER",
+    `the change feed '${name}' was created, but this node has not applied that yet: retry`,
+  );
 }
 
 async function next({ cluster, clock }: Serving, fields: Fields): Promise<CopyNext> {
@@ -106,7 +106,7 @@ async function next({ cluster, clock }: Serving, fields: Fields): Promise<CopyNe
   const everyMs = fields["everyMs"] === 0 ? 0 : numberOf(fields, "everyMs");
   const has = fields["finished"] === undefined ? undefined : borderOf(fields, "finished");
   const noted = fields["note"] === undefined ? undefined : utf8Bytes(String(fields["note"]));
-  // The group has moved away. Its leader must not hear of this program, or it would leave the group to it.
+  // The replica has moved away. Do not contact the leader, or it would keep the group assigned to this program.
   if (cluster.replica(group) === undefined) return { state: "elsewhere", note: "", epoch: 0, splits: [] };
   cluster.rangeLinks.keep(id, group);
   const { state, index } = await cluster.coordinator.nextRange({ group, id, has, note: noted, everyMs });
@@ -122,15 +122,15 @@ async function next({ cluster, clock }: Serving, fields: Fields): Promise<CopyNe
   };
 }
 
-/** The centre has to hear of all parts before it takes anything of one. */
+/** The target cluster must learn of all parts of a split before it accepts rows from any of them. */
 function splitsOf({ metaState: { table } }: RunningCluster, group: GroupNumber, epoch: number): CopyNext["splits"] {
   const plan = table.plan(group);
   if (plan === undefined || (plan.epoch ?? 0) < epoch)
-    throw new RingtideError("NO_LEADER", `this node does not know yet how ${groupName(group)} has split: ask again`);
+    throw new RingtideError("NO_LEADER", `this node has not yet learned how ${groupName(group)} was split: retry`);
   return table.splitsOf(group);
 }
 
-/** The storage of this node's replica, as soon as it has applied the entry `index`. */
+/** Returns the storage of this node's replica once it has applied the entry `index`. */
 async function appliedHere(cluster: RunningCluster, group: GroupNumber, index: number, deadline: Deadline) {
   for (;;) {
     const { storage } = cluster.replica(group) ?? {};
@@ -138,7 +138,7 @@ async function appliedHere(cluster: RunningCluster, group: GroupNumber, index: n
       throw new RingtideError("NOT_LEADER", `node ${cluster.self} holds no replica of ${groupName(group)}`);
     if (storage.appliedIndex >= index) return storage;
     if (deadline.isOver)
-      throw new RingtideError("NO_LEADER", `this node's replica of ${groupName(group)} is behind: ask again`);
+      throw new RingtideError("NO_LEADER", `this node's replica of ${groupName(group)} is behind: retry`);
     await sleep(deadline.clock, APPLY_PAUSE_MS);
   }
 }

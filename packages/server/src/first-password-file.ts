@@ -6,8 +6,8 @@ import type { NodeOptions } from "./node-options.ts";
 const VARIABLE = "RINGTIDE_ROOT_PASSWORD_FILE";
 
 /**
- * Reads the file that the environment names. A new node tries that at once, before it forms or joins anything. Later
- * starts need the file only while root has no password, so it may be deleted.
+ * Returns a reader for the password file named in the environment. A new node reads it immediately, to fail before it
+ * forms or joins a cluster. Later starts need the file only while root has no password, so it may be deleted.
  */
 export function firstPasswordOption(isNewNode: boolean): Pick<NodeOptions, "firstPassword"> {
   const path = process.env[VARIABLE];
@@ -18,12 +18,13 @@ export function firstPasswordOption(isNewNode: boolean): Pick<NodeOptions, "firs
 }
 
 function read(path: string): string {
-  // More likely a mistake in a script than the wish for an open cluster.
-  if (path === "") throw new RingtideError("CONFIG_INVALID_VALUE", `${VARIABLE} is empty: name a file, or unset it`);
+  // An empty variable is more likely a mistake in a script than a request for a cluster without passwords.
+  if (path === "")
+    throw new RingtideError("CONFIG_INVALID_VALUE", `${VARIABLE} is empty: set it to a file name, or unset it`);
   try {
     const password = readPasswordFile(path);
     if (password.trim() === "") throw new RingtideError("CONFIG_INVALID_VALUE", "its first line is empty");
-    // Nobody could type what UTF-16 or Latin-1 would be read as.
+    // A UTF-16 or Latin-1 file would yield a password that nobody can type.
     if (password.includes("\0") || password.includes("\ufffd"))
       throw new RingtideError("CONFIG_INVALID_VALUE", "it is not saved as UTF-8");
     checkPassword(password);
@@ -32,7 +33,7 @@ function read(path: string): string {
     const { code, message } = asRingtideError(error);
     throw new RingtideError(
       code,
-      `${VARIABLE} names ${resolve(path)}, which needs the first password of root in its first line: ${message}`,
+      `cannot read the first password for root from line 1 of ${resolve(path)} (${VARIABLE}): ${message}`,
       { cause: error },
     );
   }

@@ -8,14 +8,14 @@ const PAUSE_MS = 200;
 const REPORT_EVERY_MS = 10_000;
 
 /**
- * All nodes send the same request, so only the first takes effect. That of a slow node would otherwise undo a change
- * which somebody has made since.
+ * All nodes use the same request id, so only the first request takes effect. Otherwise a slow node could undo a later
+ * password change.
  */
 const ONCE: RequestId = { session: CLUSTER_SESSION, sequence: 1, acknowledged: 0, retry: false };
 
 /**
- * Gives root its first password, and returns when this node knows that root has one. The node serves only after that.
- * Each start looks, so a crash between forming and this step leaves no open cluster.
+ * Sets the first password for root, and returns once this node knows that root has one. The node serves clients only
+ * after that. Every start checks, so a crash right after formation cannot leave the cluster without a password.
  */
 export async function setFirstPassword(
   cluster: RunningCluster,
@@ -27,16 +27,16 @@ export async function setFirstPassword(
   const { clock, logger } = ports;
   let reportAtMs = 0;
   const waits = (why: string) => {
-    readiness.waitsBecause(`it serves nobody until root has its first password, ${why}`);
+    readiness.waitsBecause(`it serves no clients until root has its first password, ${why}`);
     if (clock.monotonicMs() < reportAtMs) return;
     reportAtMs = clock.monotonicMs() + REPORT_EVERY_MS;
-    logger.info("waiting for the first password of root", { reason: why });
+    logger.info("waiting to set the first password for root", { reason: why });
   };
   if (!metaState.access.isOpen) return;
   waits("which needs a majority of the nodes");
   while (metaState.access.isOpen) {
     try {
-      // This node may be behind, and root may have had a password for long.
+      // This node may be behind: root may already have a password.
       await unlessAborted(coordinator.confirmMeta(), signal);
       if (!metaState.access.isOpen) break;
       if (knows(metaState, "users")) {
@@ -45,8 +45,8 @@ export async function setFirstPassword(
           coordinator.writeMeta(ONCE, { kind: "setCredential", user: ROOT_USER, credential }),
           signal,
         );
-        if (metaState.access.credentialOf(ROOT_USER) === credential) logger.info("root has its first password");
-      } else waits("which needs all nodes to run a version that has users");
+        if (metaState.access.credentialOf(ROOT_USER) === credential) logger.info("first password for root set");
+      } else waits("which needs all nodes to run a version that supports users");
     } catch (error) {
       signal.throwIfAborted();
       const { spec, message } = asRingtideError(error);

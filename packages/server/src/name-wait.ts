@@ -7,8 +7,8 @@ const PAUSE_MS = 300;
 const REPORT_EVERY_MS = 10_000;
 
 /**
- * Waits for host names that do not resolve yet, and says so. Containers get their names only when they run. Nothing is
- * cached here or in the network port, so a name counts as soon as the machine's resolver has it.
+ * Waits for host names that do not resolve yet, and logs the wait. Containers get their names only once they run.
+ * Neither this class nor the network layer caches lookups, so a name works as soon as the system resolver has it.
  */
 export class NameWait {
   readonly #options: NodeOptions;
@@ -30,24 +30,24 @@ export class NameWait {
     while ((await this.unresolvedOf([{ host }])).length > 0) await sleep(ports.clock, PAUSE_MS, signal);
   }
 
-  /** Looks once, and returns the names that do not resolve. HOST_UNRESOLVED when formation_timeout_ms is over. */
+  /** Returns the names that do not resolve right now. Throws HOST_UNRESOLVED after formation_timeout_ms. */
   async unresolvedOf(addresses: readonly { readonly host: string }[]): Promise<readonly string[]> {
     const { resolves, signal } = this.#options;
     if (resolves === undefined) return [];
     const hosts = [...new Set(addresses.map(({ host }) => host))];
-    // A name server that is down holds a look-up for longer than a stop may take.
+    // An unreachable name server can block a lookup for longer than a shutdown may take.
     const found = await unlessAborted(Promise.all(hosts.map((host) => resolves(host))), signal);
     this.#report(hosts.filter((_, i) => !found[i]));
     if (this.#unresolved.length > 0 && this.#limit?.isOver) throw this.#gaveUp();
     return this.#unresolved;
   }
 
-  /** Call when the node is a member: it needs no more names to start. */
+  /** Call once the node is a member and needs no more names to start. */
   end(): void {
     this.#report([]);
   }
 
-  /** Names the cause when the wait for other seeds has ended for want of their names. Other errors stay as they are. */
+  /** Replaces NOT_FORMED with HOST_UNRESOLVED if seed names were still unresolved. Other errors pass unchanged. */
   explain(error: unknown): unknown {
     return hasCode(error, "NOT_FORMED") && this.#unresolved.length > 0 ? this.#gaveUp() : error;
   }
@@ -67,7 +67,7 @@ export class NameWait {
     const limit = msText(this.#options.config.formationTimeoutMs);
     return new RingtideError(
       "HOST_UNRESOLVED",
-      `${textOf(this.#unresolved)} within formation_timeout_ms, ${limit}: check cluster_rpc_ip, seed_nodes and the name server`,
+      `${textOf(this.#unresolved)} within formation_timeout_ms (${limit}): check cluster_rpc_ip, seed_nodes and the name server`,
       { details: { host: this.#unresolved[0] ?? "" } },
     );
   }

@@ -5,48 +5,45 @@ import type { Audit } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ConfigReload } from "./reload.ts";
 
-/** How doors that speak another protocol than Ringtide's own reach the network. */
+/** Network access for the listeners that do not use Ringtide's own protocol. */
 export interface DoorSockets {
   portOf(door: DoorName): OpenDoorPort;
-  /** Returns the port to which the guests come. */
+  /** Registers the handler for other protocols on the client port, and returns that port. */
   serveGuests(guests: Guests): number;
 }
 
 export interface NodeOptions {
   readonly config: Config;
-  /** Reads the configuration again. Without it, LOAD CONFIGURATION is refused. */
+  /** Reloads the configuration. Without it, LOAD CONFIGURATION is rejected. */
   readonly reload?: ConfigReload;
   /** Directory against which relative paths of the configuration are resolved. */
   readonly home: string;
   readonly ports: Ports;
-  /** Parses long statements, for which clients wait. Default: the threads that merge files. */
+  /** The threads that parse long statements while clients wait. Default: the compaction threads. */
   readonly parsing?: Compute;
-  /** For what other clusters send. Default: that of the machine. */
+  /** The codec for data from other clusters. Default: native zstd. */
   readonly compression?: Compression;
   readonly passwords: Passwords;
   readonly audit: Audit;
-  /** What the owner of the data directory may use as the password of root. */
+  /** A key that the owner of the data directory may use as root's password. */
   readonly ownerKey?: string;
-  /** Reads the password that root gets if it has none. With it, the node never serves an open cluster. */
+  /** Reads the password to set for root if it has none. With it, the node never serves clients without passwords. */
   readonly firstPassword?: () => string;
   readonly onFatal: (error: Error) => void;
-  /** Called when the cluster has removed the node: it should be closed. */
+  /** Called when the node has been removed from the cluster and should be closed. */
   readonly onRemoved?: ClusterOptions["onRemoved"];
-  /** The node joins a running cluster, unless its data directory belongs to one. */
+  /** Makes the node join a running cluster, unless its data directory already belongs to one. */
   readonly join?: ClusterOptions["join"];
-  /** Aborted to end the wait for the other seeds, or for the cluster that the node joins. */
+  /** Aborts the wait for the other seeds, or for the cluster to join. */
   readonly signal: AbortSignal;
-  /** True when a host name resolves. With it, the node waits for its own name and those of its seeds. */
+  /** Checks whether a host name resolves. With it, the node waits for its own name and those of its seeds. */
   readonly resolves?: (host: string) => Promise<boolean>;
-  /** Without them, the only door is that for Ringtide's own clients. */
+  /** Without it, only Ringtide's own protocol is served. */
   readonly sockets?: DoorSockets;
-  /**
-   * The newest encoder of blocks that this node claims to know, to act as a node of an earlier version. Default: the
-   * newest that exists.
-   */
+  /** The newest block encoder that this node advertises, to simulate an older release. Default: the newest. */
   readonly encoderVersion?: EncoderVersion;
-  /** The newest cluster version that this node claims to know. Default: the newest that exists. */
+  /** The newest cluster version that this node advertises. Default: the newest. */
   readonly clusterVersion?: ClusterVersion;
-  /** How often the age of the running node rises, for tests. Default: every hour. */
+  /** How often the node's generation increases, for tests. Default: every hour. */
   readonly ageIntervalMs?: number;
 }

@@ -12,9 +12,8 @@ import type { NodeOptions } from "./node-options.ts";
 import { clusterOptions, clusterTimeouts, queryShareBytes, refuseUnbuilt, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
-/** A whole node: cluster, sessions and doors. This is where the parts are put together. */
+/** A complete node. This class wires together the cluster, the sessions and the listeners. */
 export class Node {
-  /** The groups of this node and their state. */
   readonly cluster: RunningCluster;
   readonly #stop: () => Promise<void>;
 
@@ -34,7 +33,7 @@ export class Node {
     const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
     let sessions: SessionService | undefined;
-    /** Ends the clients' calls first. Monitoring stays open to the end. */
+    /** Ends client calls first. The monitoring port stays open until the end. */
     const stop = async (graceMs: number) => {
       readiness.stops();
       await node?.cluster.drain();

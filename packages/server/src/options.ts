@@ -8,13 +8,12 @@ import type { NodeOptions } from "./node-options.ts";
 
 const DAY_MS = 86_400_000;
 
-/** Refuses settings that this version would read but not honour. The configuration schema refuses others by itself. */
+/** Rejects settings that this version would parse but not honor. The configuration schema rejects the others. */
 export function refuseUnbuilt(config: Config): void {
-  if (config.dataDirs.length > 1)
-    throw new RingtideError("UNSUPPORTED", "data_dirs: only one directory is supported yet");
+  if (config.dataDirs.length > 1) throw new RingtideError("UNSUPPORTED", "data_dirs: only one directory is supported");
 }
 
-/** Makes the cluster's options from the configuration. Relative paths start from `home`. */
+/** Builds the cluster options from the configuration. Relative paths are resolved against `home`. */
 export function clusterOptions(
   {
     config,
@@ -84,7 +83,7 @@ export function clusterOptions(
   };
 }
 
-/** The time-outs that LOAD CONFIGURATION changes. */
+/** The timeouts that LOAD CONFIGURATION can change. */
 export function clusterTimeouts(
   config: Config,
 ): Pick<ClusterOptions, "connectTimeoutMs" | "writeTimeoutMs" | "readTimeoutMs"> {
@@ -95,7 +94,7 @@ export function clusterTimeouts(
   };
 }
 
-/** The limits and time-outs of sessions that LOAD CONFIGURATION changes. */
+/** The session limits and timeouts that LOAD CONFIGURATION can change. */
 export function sessionLimits(
   config: Config,
 ): Pick<

@@ -4,16 +4,16 @@ import { join, resolve } from "node:path";
 import { type Config, doorSettings, isUnspecified } from "@ringtide/common";
 import type { OwnerDoor } from "@ringtide/proto";
 
-/* Files in the data directory by which programs of its owner find this node, and are let in. */
+/* The files in the data directory with which its owner's programs find this node and authenticate. */
 
 const KEY_BYTES = 32;
 
-/** What the owner of the data directory may use as the password of root, until the node starts again. */
+/** Generates the key that the owner of the data directory may use as root's password until the node restarts. */
 export function newOwnerKey(): string {
   return randomBytes(KEY_BYTES).toString("hex");
 }
 
-/** Only who may read the data itself can read these files. */
+/** The files are readable only by the owner, who can read the data anyway. */
 export function writeOwnerFiles(dataDirectory: string, key: string, door: OwnerDoor): void {
   for (const [name, text] of Object.entries({ "owner-door.json": JSON.stringify(door), "owner-key": key })) {
     const path = join(dataDirectory, name);
@@ -22,11 +22,11 @@ export function writeOwnerFiles(dataDirectory: string, key: string, door: OwnerD
   }
 }
 
-/** How programs on this machine reach the clients' door. Relative paths of the configuration start from `home`. */
+/** Returns how local programs reach the client port. Relative paths are resolved against `home`. */
 export function ownerDoor(config: Config, home: string): OwnerDoor {
   const { address, allowed } = doorSettings(config, "client");
   const isSecured = config.tls === "required";
-  // Certificate and white list are made for the address by which others reach the node.
+  // The certificate and the allowlist apply to the advertised address, not to loopback.
   const host = isSecured || allowed.length > 0 ? config.clusterRpcIp : loopbackOf(address.host);
   return {
     address: `${host.includes(":") ? `[${host}]` : host}:${address.port}`,
@@ -34,7 +34,7 @@ export function ownerDoor(config: Config, home: string): OwnerDoor {
   };
 }
 
-/** An address that is bound for every interface cannot be called. */
+/** A wildcard bind address cannot be dialed, so use loopback instead. */
 function loopbackOf(host: string): string {
   if (!isUnspecified(host)) return host;
   return host === "::" ? "::1" : "127.0.0.1";

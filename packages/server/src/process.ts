@@ -1,27 +1,27 @@
 import { setFlagsFromString } from "node:v8";
 import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common";
 
-/* What belongs to the process of a node alone: garbage collection and signals. */
+/* Process-wide concerns of a node: garbage collection and signals. */
 
-/** Share of the memory budget up to which collections are postponed. Live memory may take more. */
+/** The share of the memory budget up to which garbage collection is postponed. Live memory may exceed it. */
 const GARBAGE_SHARE = 0.75;
 
 /**
- * By default V8 collects its whole heap after every 64 MB of new buffers. A node receives more than that in a second,
- * and would spend a third of its CPU time on collections. With this flag V8 counts buffers like the rest of the heap.
- * The next collection then waits until live memory has grown by a share, which may be several times as much.
+ * By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
+ * and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap, and
+ * collects when that has grown by a factor of the live memory, which may be several times its size.
  */
 export const BUFFERS_COUNT_AS_HEAP = "external-memory-accounted-in-global-limit";
 
-/** Memory is measured at least this often, and no more often than the shorter time. */
+/** The bounds on the interval between memory checks. */
 const LONGEST_CHECK_MS = 1000;
 const SHORTEST_CHECK_MS = 100;
-/** Memory does not fill faster than this (1 GB/s). */
+/** The assumed maximum rate at which memory fills (1 GB/s). */
 const FILLED_BYTES_PER_MS = 1_000_000;
 
 /**
- * Lets V8 postpone collections while live memory and garbage together take less than a share of the budget. V8 reads the
- * flag at each collection.
+ * Lets V8 postpone collections while live memory plus garbage is below a share of the budget. V8 rereads the flag at
+ * each collection.
  */
 export function letGarbageWait(memoryBudgetBytes: number): void {
   const limitBytes = memoryBudgetBytes * GARBAGE_SHARE;
@@ -29,7 +29,7 @@ export function letGarbageWait(memoryBudgetBytes: number): void {
   const check = (): void => {
     const { arrayBuffers, heapUsed } = process.memoryUsage();
     const leftBytes = limitBytes - arrayBuffers - heapUsed;
-    // An idle node is far below the limit. It need not wake up for this ten times a second.
+    // An idle node is far below the limit, and need not wake up ten times per second to check.
     const fullInMs = leftBytes / FILLED_BYTES_PER_MS;
     setTimeout(check, Math.min(Math.max(fullInMs, SHORTEST_CHECK_MS), LONGEST_CHECK_MS)).unref();
     const mayWait = leftBytes > 0;
@@ -43,21 +43,21 @@ export function letGarbageWait(memoryBudgetBytes: number): void {
 interface StopOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Time that running calls get to end, at each of the two doors. */
+  /** The time that running calls get to finish. It applies twice: to the client ports, then to the internal ports. */
   readonly graceMs: number;
-  /** Ends the process as a crash would. */
+  /** Exits the process immediately, like a crash. */
   readonly die: (error: Error) => void;
 }
 
-/** Time for a clean stop after all calls have ended. */
+/** The time allowed for the rest of the shutdown, after all calls have ended. */
 const REST_MS = 5000;
-/** A shell and the npm below it both pass on the same Ctrl-C: a second signal within this time counts as the first. */
+/** Both a shell and npm forward the same Ctrl-C, so a second signal within this time counts as the first. */
 const ECHO_MS = 500;
 
 /**
- * Stops cleanly on the first SIGTERM or SIGINT. A second signal ends the process at once. So does a stop that takes too
- * long, as with a disk that hangs. Both are like a crash and lose nothing that was acknowledged. The function that is
- * returned does what a signal does.
+ * Stops cleanly on the first SIGTERM or SIGINT. A second signal, or a shutdown that takes too long (as with a hung
+ * disk), exits immediately. That is like a crash, and loses no acknowledged write. Calling the returned function has
+ * the same effect as a signal.
  */
 export function stopBySignal(
   { clock, logger, graceMs, die }: StopOptions,
@@ -68,7 +68,7 @@ export function stopBySignal(
     if (firstMs === undefined) {
       firstMs = clock.monotonicMs();
       const limitMs = 2 * graceMs + REST_MS;
-      clock.setTimer(limitMs, () => die(unclean(`the node did not come to a clean stop within ${msText(limitMs)}`)));
+      clock.setTimer(limitMs, () => die(unclean(`the node did not stop cleanly within ${msText(limitMs)}`)));
       logger.info("stopping", { signal });
       stop(signal);
     } else if (clock.monotonicMs() - firstMs > ECHO_MS) {
@@ -80,10 +80,10 @@ export function stopBySignal(
 }
 
 function unclean(what: string): RingtideError {
-  return new RingtideError("SHUTTING_DOWN", `${what}: it ends as in a crash, and its next start recovers`);
+  return new RingtideError("SHUTTING_DOWN", `${what}: exiting immediately; the next start recovers as after a crash`);
 }
 
-/** Keeps the process from ending before `work` has. A node that waits for its own name has no open port that would. */
+/** Keeps the process alive until `work` settles. A node that is waiting for its host name has no open port to do so. */
 export function stayAliveUntil(work: Promise<unknown>): void {
   const timer = setInterval(() => undefined, 60_000);
   const end = () => clearInterval(timer);

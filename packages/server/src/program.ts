@@ -46,10 +46,10 @@ import { ConfigReload } from "./reload.ts";
 
 /* The program that start-node.sh and add-node.sh run. */
 
-/** Replaces the real ports that a node is given. */
+/** Wraps or replaces the real environment interfaces (clock, disk, network and so on) that a node receives. */
 export type WrapPorts = (ports: Ports) => Ports;
 
-/** Runs one node until SIGTERM, with the arguments of the command line. */
+/** Runs one node with the given command-line arguments, until SIGTERM. */
 export function runProgram(argv: readonly string[], wrap: WrapPorts = (ports) => ports): void {
   const text = textFor(argv);
   if (text !== undefined) {
@@ -86,7 +86,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
   await checkDirectories(args.home, config);
-  // From here on stop-node.sh can stop this process: the wait for other seeds may take long.
+  // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   const ownerKey = newOwnerKey();
   const stop = new AbortController();
@@ -109,7 +109,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     resolves,
     sockets,
   });
-  // A holding clock keeps the process alive: it must not end as if stopped cleanly while only a timer is left.
+  // The timers of this clock keep the process alive, so a hung shutdown cannot exit as if it were clean.
   const stopOptions = { clock: holdingClock, logger, graceMs: config.shutdownGraceMs };
   const heed = stopBySignal({ ...stopOptions, die: (error) => die(logger, error) }, (signal) => {
     stop.abort(new RingtideError("SHUTTING_DOWN", `stopped by ${signal}`));
@@ -122,7 +122,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   });
   removal.promise.then(
     () => {
-      process.stderr.write("this node was removed from the cluster, and stops\n");
+      process.stderr.write("this node was removed from the cluster and is stopping\n");
       heed("its removal from the cluster");
     },
     (error: unknown) => die(logger, error),
@@ -132,13 +132,14 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   giveUp?.cancel();
   writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
+  // Scripts wait for this exact line.
   process.stderr.write(`ready: clients on ${config.clusterRpcIp}:${config.clusterRpcPort}\n`);
-  // The thread that merges files starts later, while rows come in. It can reuse the code compiled here.
+  // The compaction thread starts later, under load, and can reuse the code compiled so far.
   flushCompileCache();
 }
 
 function accessOptions(home: string, { auditLog }: Config, logger: Logger): Pick<NodeOptions, "passwords" | "audit"> {
-  // Programs such as logrotate may rename the file.
+  // Tools such as logrotate may rename the file.
   const own = () => createLogger({ level: "info", destination: resolve(home, auditLog), sync: false });
   return { passwords: scryptPasswords, audit: auditTo(auditLog === "" ? logger : own(), systemClock) };
 }
@@ -154,8 +155,8 @@ function die(logger: Logger, error: unknown): never {
 }
 
 /**
- * True when the data directory belongs to a cluster: then the seed list does not matter. An identity that cannot be read
- * counts as one, and the node names the damage when it starts.
+ * True if the data directory already belongs to a cluster, in which case the seed list is irrelevant. An unreadable
+ * identity file also counts; the node reports the damage when it starts.
  */
 function hasCluster(dataDirectory: string): boolean {
   const identityPath = `${dataDirectory}/identity.json`;
@@ -168,7 +169,7 @@ function hasCluster(dataDirectory: string): boolean {
   }
 }
 
-/** Checks directories at once, so that a missing permission shows before the node waits for the other seeds. */
+/** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
 async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
   const used = { "--home": "run", data_dirs: dataDirs[0] ?? "data", ...(logDir !== "" && { log_dir: logDir }) };
   for (const [key, directory] of Object.entries(used)) {
@@ -176,17 +177,17 @@ async function checkDirectories(home: string, { dataDirs, logDir }: Config): Pro
       await checkWritable(resolve(home, directory));
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      throw new RingtideError(code, `${message}. It comes from ${key}`, { cause: error });
+      throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });
     }
   }
 }
 
-/** Ends the wait for the other seeds after `timeoutMs`. Undefined when the wait has no limit. */
+/** Aborts the wait for the other seeds after `timeoutMs`. Returns undefined if the wait is unlimited. */
 function formationTimer(timeoutMs: number, stop: AbortController): Timer | undefined {
   if (timeoutMs === 0) return undefined;
   return systemClock.setTimer(timeoutMs, () => {
     stop.abort(
-      new RingtideError("NOT_FORMED", `not all seeds answered within formation_timeout_ms, ${msText(timeoutMs)}`),
+      new RingtideError("NOT_FORMED", `not all seeds responded within formation_timeout_ms (${msText(timeoutMs)})`),
     );
   });
 }

@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import type { SessionService } from "@ringtide/session";
 
-/** What each node reported. Undefined for a node that did not answer. */
+/** The status that each node reported, or undefined if it did not respond. */
 export type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
 /** The parts that serve clients. */
@@ -20,14 +20,14 @@ export interface Serving {
   readonly clock: Clock;
   readonly random: Random;
   readonly config: Config;
-  /** Where the values of `config` come from. */
+  /** The source of each value in `config`. */
   readonly settings: () => readonly Setting[];
 }
 
-/** Number of seeds that a message names. Further seeds are only counted. */
+/** The maximum number of seeds that a message lists. The rest are only counted. */
 const NAMED_SEEDS = 10;
 
-/** Knows whether the node serves clients, and why not yet. /ready and nodetool show the same reason. */
+/** Tracks whether the node serves clients and, if not, why. /ready and nodetool show the same reason. */
 export class Readiness {
   readonly #since: string;
   #wait: SeedWait | undefined;
@@ -43,7 +43,7 @@ export class Readiness {
     this.#wait = wait;
   }
 
-  /** What else the start waits for. Undefined: nothing any more. */
+  /** Sets what else the start is waiting for, or clears it with undefined. */
   waitsBecause(reason: string | undefined): void {
     this.#reason = reason;
   }
@@ -57,15 +57,15 @@ export class Readiness {
     this.#isStopping = true;
   }
 
-  /** The parts that serve clients. NOT_FORMED before they exist. */
+  /** Returns the parts that serve clients. Throws NOT_FORMED until they exist. */
   require(): Serving {
     if (this.#serving === undefined) throw this.#notFormed();
     return this.#serving;
   }
 
   /**
-   * Like `require`, for a client that opens a session. Its error, NET_UNREACHABLE, makes the client go on to another
-   * node or try again, as if this node were down.
+   * Like `require`, for a client that opens a session. It throws NET_UNREACHABLE, which makes the client retry or try
+   * another node, as if this one were down.
    */
   requireForSession(): Serving {
     if (this.#serving === undefined) throw new RingtideError("NET_UNREACHABLE", this.#notFormed().message);
@@ -76,13 +76,15 @@ export class Readiness {
     return this.#serving;
   }
 
-  /** Why clients should use other nodes for now. Undefined when this node is ready for them. */
+  /** Returns why clients should use other nodes for now, or undefined if this node is ready. */
   problem(): string | undefined {
     if (this.#isStopping) return "this node is stopping";
     if (this.#serving === undefined) return this.#notFormed().message;
     const { replicas } = this.#serving.cluster.localStatus();
     const behind = replicas.filter(({ serves, stopped }) => !serves && stopped === "").map(({ name }) => name);
-    return behind.length === 0 ? undefined : `this node catches up: its replicas of ${behind.join(", ")} are behind`;
+    return behind.length === 0
+      ? undefined
+      : `this node is catching up: its replicas of ${behind.join(", ")} are behind`;
   }
 
   #notFormed(): RingtideError {
@@ -91,15 +93,15 @@ export class Readiness {
     if (this.#wait === undefined)
       return new RingtideError(
         "NOT_FORMED",
-        `this node is starting, since ${since}: ${reason ?? "its log says what it does"}`,
+        `this node is starting (since ${since}): ${reason ?? "see its log for progress"}`,
       );
     const heard = this.#wait.heard.map(addressText);
     const missing = this.#wait.missing.map(addressText);
-    const waits = `this node waits for the other seeds to form the cluster, since ${since}`;
+    const waits = `this node is waiting for the other seeds to form the cluster (since ${since})`;
     const text =
       missing.length === 0
-        ? `${waits}: all of them answer, and the first of seed_nodes is about to form it`
-        : `${waits}: no answer from ${listed(missing, NAMED_SEEDS)}${heard.length === 0 ? "" : `; heard from ${listed(heard, NAMED_SEEDS)}`}`;
+        ? `${waits}: all seeds respond, and the first node in seed_nodes is about to form it`
+        : `${waits}: no response from ${listed(missing, NAMED_SEEDS)}${heard.length === 0 ? "" : `; heard from ${listed(heard, NAMED_SEEDS)}`}`;
     return new RingtideError("NOT_FORMED", reason === undefined ? text : `${text}; ${reason}`, {
       details: { waiting: { since, missing, heard } },
     });

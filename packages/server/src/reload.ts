@@ -3,7 +3,7 @@ import type { ReloadedKey } from "@ringtide/session";
 
 type Follower = (config: Config) => void;
 
-/** Reads the configuration again while the node runs, for LOAD CONFIGURATION. */
+/** Reloads the configuration while the node runs, for LOAD CONFIGURATION. */
 export class ConfigReload {
   readonly #read: () => LoadedConfig;
   readonly #logger: Logger;
@@ -16,17 +16,17 @@ export class ConfigReload {
     this.#logger = logger;
   }
 
-  /** The settings that the node follows, and where they come from. */
+  /** The settings in effect, and their sources. */
   get settings(): readonly Setting[] {
     return this.#settings;
   }
 
-  /** `follower` takes over the values of live keys each time that they may have changed. */
+  /** Registers a callback that applies the reloadable keys after each reload. */
   follow(follower: Follower): void {
     this.#followers.push(follower);
   }
 
-  /** Returns the keys whose values differ from what the node runs with. A bad configuration changes nothing. */
+  /** Returns the keys whose values differ from those in effect. An invalid configuration changes nothing. */
   load(): readonly ReloadedKey[] {
     const { config, settings } = this.#read();
     const running = new Map(this.#settings.map((setting) => [setting.key, setting]));
@@ -37,7 +37,7 @@ export class ConfigReload {
       LIVE_KEYS.has(setting.key) ? setting : (running.get(setting.key) ?? setting),
     );
     const keysOf = (wanted: boolean) => changed.filter(({ isLive }) => isLive === wanted).map(({ key }) => key);
-    this.#logger.info("read the configuration again", { changed: keysOf(true), needRestart: keysOf(false) });
+    this.#logger.info("configuration reloaded", { changed: keysOf(true), needRestart: keysOf(false) });
     for (const follower of this.#followers) follower(config);
     return changed;
   }

@@ -1,4 +1,4 @@
-/** Settles as `work` does, or rejects when the signal is aborted. For work that cannot be stopped. */
+/** Settles like `work`, or rejects when the signal is aborted. Use it for work that cannot be canceled. */
 export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
   const aborted = Promise.withResolvers<never>();

@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { auditTo } from "../src/audit-log.ts";
 
-it("has a line for each event, and one for many refusals of the same kind", () => {
+it("logs each event, and summarizes repeated refusals in one line", () => {
   const lines: { readonly message: string; readonly fields: object }[] = [];
   const log: Logger["info"] = (message, fields = {}) => lines.push({ message, fields });
   let endWindow = () => {};

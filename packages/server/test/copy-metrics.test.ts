@@ -3,7 +3,7 @@ import { createMetrics } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { CopyMetrics } from "../src/monitoring/copy-metrics.ts";
 
-it("tells in seconds which times a copy has lost, of all groups together", async () => {
+it("reports the time range that a sync target has lost, in seconds and across all groups", async () => {
   const groups: readonly (readonly FeedStatus[])[] = [
     [{ feed: 7, bytesBehind: 0, lost: { from: "2000000", to: "3500000" } }],
     [{ feed: 7, bytesBehind: 0, lost: { from: "1000000", to: "1500000" } }],

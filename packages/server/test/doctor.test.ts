@@ -4,7 +4,7 @@ import { problemsOf } from "../src/operator/doctor.ts";
 import type { Evidence } from "../src/operator/facts.ts";
 import { GIB, MIB, soundCluster } from "./support/cluster-facts.ts";
 
-it("finds nothing wrong with a sound cluster", () => {
+it("finds no problems in a healthy cluster", () => {
   expect(problemsOf(soundCluster())).toEqual([]);
 });
 
@@ -24,13 +24,13 @@ const incoming = (idleMs: number) => ({
   idleMs,
 });
 
-/** Each problem, planted alone, with what the doctor has to say of it. */
+/** Each problem, injected on its own, with the text that doctor must report. */
 const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: string])[] = [
-  ["node-down", soundCluster({ 3: undefined }), "node 3 (127.0.0.1, meta port 9003) does not answer"],
+  ["node-down", soundCluster({ 3: undefined }), "node 3 (127.0.0.1, meta port 9003) does not respond"],
   ["disk-low", soundCluster({ 2: { node: { diskLevel: 1, diskFreeBytes: 700 * MIB } } }), "node 2 is nearly full"],
   ["disk-full", soundCluster({ 2: { node: { diskLevel: 2, diskFreeBytes: 0 } } }), "node 2 is full"],
   ["disk-hangs", soundCluster({ 2: { node: { oldestPendingSyncMs: 2500 } } }), "not finished a write for 2.5 s"],
-  ["node-busy", soundCluster({ 4: { node: { longestTurnMs: 1500 } } }), "node 4 stood still for 1.5 s"],
+  ["node-busy", soundCluster({ 4: { node: { longestTurnMs: 1500 } } }), "node 4 stalled for 1.5 s"],
   ["clocks-differ", soundCluster({ 4: { node: { wallMs: 1_800_000_090_000 } } }), "the clock of node 4 is 90 s fast"],
   ["node-drained", soundCluster({ 1: { node: { drains: true } } }), "node 1 was drained"],
   [
@@ -60,12 +60,8 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
     soundCluster({ 3: { replicas: { damagedFiles: 2 } } }),
     "2 data files of data(1,0) on node 3 are damaged",
   ],
-  ["node-stale", soundCluster({ 1: { node: { olderCopies: [2] } }, 2: undefined }), "node 2 does not start: its data"],
-  [
-    "replica-out",
-    soundCluster({ 3: { replicas: { differs: "out" } } }),
-    "on node 3 has differed from the majority twice",
-  ],
+  ["node-stale", soundCluster({ 1: { node: { olderCopies: [2] } }, 2: undefined }), "node 2 cannot start: its data"],
+  ["replica-out", soundCluster({ 3: { replicas: { differs: "out" } } }), "on node 3 diverged from the majority twice"],
   ["scrub-behind", soundCluster({ 4: { node: { scrubBehindMs: 9 * 86_400_000 } } }), "node 4 is 9 days late"],
   [
     "state-differs",
@@ -74,17 +70,17 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
       2: { replicas: { stateDigests: [{ index: 70, digest: "a" }] } },
       3: { replicas: { stateDigests: [{ index: 70, digest: "b" }] } },
     }),
-    "differ, at entry 70 or earlier: nodes 1, 2 against node 3",
+    "diverged at entry 70 or earlier: nodes 1, 2 against node 3",
   ],
   [
     "replica-behind",
     soundCluster({ 3: { replicas: { appliedIndex: 1000 } } }),
-    "on node 3 does not catch up: it lacks 4000 entries",
+    "on node 3 is not catching up: it is 4000 entries behind",
   ],
   [
     "replica-behind",
     soundCluster({ 3: { replicas: { appliedIndex: 1000, serves: false, incoming: incoming(60_000) } } }),
-    "on node 3 does not catch up",
+    "on node 3 is not catching up",
   ],
   [
     "too-few-replicas",
@@ -97,18 +93,18 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
   [
     "same-place",
     soundCluster({}, { nodes: located(["a", "a", "b", "c"]), isPaused: true }),
-    "replicas of data(1,0) stand in one place",
+    "replicas of data(1,0) share a site, rack or machine",
   ],
   [
     "same-place",
     soundCluster({}, { nodes: located(["a/1", "a/1", "b/1", "b/2"]), isPaused: true }),
-    "replicas of data(1,0) stand in one place",
+    "replicas of data(1,0) share a site, rack or machine",
   ],
   ["moves-paused", soundCluster({}, { isPaused: true }), "moves are paused"],
   [
     "move-stuck",
     soundCluster({ 4: undefined }, { groups: [{ ...first, wanted: [1, 2, 4] }, ...others] }),
-    "data(1,0) does not get on with its move to node 4: the node is down",
+    "the move of data(1,0) to node 4 is stuck: the node is down",
   ],
   [
     "removal-stuck",
@@ -120,7 +116,7 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
   ],
 ];
 
-it.each(PLANTED)("names a planted problem: %s", (problem, evidence, text) => {
+it.each(PLANTED)("reports an injected problem: %s", (problem, evidence, text) => {
   const found = problemsOf(evidence).filter((one) => one.problem === problem);
   expect(found.map((one) => one.text).join("\n")).toContain(text);
   for (const { advice } of found) expect(advice).not.toBe("");
@@ -130,19 +126,19 @@ it("names groups without a leader, and the nodes to start", () => {
   const found = problemsOf(soundCluster({ 1: undefined, 2: undefined })).filter(
     ({ problem }) => problem === "no-leader",
   );
-  expect(found.map(({ text }) => text)).toContain("data(1,0) has no leader: it takes no writes");
+  expect(found.map(({ text }) => text)).toContain("data(1,0) has no leader and cannot accept writes");
   expect(found.map(({ advice }) => advice)).toContain(
-    "a majority of its nodes 1, 2, 3 has to run: start 1, 2. If they are lost for good: nodetool force-quorum",
+    "a majority of its nodes (1, 2, 3) must be running: start 1, 2. If they are permanently lost, run: nodetool force-quorum",
   );
 });
 
-it("says nothing of groups that are about to get a replica, or to leave a node", () => {
+it("does not report groups that are about to gain a replica or leave a node", () => {
   expect(problemsOf(soundCluster({}, { groups: [{ ...first, members: [1, 2] }, ...others] }))).toEqual([]);
   const nodes = sound.nodes.map((node) => (node.id === 4 ? { ...node, isLeaving: true as const } : node));
   expect(problemsOf(soundCluster({}, { nodes }))).toEqual([]);
 });
 
-it("says nothing of replicas that catch up, and of nodes that are far from the others on purpose", () => {
+it("does not report replicas that are catching up, or nodes that are deliberately far apart", () => {
   const behind = soundCluster({ 3: { replicas: { appliedIndex: 1000, serves: false } } });
   const earlier = soundCluster({ 3: { replicas: { appliedIndex: 900, serves: false } } }).statuses;
   expect(problemsOf({ ...behind, earlier })).toEqual([]);

@@ -27,18 +27,18 @@ async function sizesOf(batches: readonly ColumnBatch[]): Promise<readonly number
   return sizes;
 }
 
-it("sends the first rows at once, and then ever more together", async () => {
+it("sends the first rows immediately, then ever larger batches", async () => {
   const small = Array.from({ length: 40 }, (_, at) => batch(at * 1000, 1000));
   expect(await sizesOf(small)).toEqual([1000, 1000, 2000, 4000, 8000, 9000, 9000, 6000]);
 });
 
-it("leaves encoded blocks as they are, and joins no rows of two eras", async () => {
+it("passes encoded blocks unchanged, and does not join rows of two eras", async () => {
   const block = blockBatch(encodeBlock(batch(30, 5)));
   const batches = [batch(0, 20), batch(20, 5), batch(25, 5), block, batch(40, 5), batch(0, 5, 1n << 52n)];
   expect(await sizesOf(batches)).toEqual([20, 10, 5, 5, 5]);
 });
 
-it("joins long texts only as far as a message of ordinary size holds them", async () => {
+it("joins long texts only up to the ordinary message size", async () => {
   const text = "x".repeat(100_000);
   const texts = Array.from({ length: 200 }, (_, at) => ({
     ...batch(at * 5, 5),
@@ -52,6 +52,6 @@ it("joins long texts only as far as a message of ordinary size holds them", asyn
   expect(Math.max(...(await sizesOf(texts)))).toBe(20);
 });
 
-it("gives nothing for nothing", async () => {
+it("yields nothing for empty input", async () => {
   expect(await sizesOf([])).toEqual([]);
 });

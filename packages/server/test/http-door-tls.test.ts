@@ -8,7 +8,7 @@ import { authority, certificatesOf, keepLines } from "../../../test/support/tls.
 import { httpDoor } from "../src/doors/http-door.ts";
 import { textPage } from "../src/monitoring/pages.ts";
 
-/** Status and text of the page, or what the connection failed with. */
+/** Returns the status and text of the page, or the connection's error. */
 function get(port: number, isTls: boolean): Promise<string> {
   return new Promise((resolve) => {
     const options = { host: HOST, port, path: "/works", agent: false, ca: authority.certificate };

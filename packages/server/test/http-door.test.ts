@@ -37,11 +37,11 @@ async function openDoor(): Promise<number> {
 it("answers 500 for a page that fails, and keeps running", async () => {
   const port = await openDoor();
   const failed = await fetch(`http://${HOST}:${port}/fails`);
-  expect([failed.status, await failed.text()]).toEqual([500, "this page could not be made: the node's log says why\n"]);
+  expect([failed.status, await failed.text()]).toEqual([500, "failed to render this page: see the node's log\n"]);
   expect((await fetch(`http://${HOST}:${port}/works`)).status).toBe(200);
 });
 
-it("tells a visitor of /metrics why he gets nothing, and leaves the log alone", async () => {
+it("tells a client why /metrics is refused, without logging an error", async () => {
   const codes = { UNAUTHENTICATED: 401, NO_PERMISSION: 403, OVERLOADED: 503 } as const;
   for (const code of Object.keys(codes) as (keyof typeof codes)[]) {
     const logIn = () => Promise.reject(new RingtideError(code, "for a reason"));

@@ -11,7 +11,7 @@ it("a leader that the operator chose stays, until replicas move", () => {
   expect(duePlacements(moving, moving.statuses)).toHaveLength(1);
 });
 
-it("a home that has no replica any more is replaced", () => {
+it("a preferred leader that no longer has a replica is replaced", () => {
   const { groups } = soundCluster();
   const lost = soundCluster({}, { groups: groups.map((plan) => (plan.home === 1 ? { ...plan, home: 4 } : plan)) });
   const due = duePlacements(lost, lost.statuses);

@@ -3,12 +3,12 @@ import { operate } from "../src/operator/operate.ts";
 import type { Serving } from "../src/readiness.ts";
 
 const members = [{ id: 1, uuid: "u", addresses: { host: "n1", metaPort: 9003, dataPort: 40010, clientPort: 55560 } }];
-/** Everybody may do everything. */
+/** Allows everything. */
 const sessions = {
   require: async () => undefined,
   order: async (_: unknown, _order: string, act: () => unknown) => act(),
 };
-/** What these commands may look at before they are refused. */
+/** The parts that these commands use before they are rejected. */
 const serving = { cluster: { members }, sessions } as unknown as Serving;
 const root = { name: "root", credential: undefined, from: "127.0.0.1:1", door: "client" } as const;
 
@@ -18,7 +18,7 @@ it.each([
   ["no command", "{}", "UNSUPPORTED", "'undefined'"],
   ["an unknown command", '{"do":"explode"}', "UNSUPPORTED", "'explode'"],
   ["a node that is no number", '{"do":"remove","node":"1"}', "CONFIG_INVALID_VALUE", "'node'"],
-  ["an unknown address", '{"do":"remove","host":"n2","metaPort":9003}', "NODE_UNKNOWN", "there are n1:9003"],
+  ["an unknown address", '{"do":"remove","host":"n2","metaPort":9003}', "NODE_UNKNOWN", "the members are n1:9003"],
   ["no number of replicas", '{"do":"replicas","replicas":0}', "CONFIG_INVALID_VALUE", "'replicas'"],
   ["neither pause nor resume", '{"do":"pause"}', "CONFIG_INVALID_VALUE", "'isPaused'"],
   ["a path that is no text", '{"do":"partitions","path":7}', "CONFIG_INVALID_VALUE", "'path'"],

@@ -8,18 +8,18 @@ function doorWith(flags: Readonly<Record<string, string>>) {
   return ownerDoor(config, "/srv/ringtide");
 }
 
-it("names an address at which programs on this machine reach the clients' door", () => {
+it("names an address at which local programs reach the client port", () => {
   expect(doorWith({})).toEqual({ address: "db1.example:55560" });
   expect(doorWith({ bind_address: "10.0.0.7", cluster_rpc_port: "7000" })).toEqual({ address: "10.0.0.7:7000" });
   expect(doorWith({ bind_address: "0.0.0.0" })).toEqual({ address: "127.0.0.1:55560" });
   expect(doorWith({ bind_address: "::" })).toEqual({ address: "[::1]:55560" });
-  // The white list need not have the loopback.
+  // The allowlist need not include loopback.
   expect(doorWith({ bind_address: "0.0.0.0", cluster_rpc_allow: "10.0.0.0/8" })).toEqual({
     address: "db1.example:55560",
   });
 });
 
-it("names the authorities if only TLS connections are taken, with the host that certificates have", () => {
+it("names the certificate authorities and the certified host if TLS is required", () => {
   const files = { tls_certificate: "certs/node.crt", tls_key: "certs/node.key", tls_authorities: "certs/ca.crt" };
   expect(doorWith({ ...files, tls: "optional", bind_address: "0.0.0.0" })).toEqual({ address: "127.0.0.1:55560" });
   expect(doorWith({ ...files, tls: "required", bind_address: "0.0.0.0" })).toEqual({

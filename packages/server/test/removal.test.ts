@@ -4,7 +4,7 @@ import { movesReport } from "../src/operator/moves.ts";
 import { removalReport } from "../src/operator/removal.ts";
 import { GIB, MIB, soundCluster } from "./support/cluster-facts.ts";
 
-it("says what moves where when a node leaves, how much, and for how long", () => {
+it("reports the moves, their size and their duration when a node leaves", () => {
   const report = removalReport(soundCluster(), 4);
   expect(report.moves).toEqual([
     { group: "data(2,0)", from: [4], to: [1], bytes: 100 * MIB },
@@ -20,10 +20,10 @@ it("removes a node that is down, because the others have its data", () => {
   expect(removalReport(soundCluster({ 4: undefined }), 4).moves).toHaveLength(3);
 });
 
-it("names the way out when one of two replicas is lost", () => {
+it("suggests force-quorum when one of two replicas is lost", () => {
   const groups = soundCluster().groups.map((plan) => ({ ...plan, members: plan.members.slice(0, 2) }));
   expect(() => removalReport(soundCluster({ 4: undefined }, { groups, replicas: 2 }), 4)).toThrow(
-    /data\(3,0\) needs a majority of the nodes 3, 4, and 4 does not work.*nodetool force-quorum/,
+    /data\(3,0\) needs a majority of the nodes 3, 4, and 4 is unavailable.*nodetool force-quorum/,
   );
 });
 
@@ -36,15 +36,21 @@ const refusals = [
     soundCluster({ 2: { replicas: { damagedFiles: 1 } } }),
     4,
     "MOVE_PENDING",
-    "node 2 repairs data files",
+    "node 2 is repairing data files",
   ],
-  ["nodes without room", soundCluster({ 1: { node: { diskFreeBytes: GIB } } }), 4, "DISK_FULL", "node 1 would get"],
+  [
+    "nodes without disk space",
+    soundCluster({ 1: { node: { diskFreeBytes: GIB } } }),
+    4,
+    "DISK_FULL",
+    "node 1 would receive",
+  ],
   [
     "a full disk",
     soundCluster({ 1: { node: { diskLevel: 1 } } }),
     4,
     "CLUSTER_TOO_SMALL",
-    "node 1 has little free disk",
+    "node 1 is low on disk space",
   ],
 ] as const;
 
@@ -54,7 +60,7 @@ it.each(refusals)("refuses because of %s", (_, facts, node, code, text) => {
   );
 });
 
-it("says how far the new replicas of a move are", () => {
+it("reports the progress of the new replicas of a move", () => {
   const { groups } = soundCluster();
   const moving = groups.map((plan) => (plan.home === 1 ? { ...plan, wanted: [1, 2, 4] } : plan));
   const stateWith = (changes: Parameters<typeof soundCluster>[0]): MovesReport["moves"][number] | undefined =>
@@ -82,5 +88,5 @@ it("says how far the new replicas of a move are", () => {
   };
   const pulling = stateWith({ 4: { replicas: { appliedIndex: 0, incoming } } });
   expect(pulling?.replicas[0]).toMatchObject({ state: "files", missingBytes: 40 * MIB });
-  expect(pulling?.msLeft).toBe(2000 + 4000); // at the pace so far
+  expect(pulling?.msLeft).toBe(2000 + 4000); // at the rate so far
 });

@@ -15,7 +15,7 @@ const centre: CopyFeed = {
 };
 const COMPLETE = { feed: 7, bytesBehind: 0, secondsBehind: 0 };
 
-/** A cluster whose nodes 1 to 4 lead a group each, and report this of the copy in it. */
+/** A cluster whose nodes 1 to 4 each lead one group and report these statuses for the sync target. */
 function clusterWith(statuses: readonly (FeedStatus | undefined)[], plan: Partial<Evidence> = {}): Evidence {
   const changed = statuses.map((status, i) => [i + 1, status && { replicas: { feeds: [status] } }] as const);
   return soundCluster(Object.fromEntries(changed), { copies: [centre], ...plan });
@@ -25,7 +25,7 @@ function reportOf(...statuses: readonly (FeedStatus | undefined)[]) {
   return syncReport(clusterWith(statuses)).copies[0];
 }
 
-it("adds up what the leaders of all groups say of a copy", () => {
+it("combines what the leaders of all groups report on a sync target", () => {
   expect(reportOf(COMPLETE, COMPLETE, COMPLETE, COMPLETE)).toEqual({
     ...{ id: "7", name: "centre", settings: centre.settings, state: "complete" },
     ...{ bytesBehind: 0, secondsBehind: 0, missesDeletions: false, silentGroups: [] },
@@ -48,7 +48,7 @@ it("adds up what the leaders of all groups say of a copy", () => {
   expect(reportOf(undefined, undefined, COMPLETE, COMPLETE)?.silentGroups).toEqual(["data(1,0)", "data(2,0)"]);
 });
 
-it("says when a source was last heard of by any node, and how much it sends", () => {
+it("reports when a source cluster last contacted any node, and its rate", () => {
   const source = { feed: 9, clusterName: "f1", clusterUuid: "u", targetPath: "root.f1", passesOn: [] };
   const sources = [source, { ...source, feed: 10, clusterName: "f2" }];
   const contact = (silentMs: number) => ({ node: { sources: [{ feed: 9, silentMs, bytesPerSecond: 100 }] } });
@@ -61,7 +61,7 @@ it("says when a source was last heard of by any node, and how much it sends", ()
   expect(problemsOf(silent).map(({ problem }) => problem)).toEqual(["source-silent"]);
 });
 
-it("has the doctor name copies that stand still for a week, and what they lack for good", () => {
+it("makes doctor report sync targets that are stalled for a week, and their permanent losses", () => {
   const found = (status: Partial<FeedStatus>, copies = [centre]) =>
     problemsOf(clusterWith([{ ...COMPLETE, ...status }, COMPLETE, COMPLETE, COMPLETE], { copies })).map(
       ({ problem }) => problem,
@@ -72,7 +72,7 @@ it("has the doctor name copies that stand still for a week, and what they lack f
   expect(found({ ...old, secondsSilent: 3 })).toEqual([]);
   expect(found({ ...old, secondsSilent: 3 }, [{ ...centre, isPaused: true }])).toEqual(["copy-stands-still"]);
   expect(found({ ...old, secondsBehind: 6 * DAY })).toEqual([]);
-  // Other groups are sent, but no program runs beside the nodes of this one.
+  // Other groups are being sent, but no sync client runs on the nodes of this one.
   expect(found({ bytesBehind: 5, secondsWaiting: 8 * DAY })).toEqual(["copy-stands-still"]);
   expect(found({ bytesBehind: 5, secondsWaiting: 6 * DAY })).toEqual([]);
   expect(found({ lost: { from: "1", to: "2" }, missesDeletions: true, refused: { count: 1, newest: [] } })).toEqual([

@@ -7,13 +7,13 @@ const group = dataGroup(1, 0);
 const same = { replicas: { stateDigests: [{ index: 4000, digest: "s" }] } };
 const { statuses } = soundCluster({ 1: same, 2: same, 3: same });
 
-/** State digests leave out the files of merges. */
+/** State digests do not cover compacted files. */
 it.each([
   ["a a", "agrees agrees"],
   ["a a b", "agrees agrees differs"],
   ["a b c", "differs differs differs"],
   ["a b", "differs differs"],
-])("compares merged files of one name that have the digests %s", (digests, states) => {
+])("compares compacted files of one name that have the digests %s", (digests, states) => {
   const examined = new Map(
     digests
       .split(" ")
@@ -29,7 +29,7 @@ it.each([
   ["out", undefined, { state: "differs", staysOut: true }],
   ["out", "unknown", { state: "differs", staysOut: true }],
   ["out", "agrees", { state: "agrees" }],
-] as const)("believes a replica that says it is %s, when all that it has compares as %s", (differs, is, expected) => {
+] as const)("trusts a replica that reports itself as %s when its content compares as %s", (differs, is, expected) => {
   const members = [1, 2, 3];
   const { statuses } = soundCluster({ 1: same, 2: same, 3: { replicas: { ...same.replicas, differs } } });
   const examined = new Map(members.map((node) => [node, [{ group, bytes: 0, files: {}, damaged: [], orphaned: [] }]]));

@@ -4,7 +4,7 @@ const SECONDS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30];
 
 type Kind = "query" | "write";
 
-/** Metrics of the clients' calls. Counted once for each call, never for each point. */
+/** Metrics for client calls. They are updated once per call, never per point. */
 export class CallMetrics {
   readonly #clock: Clock;
   readonly #inserts: Histogram;
@@ -16,12 +16,12 @@ export class CallMetrics {
     this.#clock = clock;
     this.#inserts = metrics.histogram({
       name: "ringtide_insert_seconds",
-      help: "Time from an insert of rows to its answer, which follows when a majority has it on disk",
+      help: "Latency of inserts, until a majority of the replicas has the rows on disk",
       buckets: SECONDS,
     });
     this.#statements = metrics.histogram({
       name: "ringtide_statement_seconds",
-      help: "Time until a statement was done (kind write), or until its first rows were there (kind query)",
+      help: "Latency of statements: until completion (kind write), or until the first rows (kind query)",
       labels: ["kind"],
       buckets: SECONDS,
     });
@@ -31,10 +31,10 @@ export class CallMetrics {
     });
     this.#failures = metrics.counter({
       name: "ringtide_failed_calls_total",
-      help: "Inserts and statements that were refused or failed, by the code of the error",
+      help: "Inserts and statements that were rejected or failed, by error code",
       labels: ["code"],
     });
-    // Alerts watch these codes: the first error shows as a rise only if there was a 0 before it.
+    // Alerts watch these codes, and Prometheus sees the first error as an increase only if the counter starts at 0.
     for (const code of ["INTERNAL", "OVERLOADED"]) this.#failures.add(0, { code });
   }
 
@@ -51,7 +51,7 @@ export class CallMetrics {
     this.#statements.observe((this.nowMs - sinceMs) / 1000, { kind });
   }
 
-  /** The label is the code of the error table, so there are few different labels. */
+  /** The label is an error code, which keeps its cardinality low. */
   failed(error: unknown): void {
     this.#failures.add(1, { code: asRingtideError(error).code });
   }

@@ -30,10 +30,10 @@ import { asClientError } from "./client-error.ts";
 import { clientAddressOf, InsertStream, redirectTo } from "./insert-stream.ts";
 import { sendRows } from "./results.ts";
 
-/** Room in a message for what surrounds the blocks. */
+/** The allowance per message for framing around the blocks. */
 const FRAMING_ROOM_BYTES = 1024 * 1024;
 
-/** The door for Ringtide's own clients. It only translates between the protocol and the session service. */
+/** The client port, for Ringtide's own protocol. It only translates between that protocol and the session service. */
 export function clientDoor(net: Net, readiness: Readiness): Door {
   return {
     isEarly: false,
@@ -51,7 +51,7 @@ export function clientDoor(net: Net, readiness: Readiness): Door {
 }
 
 interface ClientDoorParts {
-  /** Until the node can serve clients, calls fail with the reason that this gives. */
+  /** Supplies the error with which calls fail until the node serves clients. */
   readonly readiness: Readiness;
   readonly calls: CallCounts;
 }
@@ -87,7 +87,7 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
       Copy: async (bytes, caller) => {
         const { json } = decodeMessage(OperateRequest, bytes, "copy");
         const serving = readiness.require();
-        // Each round asks for each group, so the audit names only who is refused.
+        // This is called for every group in every round, so only refusals are audited.
         serving.sessions.requireOwner(callerOf(caller, "client"));
         return encodeMessage(JsonResponse, { json: JSON.stringify(await answerCopy(serving, json)) });
       },
@@ -110,7 +110,7 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
 
 type UserCall<Request, Answer> = (serving: Serving, principal: Principal, request: Request) => Promise<Answer>;
 
-/** A call without a session, which says who makes it. */
+/** Wraps a call that has no session and carries its own credentials. */
 function ofUser(readiness: Readiness, answer: UserCall<Uint8Array, Uint8Array>) {
   return async (bytes: Uint8Array, caller: Caller) => {
     const serving = readiness.require();
@@ -139,7 +139,7 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
   if (protocol < Math.max(request.protocolMin, CLIENT_PROTOCOL.min)) {
     throw new RingtideError(
       "UNSUPPORTED",
-      `the client speaks protocol ${request.protocolMin} to ${request.protocolMax}, this node ${CLIENT_PROTOCOL.min} to ${CLIENT_PROTOCOL.max}`,
+      `no common protocol version: the client supports ${request.protocolMin} to ${request.protocolMax}, this node ${CLIENT_PROTOCOL.min} to ${CLIENT_PROTOCOL.max}`,
     );
   }
   const { cluster, sessions, config } = readiness.requireForSession();
@@ -158,7 +158,8 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
     insertWindowBytes: config.insertWindowBytes,
     serverVersion: VERSION,
     protocol,
-    // Plain rows overtake those that are declined. A group refuses what more have overtaken than it remembers.
+    // Accepted single rows overtake declined ones, which are resent on the slow path. A group rejects a request that
+    // was overtaken by more requests than its request table holds.
     takesPlainRows: config.insertWindowRequests <= MAX_OUTCOMES,
     nodes: members.filter((member) => member.id !== self && member.isLost !== true).map(clientAddressOf),
   });
@@ -204,5 +205,5 @@ async function* execute(
 function consistencyOf(text: string): Consistency | undefined {
   if (text === "") return undefined;
   if (text === "strong" || text === "mid" || text === "weak") return text;
-  throw new RingtideError("CONSISTENCY_UNAVAILABLE", `'${text}' is no consistency level: use strong, mid or weak`);
+  throw new RingtideError("CONSISTENCY_UNAVAILABLE", `'${text}' is not a consistency level: use strong, mid or weak`);
 }

@@ -3,13 +3,13 @@ import { type Clock, type Config, type DoorName, doorSettings, type Logger } fro
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
 import { Certificates, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
 
-/** Which connections the doors of a node take, and how it calls other nodes. */
+/** Which connections each port accepts, and the TLS settings for calls to other nodes. */
 export interface DoorRules {
   readonly net: Pick<NetOptions, "rulesOf" | "tls">;
   readonly of: (door: DoorName) => PortRules;
 }
 
-/** Reads the white lists and, if TLS is on, the certificates. Throws CONFIG_INVALID_VALUE when these cannot be used. */
+/** Reads the allowlists and, if TLS is on, the certificates. Throws CONFIG_INVALID_VALUE if they are unusable. */
 export async function openDoorRules(
   config: Config,
   home: string,

@@ -6,7 +6,7 @@ import { CallMetrics } from "./call-metrics.ts";
 import { KnownDoors } from "./known-doors.ts";
 import { type DoorParts, doorsOf } from "./list.ts";
 
-/** Opens and closes the doors of a node. The cluster opens the internal ports. */
+/** Opens and closes a node's listeners, except the internal ports, which belong to the cluster package. */
 export class Doors {
   readonly #options: NodeOptions;
   readonly #parts: DoorParts;
@@ -21,7 +21,7 @@ export class Doors {
     this.#doors = Object.entries(doorsOf(parts)) as [DoorName, Door][];
   }
 
-  /** Where callers reach the doors of this node. */
+  /** The advertised addresses of the open listeners. */
   get addresses(): DoorAddresses {
     const host = this.#options.config.clusterRpcIp;
     return Object.fromEntries(
@@ -29,14 +29,14 @@ export class Doors {
     );
   }
 
-  /** Opens the early doors, or those for clients, unless they are open. */
+  /** Opens the early listeners (monitoring) or the client-facing ones. Skips those that are already open. */
   async open(which: "early" | "clients"): Promise<void> {
     for (const [name, door] of this.#doors)
       if (door.isEarly === (which === "early") && !this.#open.has(name))
         this.#open.set(name, await door.open(this.#hostOf(name)));
   }
 
-  /** Gives running calls `graceMs` to end. */
+  /** Gives running calls `graceMs` to finish. */
   async close(which: "early" | "clients", graceMs: number): Promise<void> {
     const closing = this.#doors.filter(([, door]) => door.isEarly === (which === "early"));
     await Promise.all(closing.map(async ([name]) => this.#open.get(name)?.close(graceMs)));
@@ -54,7 +54,7 @@ export class Doors {
       clock,
       random,
       logger,
-      // Monitoring has no use for it, and shows its metrics only once there are doors that count.
+      // Created lazily, so that the call metrics appear only once a listener that counts calls is open.
       get calls() {
         return calls();
       },

@@ -1,15 +1,15 @@
 import { type ColumnBatch, concatBatches, decodedBytesOf, isBlock } from "@ringtide/tsfile";
 
-/** Rows of a message, unless its batch had more from the beginning. */
+/** The target number of rows per message. A larger batch is not split. */
 const MOST_ROWS = 8192;
-/** The most cells (rows × columns) that wait for others. */
+/** The maximum number of cells (rows × columns) that are held back. */
 const MOST_CELLS = 131_072;
-/** The most bytes that are joined: long texts would outgrow a message. */
+/** The maximum size of a joined batch, so that long texts do not exceed the message limit. */
 const MOST_BYTES = 2 << 20;
 
 /**
- * Joins small batches: what surrounds a block costs as much as hundreds of its rows. The first one goes at once, and
- * each further one may wait until there are as many rows as were sent before. Encoded blocks stay as they are.
+ * Coalesces small batches, because the overhead of a block equals hundreds of rows. The first batch is sent
+ * immediately. Later ones are held until they have as many rows as were sent so far. Encoded blocks pass unchanged.
  */
 export async function* gathered(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
   let held: ColumnBatch[] = [];

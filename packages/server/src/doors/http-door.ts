@@ -8,12 +8,12 @@ import { type Page, type Pages, textPage } from "../monitoring/pages.ts";
 /** Monitoring needs only a few connections. Further ones are closed. */
 const MAX_CONNECTIONS = 64;
 const MAX_HEADER_BYTES = 16 * 1024;
-/** Longest time for a request to arrive, and for an answer to make progress. */
+/** The time limit for a request to arrive, and for a response to make progress. */
 const TIMEOUT_MS = 10_000;
-/** Scrapes usually come less often than this, so keeping a connection for longer gains nothing. */
+/** Scrapes are usually further apart than this, so a longer keep-alive gains nothing. */
 const KEEP_ALIVE_MS = 5000;
 
-/** The door for monitoring: GET and HEAD of a few plain-text pages. */
+/** The monitoring port. It serves GET and HEAD for a few plain-text pages. */
 export function httpDoor(pages: Pages): Door {
   return {
     isEarly: true,
@@ -46,8 +46,8 @@ function pageServer(pages: Pages, logger: Logger): Server {
       answer(request, pages).then(
         (page) => send(request, response, page),
         (error: unknown) => {
-          logger.error("a page for monitoring could not be made", { reason: asRingtideError(error).message });
-          send(request, response, textPage(500, "this page could not be made: the node's log says why"));
+          logger.error("failed to render a monitoring page", { reason: asRingtideError(error).message });
+          send(request, response, textPage(500, "failed to render this page: see the node's log"));
         },
       );
     },
@@ -67,8 +67,8 @@ function refusePlain(socket: Socket, report: () => void): void {
 async function answer({ method, url = "", headers, socket }: IncomingMessage, pages: Pages): Promise<Page> {
   const [path = ""] = url.split("?", 1);
   const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
-  if (page === undefined) return textPage(404, `there is no such page; there are ${Object.keys(pages).join(", ")}`);
-  if (method !== "GET" && method !== "HEAD") return textPage(405, "pages are only read: use GET or HEAD");
+  if (page === undefined) return textPage(404, `no such page; available pages: ${Object.keys(pages).join(", ")}`);
+  if (method !== "GET" && method !== "HEAD") return textPage(405, "method not allowed: use GET or HEAD");
   const { remoteAddress = "unknown", remotePort = 0 } = socket;
   return page({ authorization: headers.authorization, from: `${remoteAddress}:${remotePort}` });
 }
@@ -82,7 +82,7 @@ function send({ method, headers }: IncomingMessage, response: ServerResponse, { 
     "x-content-type-options": "nosniff",
     ...(status === 405 && { allow: "GET, HEAD" }),
     ...(status === 401 && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
-    // The node does not read the body of a request, so the connection cannot be used again.
+    // The node does not read request bodies, so the connection cannot be reused.
     ...((headers["content-length"] ?? headers["transfer-encoding"]) !== undefined && { connection: "close" }),
   });
   response.end(method === "HEAD" ? undefined : body);

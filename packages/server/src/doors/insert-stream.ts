@@ -45,8 +45,8 @@ export interface InsertStreamOptions extends Serving {
 }
 
 /**
- * One client's stream of inserts. Each answer names the sequence of its insert, and answers may come in any order.
- * Answers of one turn of the main loop share a message. Reading pauses while too much is under way.
+ * Serves one client's stream of inserts. Each response carries the sequence number of its insert, so responses may be
+ * out of order. Responses from one event loop turn share a message. Reading pauses while too much is in flight.
  */
 export class InsertStream {
   readonly #stream: ServedStream;
@@ -68,7 +68,7 @@ export class InsertStream {
     stream.beforeEnd(() => this.#allAnswered());
   }
 
-  /** Resolves when every received request has its answer on the way. */
+  /** Resolves when the responses to all received requests have been written. */
   #allAnswered(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenAnswered = resolve;
@@ -85,9 +85,9 @@ export class InsertStream {
     try {
       ({ requests } = decodeMessage(InsertRequests, message, "inserts"));
       if (requests.length === 0)
-        throw new RingtideError("FRAME_MALFORMED", "a message without inserts, or of another form");
+        throw new RingtideError("FRAME_MALFORMED", "the message is malformed or contains no inserts");
       if (requests.some(({ sequence }) => sequence < 1))
-        throw new RingtideError("SEQUENCE_INVALID", "an insert needs a sequence ≥ 1");
+        throw new RingtideError("SEQUENCE_INVALID", "an insert needs a sequence number of at least 1");
     } catch (error) {
       this.#stream.close(asRingtideError(error));
       return;
@@ -122,7 +122,7 @@ export class InsertStream {
     }
   }
 
-  /** Pauses a client that exceeds its window. A client that keeps to the window is never paused. */
+  /** Pauses a client that exceeds its insert window. A client within the window is never paused. */
   #flow(): void {
     const { insertWindowRequests, insertWindowBytes } = this.#options.config;
     const full = this.#requests > insertWindowRequests || this.#bytes > insertWindowBytes * 2;
@@ -137,10 +137,10 @@ export class InsertStream {
     const { raw, plainRows, aligned } = request;
     if (plainRows.length > 0) {
       if (raw.length + request.blocks.length > 0)
-        throw new RingtideError("FRAME_MALFORMED", "an insert with plain rows has no tablets");
+        throw new RingtideError("FRAME_MALFORMED", "an insert cannot contain both single rows and tablets");
       return sessions.insert(session, request, { kind: "plain", rows: decodePlainRows(plainRows) }, aligned);
     }
-    // A spread would lose the fields that were not sent: a message inherits their defaults.
+    // A spread would lose the fields that were not sent, because a message inherits their defaults from its prototype.
     const given = request.blocks.map(({ device, measurements, block, meanings }) => {
       return { device, measurements, block, meanings: meaningsOf(device, meanings) };
     });
@@ -176,7 +176,7 @@ function sizeOf({ blocks, raw, plainRows }: InsertRequest): number {
   return bytes;
 }
 
-/** How a client reaches the node to which its next write should go. */
+/** Returns the client address of the node to which the client should send its next write. */
 export function redirectTo(
   cluster: RunningCluster,
   node: NodeId | undefined,
@@ -186,7 +186,6 @@ export function redirectTo(
   return member && clientAddressOf(member);
 }
 
-/** Where clients reach a member of the cluster. */
 export function clientAddressOf({ id, addresses }: MemberRecord): {
   readonly nodeId: number;
   readonly address: string;
@@ -197,7 +196,7 @@ export function clientAddressOf({ id, addresses }: MemberRecord): {
 const TIME_BYTES = 8;
 
 /**
- * Encodes rows that the client has not encoded itself. Gives the main loop a turn after each block.
+ * Encodes rows that the client sent unencoded, and yields to the event loop after each block.
  *
  * Errors: PATH_INVALID, TABLET_SHAPE, TYPE_MISMATCH, VALUE_OUT_OF_RANGE, TABLET_TOO_LARGE.
  */
@@ -211,7 +210,10 @@ export async function encodeRaw(
     splitPath(device);
     const rows = times.length / TIME_BYTES;
     if (!Number.isInteger(rows) || rows === 0 || columns.length === 0)
-      throw shape(device, `${times.length} bytes of times (8 a row) and ${columns.length} columns`);
+      throw shape(
+        device,
+        `invalid shape: ${times.length} bytes of timestamps (8 per row) and ${columns.length} columns`,
+      );
     const measurements = columns.map(({ name }) => name);
     const meanings = meaningsOf(
       device,
@@ -231,26 +233,27 @@ function meaningsOf(device: string, names: readonly string[]): DeviceBlock["mean
   return names.map((name) => {
     if (name === "") return undefined;
     if (isMeaning(name)) return name;
-    throw shape(device, `'${name.slice(0, 40)}' is no meaning of a column: known are STRING, DATE and TIMESTAMP`);
+    throw shape(device, `unknown logical column type '${name.slice(0, 40)}': use STRING, DATE or TIMESTAMP`);
   });
 }
 
 function columnOf(device: string, { name, type: typeText, values, texts, present }: RawColumn, rows: number): Column {
-  if (!isNode(name)) throw new RingtideError("PATH_INVALID", `tablet of ${device}: '${name}' is no measurement`);
+  if (!isNode(name))
+    throw new RingtideError("PATH_INVALID", `tablet of ${device}: '${name}' is not a valid measurement name`);
   const wantedBits = (rows + 7) >>> 3;
   if (present.length !== 0 && present.length !== wantedBits)
-    throw shape(device, `column ${name} with a null map of ${present.length} bytes, not ${wantedBits}`);
+    throw shape(device, `column ${name} has a null bitmap of ${present.length} bytes instead of ${wantedBits}`);
   const bits = present.length === 0 ? undefined : present;
   const type = typeOf(typeText);
   if (isBytesType(type)) {
-    if (texts.length !== rows) throw shape(device, `column ${name} with ${texts.length} texts for ${rows} rows`);
+    if (texts.length !== rows) throw shape(device, `column ${name} has ${texts.length} texts for ${rows} rows`);
     return { type, values: textsOf(texts), present: bits };
   }
   const wanted = rows * widthOf(type);
   if (values.length !== wanted)
-    throw shape(device, `column ${name} with ${values.length} bytes of values, not ${wanted}`);
+    throw shape(device, `column ${name} has ${values.length} bytes of values instead of ${wanted}`);
   if (type === DataType.BOOLEAN && values.some((value) => value > 1))
-    throw new RingtideError("VALUE_OUT_OF_RANGE", `tablet of ${device}, column ${name}: BOOLEAN bytes are 0 or 1`);
+    throw new RingtideError("VALUE_OUT_OF_RANGE", `tablet of ${device}, column ${name}: BOOLEAN bytes must be 0 or 1`);
   return { ...valuesOver(type, memoryOf(values)), present: bits };
 }
 
@@ -260,7 +263,7 @@ function textsOf(texts: readonly Uint8Array[]) {
   return { offsets, bytes: concatBytes(texts) };
 }
 
-/** Copies the bytes: a typed array must start at an aligned position, and a field of a message may start anywhere. */
+/** Copies the bytes, because a typed array must be aligned and a message field may start at any offset. */
 function memoryOf(bytes: Uint8Array): ArrayBuffer {
   return new Uint8Array(bytes).buffer;
 }

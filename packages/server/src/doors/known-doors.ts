@@ -1,12 +1,12 @@
 import { doorAddress, type NodeStatus, type RunningCluster } from "@ringtide/cluster";
 import type { Address, Clock, DoorName, NodeId } from "@ringtide/common";
 
-/** The nodes are asked again after this time. */
+/** How long the addresses are cached. */
 const KNOWN_MS = 10_000;
 
 /**
- * Where callers reach the doors of all nodes. The nodes are asked in the background while clients write, so the first
- * writes get no address.
+ * Caches the listener addresses of all nodes. It refreshes them in the background while clients write, so the first
+ * writes get no redirect address.
  */
 export class KnownDoors {
   readonly #cluster: RunningCluster;
@@ -25,7 +25,7 @@ export class KnownDoors {
     return doorAddress(this.#statuses.get(node), door);
   }
 
-  /** The doors of all other nodes that answer. */
+  /** Returns the address of `door` on every other node that responds. */
   async others(door: DoorName): Promise<ReadonlyMap<NodeId, Address>> {
     await this.#ask();
     const others = new Map<NodeId, Address>();
@@ -36,7 +36,7 @@ export class KnownDoors {
     return others;
   }
 
-  /** Never fails: a node that does not answer has no status. */
+  /** Refreshes an expired cache. Never rejects: a node that does not respond has no status. */
   #ask(): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#nextMs) {

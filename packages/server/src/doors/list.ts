@@ -8,7 +8,7 @@ import type { Readiness } from "../readiness.ts";
 import { clientDoor } from "./client-door.ts";
 import { httpDoor } from "./http-door.ts";
 
-/** What the doors of this package need of their node, beside what all doors get. */
+/** What this package's listeners need from the node, in addition to `DoorHost`. */
 export interface DoorParts {
   readonly net: Net;
   readonly compression: Compression;
@@ -16,7 +16,7 @@ export interface DoorParts {
   readonly metrics: NodeMetrics;
 }
 
-/** All doors of a node, in the order in which they open. */
+/** Returns all listeners of a node, in the order in which they open. */
 export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Readonly<Record<DoorName, Door>> {
   return {
     http: httpDoor(monitoringPages(metrics, readiness)),

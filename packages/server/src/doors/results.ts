@@ -17,7 +17,7 @@ import {
 } from "@ringtide/tsfile";
 import { gathered } from "./gathered.ts";
 
-/** The messages of a result: its columns, its rows, and where they were read. Calls `onFirst` when the first rows are there. */
+/** Yields the messages of a result: header, rows and summary. Calls `onFirst` when the first rows are available. */
 export async function* sendRows(
   result: Extract<StatementResult, { kind: "rows" }>,
   request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest">,
@@ -51,7 +51,7 @@ export async function* sendRows(
       done: { rows: count, affected: 0, expired: expired?.rows, served: served() },
     });
   } finally {
-    // The client may leave while the header is being sent, before anybody reads the batches: close them here.
+    // The client may disconnect while the header is being sent, before the batches are read, so close them here.
     await rows.batches[Symbol.asyncIterator]().return?.();
   }
 }
@@ -64,10 +64,10 @@ function sentNames(names: LastNames, request: Pick<ExecuteRequest, "lastNamesDig
 }
 
 /**
- * Encodes rows of a result as blocks.
+ * Encodes result rows as blocks.
  *
- * Ascending times are the times of their block. Other times (ORDER BY TIME DESC, SELECT LAST) are sent as a first
- * column of INT64, in a block without times. Rows with more columns than a block may have take several blocks.
+ * Ascending timestamps become the block's own timestamps. Others (ORDER BY TIME DESC, SELECT LAST) are sent as a
+ * leading INT64 column in a block without timestamps. Rows with too many columns for one block span several.
  */
 function* encodeResultBatch(batch: ColumnBatch, newestEncoder: EncoderVersion): Generator<Uint8Array> {
   for (let from = 0; from < batch.rows; from += MAX_BLOCK_ROWS) {

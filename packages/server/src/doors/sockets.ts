@@ -9,7 +9,7 @@ interface Environment {
   readonly metrics: Metrics;
 }
 
-/** The real ports of the doors that speak another protocol than Ringtide's own. */
+/** Provides real TCP ports to the listeners that do not use Ringtide's own protocol. */
 export class RealSockets implements DoorSockets {
   readonly #config: Config;
   readonly #rules: DoorRules;
@@ -32,7 +32,10 @@ export class RealSockets implements DoorSockets {
     return this.#config.clusterRpcPort;
   }
 
-  /** Gets what speaks another protocol at the port for Ringtide's own. The guests' door opens a moment after that port. */
+  /**
+   * Takes over connections to the client port that speak another protocol ("guests"). Their handler is registered
+   * shortly after that port opens; until then they are closed.
+   */
   readonly admit: Guests = (socket, guest) => {
     if (this.#guests === undefined) socket.destroy();
     else this.#guests(socket, guest);

@@ -6,8 +6,8 @@ import type { Serving } from "../readiness.ts";
 const TIMEOUT_MS = 3000;
 
 /**
- * A note when no series matches the path of a new task. That is no error: the series may come later. The query has the
- * rights of the user, so its hint names nothing that the user may not read.
+ * Returns a note if no series matches the path of a new task. That is not an error, since the series may be created
+ * later. The query runs with the user's privileges, so its hint reveals nothing that the user may not read.
  */
 export async function noteOnPath(
   { sessions }: Serving,

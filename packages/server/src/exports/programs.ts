@@ -4,15 +4,15 @@ import type { Statuses } from "../readiness.ts";
 
 export type HeardTool = ExportProgramsStatus["tools"][number];
 
-/** A program that no node has heard for this long is gone. */
+/** A program that has contacted no node for this long is considered gone. */
 const SILENT_MS = 15_000;
 
-/** Nodes tell each other only this of a token. */
+/** Nodes exchange only the digest of a token, never the token. */
 export function digestOfToken(token: string): string {
   return createHash("sha256").update(token).digest("hex");
 }
 
-/** What each SyncTool has said last, at whichever node. */
+/** Returns the latest report of each SyncTool, whichever node received it. */
 export function heardTools(statuses: Statuses): readonly HeardTool[] {
   const all = Array.from(statuses.values()).flatMap((status) => status?.exportPrograms?.tools ?? []);
   const newestLast = all.toSorted((a, b) => b.silentMs - a.silentMs);
@@ -20,8 +20,8 @@ export function heardTools(statuses: Statuses): readonly HeardTool[] {
 }
 
 /**
- * The SyncTools that run, the one that is to work first: who works goes on, else the oldest begins. Nodes that do not reach
- * each other may choose two. That costs work, and no rows: of two commits, a table takes one.
+ * Returns the running SyncTools in order of precedence: the active one, then the oldest. Partitioned nodes may choose
+ * two. That wastes work but harms no rows, because a table accepts only one of two competing commits.
  */
 export function runningTools(statuses: Statuses): readonly HeardTool[] {
   const rank = ({ role }: HeardTool) => (role === "active" ? 0 : 1);
@@ -30,7 +30,7 @@ export function runningTools(statuses: Statuses): readonly HeardTool[] {
     .sort((a, b) => rank(a) - rank(b) || a.startedMs - b.startedMs || a.id - b.id);
 }
 
-/** The endpoint of the collector that runs beside a node. */
+/** Returns the endpoint of a node's collector, if it is running. */
 export function collectorOf(status: NodeStatus | undefined): string | undefined {
   const { endpoint, silentMs = 0 } = status?.exportPrograms?.collector ?? {};
   return silentMs < SILENT_MS ? endpoint : undefined;

@@ -2,17 +2,17 @@ import type { RunningCluster } from "@ringtide/cluster";
 import { PathPattern } from "@ringtide/common";
 import type { ExportOrder } from "@ringtide/proto";
 
-/** Reading alone must not be enough for a copy that goes on for ever. */
+/** The read privilege alone must not be enough to start a permanent export. */
 export function needsToExport(path: string) {
   return [{ privilege: "EXPORT" }, { privilege: "READ_TIMESERIES", path: readPathOf(path) }] as const;
 }
 
-/** Wildcards are never granted. */
+/** Returns the prefix of `path` before any wildcard, because privileges are never granted on wildcards. */
 export function readPathOf(path: string): string {
   return new PathPattern(path).exactPrefix.join(".") || "root";
 }
 
-/** Why the creator of a task may not export its rows any more. Undefined: he may. */
+/** Returns why the creator of a task may no longer export its rows, or undefined if the export is still allowed. */
 export function denialOf({ metaState: { access } }: RunningCluster, { user, path }: ExportOrder): string | undefined {
   const advice = "or delete the task and create it as another user";
   if (!access.hasUser(user)) return `its creator ${user} was dropped: create that user again, ${advice}`;

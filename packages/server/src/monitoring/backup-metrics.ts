@@ -3,7 +3,7 @@ import type { Serving } from "../readiness.ts";
 
 const HOUR_SECONDS = 3600;
 
-/** Metrics of the last good backup. All nodes tell the same. */
+/** Metrics for the last successful backup. All nodes report the same values. */
 export class BackupMetrics {
   readonly #age: Gauge;
   readonly #maxAge: Gauge;
@@ -11,9 +11,9 @@ export class BackupMetrics {
 
   constructor(metrics: Metrics) {
     const gauge = (name: string, help: string) => metrics.gauge({ name: `ringtide_backup_${name}`, help });
-    this.#age = gauge("age_seconds", "How long ago the last good backup began; 0 before the first one");
-    this.#maxAge = gauge("max_age_seconds", "How old it may be: backup_max_age_hours");
-    this.#size = gauge("size_bytes", "Size of the files that the last good backup has; 0 before the first one");
+    this.#age = gauge("age_seconds", "Time since the last successful backup started; 0 before the first one");
+    this.#maxAge = gauge("max_age_seconds", "Maximum allowed age of the last backup (backup_max_age_hours)");
+    this.#size = gauge("size_bytes", "Total size of the files in the last successful backup; 0 before the first one");
   }
 
   read({ cluster, config }: Serving): void {

@@ -1,7 +1,7 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import { type Metrics, TICKS_PER_MS } from "@ringtide/common";
 
-/** Metrics of the copies of the cluster's rows elsewhere. Each node tells of the groups that it leads. */
+/** Metrics for sync targets and exports. Each node reports on the groups that it leads. */
 export class CopyMetrics {
   readonly #gauges: ReturnType<typeof gaugesIn>;
 
@@ -49,36 +49,36 @@ function gaugesIn(metrics: Metrics) {
   const gauge = (name: string, help: string) =>
     metrics.gauge({
       name: `ringtide_copy_${name}`,
-      help: `${help}, in the groups that the node leads`,
+      help: `${help} (groups that this node leads)`,
       labels: ["copy"],
     });
   const ofExport = (name: string, help: string) =>
     metrics.gauge({
       name: `ringtide_export_${name}`,
-      help: `${help}, in the groups that the node leads`,
+      help: `${help} (groups that this node leads)`,
       labels: ["path", "destination"],
     });
   return {
     exportBehindSeconds: ofExport(
       "behind_seconds",
-      "How long ago the tables of a task had all rows, plus up to one commit interval; 0 before they have any",
+      "Time since the task's tables were last up to date, plus up to one commit interval; 0 before they have any rows",
     ),
-    exportHasLost: ofExport("has_lost_rows", "1 when points expired before the tables of a task had them"),
-    behindBytes: gauge("behind_bytes", "Size of the rows that another cluster has not got yet"),
-    behindSeconds: gauge("behind_seconds", "How long ago another cluster had all rows; 0 also before it has any"),
-    waitingSeconds: gauge(
-      "waiting_seconds",
-      "For how long no sync client has asked for rows that wait for another cluster",
+    exportHasLost: ofExport("has_lost_rows", "1 if points expired before the task exported them"),
+    behindBytes: gauge("behind_bytes", "Size of the rows that the sync target has not received yet"),
+    behindSeconds: gauge(
+      "behind_seconds",
+      "Time since the sync target was last up to date; also 0 before it has any rows",
     ),
-    refused: gauge("refused_series", "Series of which another cluster has refused rows"),
-    hasLost: gauge("has_lost_rows", "1 when points expired before another cluster had them"),
+    waitingSeconds: gauge("waiting_seconds", "Time for which pending rows have not been requested by any sync client"),
+    refused: gauge("refused_series", "Number of series whose rows the sync target rejected"),
+    hasLost: gauge("has_lost_rows", "1 if points expired before the sync target received them"),
     firstLost: gauge(
       "first_lost_time_seconds",
-      "Unix time from which points expired before another cluster had them, or 0",
+      "Unix time of the start of the range that expired before the sync target received it, or 0",
     ),
     lastLost: gauge(
       "last_lost_time_seconds",
-      "Unix time up to which points expired before another cluster had them, or 0",
+      "Unix time of the end of the range that expired before the sync target received it, or 0",
     ),
   };
 }

@@ -12,7 +12,7 @@ interface ServingMetricsParts {
   readonly queryMemory: FragmentMemory;
 }
 
-/** Metrics of a member's sessions, disks, memory and clock. */
+/** Metrics for the sessions, disks, memory and clock of a cluster member. */
 class ServingMetrics {
   readonly #parts: ServingMetricsParts;
   readonly #gauges: ReturnType<typeof servingGaugesIn>;
@@ -52,41 +52,37 @@ function servingGaugesIn(metrics: Metrics) {
   const gauge = (name: string, help: string, labels: readonly string[] = []) =>
     metrics.gauge({ name: `ringtide_${name}`, help, labels });
   return {
-    sessions: gauge("sessions", "Sessions of clients that are open on the node"),
-    diskFreeBytes: gauge("disk_free_bytes", "Free space of the fullest file system with data or log"),
+    sessions: gauge("sessions", "Open client sessions on the node"),
+    diskFreeBytes: gauge("disk_free_bytes", "Free space on the fullest file system that holds data or the Raft log"),
     diskLevel: gauge(
       "disk_level",
-      "0: there is room. 1: inserts are refused (disk_low_water_bytes). 2: all writes are (disk_reserve_bytes)",
+      "0: enough disk space. 1: inserts are rejected (disk_low_water_bytes). 2: all writes are rejected (disk_reserve_bytes)",
     ),
-    oldestPendingSync: gauge(
-      "oldest_pending_sync_seconds",
-      "How long a disk has not answered: age of the oldest write or sync under way",
-    ),
-    logBytes: gauge("raftlog_size_bytes", "Size of the node's log"),
-    statesAside: gauge(
-      "states_aside",
-      "Former states of replicas that the node keeps, because they differed from the others",
-    ),
+    oldestPendingSync: gauge("oldest_pending_sync_seconds", "Age of the oldest pending disk write or sync"),
+    logBytes: gauge("raftlog_size_bytes", "Size of the node's Raft log"),
+    statesAside: gauge("states_aside", "Diverged replica states that the node keeps in aside/"),
     olderCopies: gauge(
       "older_copies",
-      "Nodes that do not start because their data directory is an older copy (DATA_DIR_STALE)",
+      "Nodes that cannot start because their data directory is a stale copy (DATA_DIR_STALE)",
     ),
     clockAhead: gauge(
       "clock_ahead_seconds",
-      "How far the node's wall clock is ahead of what a majority of the nodes shows; below 0: behind",
+      "How far the node's wall clock is ahead of the majority of the nodes; negative if it is behind",
     ),
     clocksAgree: gauge(
       "clocks_agree",
-      "1 while the wall clocks of all nodes agree; 0: expired points are not deleted from the disk",
+      "1 if the wall clocks of all nodes agree. While it is 0, expired points are not deleted from disk",
     ),
-    memory: gauge("memory_used_bytes", "What the parts of memory_budget_bytes hold", ["part"]),
-    snapshots: gauge("snapshots", "Snapshots under way: out, to replicas that catch up; in, to this node", [
-      "direction",
-    ]),
+    memory: gauge("memory_used_bytes", "Memory in use, by part of memory_budget_bytes", ["part"]),
+    snapshots: gauge(
+      "snapshots",
+      "Snapshot transfers in progress, by direction: out to replicas that are catching up, in to this node",
+      ["direction"],
+    ),
   };
 }
 
-/** Metrics of the node's replicas, with the group as label: a node has few groups. */
+/** Metrics for the node's replicas. The group can be a label because a node has few groups. */
 class ReplicaMetrics {
   readonly #gauges: ReturnType<typeof gaugesIn>;
 
@@ -96,7 +92,7 @@ class ReplicaMetrics {
 
   read(cluster: RunningCluster): void {
     const gauges = this.#gauges;
-    // Replicas move away, and close their storage when they stop.
+    // Drop old values: replicas move away, and close their storage when they stop.
     for (const gauge of Object.values(gauges)) gauge.clear();
     for (const replica of cluster.localStatus().replicas) {
       const group = { group: replica.name };
@@ -125,22 +121,25 @@ class ReplicaMetrics {
 function gaugesIn(metrics: Metrics) {
   const gauge = (name: string, help: string) => metrics.gauge({ name: `ringtide_${name}`, help, labels: ["group"] });
   return {
-    hasLeader: gauge("replica_has_leader", "1 while this replica knows a leader of its group"),
-    leads: gauge("replica_leads", "1 while this replica leads its group"),
-    serves: gauge("replica_serves", "1 while this replica answers reads; 0: it catches up, or has stopped"),
-    stopped: gauge("replica_stopped", "1 when this replica has stopped for good: nodetool status says why"),
-    differs: gauge("replicas_differ", "1 while replicas of the group have made different states of the same log"),
-    out: gauge("replica_out", "1 while this replica stays out of service because it has differed twice within a day"),
+    hasLeader: gauge("replica_has_leader", "1 if this replica knows its group's leader"),
+    leads: gauge("replica_leads", "1 if this replica leads its group"),
+    serves: gauge("replica_serves", "1 if this replica serves reads; 0 if it is catching up or has stopped"),
+    stopped: gauge("replica_stopped", "1 if this replica has stopped permanently; nodetool status shows the reason"),
+    differs: gauge("replicas_differ", "1 if replicas of the group have diverged although they applied the same log"),
+    out: gauge("replica_out", "1 if this replica is out of service because it diverged twice within a day"),
     droppedEntries: gauge(
       "replica_dropped_entries",
-      "Log entries that this replica has dropped since the start, because no majority had them when their leader was lost",
+      "Uncommitted log entries that this replica has discarded after leader changes, since it started",
     ),
-    term: gauge("replica_term", "Number of the leadership; grows with each election"),
-    commitIndex: gauge("replica_commit_index", "Last log entry that this replica knows to be on a majority's disks"),
-    appliedIndex: gauge("replica_applied_index", "Last log entry whose effect reads on this replica see"),
+    term: gauge("replica_term", "Current Raft term; increases with each election"),
+    commitIndex: gauge("replica_commit_index", "Index of the last log entry that this replica knows to be committed"),
+    appliedIndex: gauge(
+      "replica_applied_index",
+      "Index of the last log entry that this replica has applied and made visible to reads",
+    ),
     files: gauge("data_files", "Data files of this replica"),
     fileBytes: gauge("data_files_bytes", "Size of the data files of this replica"),
-    damagedFiles: gauge("damaged_data_files", "Data files of this replica that are damaged and not repaired yet"),
+    damagedFiles: gauge("damaged_data_files", "Damaged data files of this replica that are not repaired yet"),
   };
 }
 
@@ -152,11 +151,11 @@ export interface NodeMetricsOptions {
   readonly readiness: Readiness;
 }
 
-/** Metrics of the node's state. They are read only when somebody asks for them. */
+/** Metrics for the node's state. They are computed only when scraped. */
 export class NodeMetrics {
   readonly #options: NodeMetricsOptions;
   readonly #ready: Gauge;
-  /** Undefined until the node belongs to a cluster: an unknown value must not show as 0. */
+  /** Undefined until the node belongs to a cluster, so that unknown values do not show as 0. */
   #ofCluster:
     | {
         readonly serving: ServingMetrics;
@@ -172,20 +171,25 @@ export class NodeMetrics {
     metrics
       .gauge({ name: "ringtide_build_info", help: "Always 1: the label has the node's version", labels: ["version"] })
       .set(1, { version: VERSION });
-    this.#ready = metrics.gauge({ name: "ringtide_ready", help: "1 while the node serves clients, as /ready says" });
+    this.#ready = metrics.gauge({
+      name: "ringtide_ready",
+      help: "1 if the node is ready for clients, as reported by /ready",
+    });
     metrics
-      .gauge({ name: "ringtide_connections_limit", help: "Connections that a port takes: max_concurrent_client_num" })
+      .gauge({
+        name: "ringtide_connections_limit",
+        help: "Maximum number of connections per port (max_concurrent_client_num)",
+      })
       .set(config.maxConcurrentClientNum);
     const limit = metrics.gauge({
       name: "ringtide_memory_limit_bytes",
-      help: "What the parts of memory_budget_bytes may hold",
+      help: "Memory limit, by part of memory_budget_bytes",
       labels: ["part"],
     });
     limit.set(Math.floor((config.memoryBudgetBytes * config.memtableMemoryPercent) / 100), { part: "memtables" });
     limit.set(Math.floor(queryShareBytes(config)), { part: "queries" });
   }
 
-  /** Reads all metrics and returns them as text. */
   render(): Promise<string> {
     const { metrics, readiness } = this.#options;
     this.#ready.set(readiness.problem() === undefined ? 1 : 0);

@@ -4,9 +4,9 @@ import type { Readiness } from "../readiness.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { stopProblem } from "./safe-to-stop.ts";
 
-/** Who asks for a page. */
+/** The client that requests a page. */
 interface Visitor {
-  /** The header of that name. */
+  /** The HTTP Authorization header. */
   readonly authorization: string | undefined;
   /** As `host:port`. */
   readonly from: string;
@@ -18,7 +18,7 @@ export interface Page {
   readonly text: string;
 }
 
-/** Pages by their path. */
+/** Page handlers by URL path. */
 export type Pages = Readonly<Record<string, (visitor: Visitor) => Page | Promise<Page>>>;
 
 export function textPage(status: number, text: string): Page {
@@ -27,9 +27,12 @@ export function textPage(status: number, text: string): Page {
 
 const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
 
-/** The pages of the door for monitoring. */
+/**
+ * Returns the pages of the monitoring port. Scripts such as `deploy/kubernetes/update.sh` match the bodies "ready",
+ * "safe to stop" and the prefix "not safe to stop", so do not reword them.
+ */
 export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pages {
-  // The page asks all nodes and needs no password, so concurrent visitors share one round.
+  // /safe-to-stop queries all nodes and needs no password, so concurrent requests share one result.
   let stopPage: Promise<Page> | undefined;
   return {
     "/metrics": async (visitor) => {
@@ -51,14 +54,14 @@ export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pag
 }
 
 async function safeToStopPage({ serving }: Readiness): Promise<Page> {
-  if (serving === undefined) return textPage(503, "this node is starting, and does not know its groups yet");
+  if (serving === undefined) return textPage(503, "this node is starting and does not know its groups yet");
   const problem = stopProblem(serving.cluster.self, await serving.cluster.clusterStatus());
   return problem === undefined ? textPage(200, "safe to stop") : textPage(503, `not safe to stop: ${problem}`);
 }
 
 /**
- * The page for a visitor who may not see the metrics. Before the node serves there are no users to compare with, and the
- * metrics tell nothing of the cluster.
+ * Returns the error page for a client that may not read the metrics. Until the node serves clients, anyone may: there
+ * are no users to check against, and the metrics reveal nothing about the cluster.
  */
 async function refusalOf({ authorization, from }: Visitor, { serving }: Readiness): Promise<Page | undefined> {
   if (serving === undefined) return undefined;

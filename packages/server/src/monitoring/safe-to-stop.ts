@@ -2,15 +2,15 @@ import { type NodeStatus, type ReplicaStatus, replicaIn } from "@ringtide/cluste
 import type { NodeId } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 
-/** Under load a follower is always some entries behind. */
+/** Under load, a follower is always a few entries behind. */
 const MAX_LAG_ENTRIES = 1000;
 
 /**
- * Why a group would lose its majority if this node stopped now. Undefined when none would. /ready cannot tell this: a node
- * stays ready while it is cut off from the others, has a full disk, or has a replica that stopped or may not vote.
+ * Returns why a group would lose its majority if this node stopped now, or undefined if none would. /ready cannot show
+ * this: a node stays ready while it is partitioned, has a full disk, or has a stopped or non-voting replica.
  */
 export function stopProblem(self: NodeId, statuses: Statuses): string | undefined {
-  // While the members change, both the old and the new voters need a majority.
+  // During a membership change, both the old and the new voters need a majority.
   for (const own of statuses.get(self)?.replicas ?? [])
     for (const voters of [own.voters ?? [], own.votersOutgoing ?? []]) {
       if (!voters.includes(self)) continue;
@@ -26,16 +26,16 @@ export function stopProblem(self: NodeId, statuses: Statuses): string | undefine
   return undefined;
 }
 
-/** Why another node could not acknowledge writes of the group. */
+/** Returns why another node could not acknowledge the group's writes, if there is a reason. */
 function unfitReason(status: NodeStatus | undefined, { group, commitIndex }: ReplicaStatus): string | undefined {
-  if (status === undefined) return "does not answer";
+  if (status === undefined) return "does not respond";
   const replica = replicaIn(status, group);
   if (replica === undefined) return "has not opened its replica";
   if (replica.stopped !== "") return "has stopped its replica";
   if (replica.mayVote === false) return "may not vote until its log is repaired";
-  if (replica.differs !== undefined) return "has a replica that differs from the others";
-  if (status.diskLevel > 0) return "is short of disk space";
-  if (replica.leader === 0) return "knows no leader";
+  if (replica.differs !== undefined) return "has a replica that diverged from the others";
+  if (status.diskLevel > 0) return "is low on disk space";
+  if (replica.leader === 0) return "does not know the leader";
   const isBehind =
     !replica.serves || replica.incoming !== undefined || commitIndex - replica.durableIndex > MAX_LAG_ENTRIES;
   return isBehind ? "is catching up" : undefined;

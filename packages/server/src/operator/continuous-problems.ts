@@ -3,12 +3,12 @@ import type { Problem } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import type { Evidence } from "./facts.ts";
 
-/** One cause often stops many. */
+/** The limit on queries that are named, since one cause often affects many. */
 const MAX_NAMED = 10;
-/** A source may well be empty for a run or two. */
+/** It is normal for a source to be empty for a run or two. */
 const MIN_EMPTY_RUNS = 3;
 
-/** Those that wait for the end of the read-only mode are no problem of their own. */
+/** Finds problems with continuous queries. Queries that only wait for read-only mode to end are not reported. */
 export function continuousProblems({ continuousQueries = [] }: Evidence): readonly Problem[] {
   const stopped = continuousQueries.filter(({ state }) => state === "standing still");
   const late = continuousQueries.filter(({ state, isLate }) => isLate && (state === "behind" || state === "retrying"));
@@ -22,30 +22,31 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
     return `; ${first.name} ${others.length === 0 ? "waits" : `and ${others.length} more wait`} for it`;
   };
   return [
-    ...named(stopped, (query) => `stands still: ${query.error}${waiting(query)}`).map((text) => ({
+    ...named(stopped, (query) => `is stalled: ${query.error}${waiting(query)}`).map((text) => ({
       problem: "continuous-query-stands-still",
       text,
-      advice: "remove the cause, and it goes on by itself; or DROP CONTINUOUS QUERY (docs/continuous-queries.md)",
+      advice:
+        "fix the cause and the query resumes automatically, or use DROP CONTINUOUS QUERY (docs/continuous-queries.md)",
     })),
     ...named(late, ({ lagMs, state, error }) => {
       return `is ${durationText(lagMs)} behind${state === "retrying" ? `: ${error}` : ""}`;
     }).map((text) => ({
       problem: "continuous-query-behind",
       text,
-      advice: "if the lag in SHOW CONTINUOUS QUERIES grows, let it read less or run less often, or use DISCARD",
+      advice: "if the lag in SHOW CONTINUOUS QUERIES grows, make the query read less or run less often, or use DISCARD",
     })),
     ...named(idle, ({ output }) =>
-      output?.targets === 0 ? "matches no series" : `has written no point in its ${output?.emptyRuns} runs`,
+      output?.targets === 0 ? "matches no series" : `has written no points in its ${output?.emptyRuns} runs`,
     ).map((text) => ({
       problem: "continuous-query-never-writes",
       text,
       advice:
-        "run its SELECT to check its paths and conditions; if rows arrive after their run, give it a longer RANGE",
+        "run its SELECT to check the paths and conditions; if rows arrive after the run that covers them, use a longer RANGE",
     })),
     ...named(inexact, ({ inexactness = "" }) => inexactness).map((text) => ({
       problem: "continuous-query-inexact",
       text,
-      advice: "its target differs from what its SELECT gives; to change a query, drop it and create it again",
+      advice: "its target differs from the result of its SELECT; to change a query, drop it and create it again",
     })),
   ];
 }
@@ -53,5 +54,5 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
 function named(states: readonly ContinuousState[], say: (state: ContinuousState) => string): readonly string[] {
   const texts = states.slice(0, MAX_NAMED).map((state) => `continuous query ${state.name} ${say(state)}`);
   const more = states.length - MAX_NAMED;
-  return more > 0 ? [...texts, `the same holds for ${more} more continuous queries`] : texts;
+  return more > 0 ? [...texts, `the same applies to ${more} more continuous queries`] : texts;
 }

@@ -5,10 +5,10 @@ import type { Statuses } from "../readiness.ts";
 import type { ClusterFacts } from "./facts.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-/** The alert for it begins here too. */
+/** The Prometheus alert uses the same threshold. */
 const SCRUB_LATE_MS = 7 * DAY_MS;
 
-/** What nodes found wrong with what they have on their disks, and do not mend by themselves. */
+/** Finds problems with stored data that nodes have detected but cannot repair automatically. */
 export function damageProblems({ nodes, statuses }: Pick<ClusterFacts, "nodes" | "statuses">): readonly Problem[] {
   const known = nodes.filter(({ isLost }) => isLost !== true);
   return known.flatMap(({ id }) => [
@@ -20,7 +20,7 @@ export function damageProblems({ nodes, statuses }: Pick<ClusterFacts, "nodes" |
   ]);
 }
 
-/** The node does not answer, because its data directory is an older copy. */
+/** True if the node is down because its data directory is a stale copy. */
 export function hasOlderCopy({ id }: Pick<NodeRecord, "id">, statuses: Statuses): boolean {
   if (statuses.get(id) !== undefined) return false;
   return Array.from(statuses.values()).some((status) => status?.olderCopies?.includes(id));
@@ -31,9 +31,9 @@ function olderCopy(id: NodeId, statuses: Statuses): readonly Problem[] {
   return [
     {
       problem: "node-stale",
-      text: `node ${id} does not start: its data directory is an older copy (DATA_DIR_STALE)`,
+      text: `node ${id} cannot start: its data directory is a stale copy (DATA_DIR_STALE)`,
       advice:
-        "put its newest data directory back. If that is lost, start it with add-node.sh --replace: it joins again, and keeps the data files that are still good",
+        "restore its current data directory. If that is lost, start the node with add-node.sh --replace: it rejoins and reuses the data files that are still valid",
     },
   ];
 }
@@ -41,8 +41,8 @@ function olderCopy(id: NodeId, statuses: Statuses): readonly Problem[] {
 function replicaOut(group: string, node: NodeId): Problem {
   return {
     problem: "replica-out",
-    text: `the replica of ${group} on node ${node} has differed from the majority twice within a day, and stays out of service`,
-    advice: `test the memory of that machine, and report it with the log of the node. Then have it get the state of the others once more: nodetool repair --full --node ${node}`,
+    text: `the replica of ${group} on node ${node} diverged from the majority twice within a day and stays out of service`,
+    advice: `test that machine's memory, and file a bug report with the node's log. Then rebuild its replicas: nodetool repair --full --node ${node}`,
   };
 }
 
@@ -52,25 +52,25 @@ function lateScrub(node: NodeId, statuses: Statuses): readonly Problem[] {
   return [
     {
       problem: "scrub-behind",
-      text: `node ${node} is ${Math.floor(scrubBehindMs / DAY_MS)} days late with looking for damaged data files`,
+      text: `node ${node} is ${Math.floor(scrubBehindMs / DAY_MS)} days late with its scrub (the check for damaged data files)`,
       advice:
-        "it pauses while a disk is slow or nearly full, and while the machine is too busy: see to that, or give it more time with scrub_days",
+        "the scrub pauses while a disk is slow or nearly full, or the machine is too busy: fix that, or increase scrub_days",
     },
   ];
 }
 
-/** The same for `nodetool status`, and what is being mended: a sentence each. */
+/** Returns the same problems, and the repairs in progress, as warnings for `nodetool status`. */
 export function damageRemarks(facts: Pick<ClusterFacts, "nodes" | "statuses">): readonly string[] {
   const remarks = damageProblems(facts).map(({ text }) => `${text}: see nodetool doctor`);
   for (const [node, status] of facts.statuses) {
     for (const { group, damagedFiles = 0, differs } of status?.replicas ?? []) {
       const where = `${groupName(group)} on node ${node}`;
       if (damagedFiles > 0) remarks.push(`${where} has damaged data files, which are being repaired: ${damagedFiles}`);
-      if (differs === "mending") remarks.push(`${where} differs from the majority, and gets its state`);
+      if (differs === "mending") remarks.push(`${where} diverged from the majority and is being rebuilt`);
     }
     if (status?.statesAside !== undefined)
       remarks.push(
-        `node ${node} keeps former states of replicas in aside/, because they differed from the others: ${status.statesAside}. Report it`,
+        `node ${node} keeps diverged replica states in aside/: ${status.statesAside}. Please file a bug report`,
       );
   }
   return remarks;

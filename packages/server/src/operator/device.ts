@@ -3,8 +3,8 @@ import { valueAt } from "@ringtide/tsfile";
 import type { Serving } from "../readiness.ts";
 
 /**
- * The device whose data a path has: the path itself, or the path above it if it is a series. Undefined when devices are
- * below the path.
+ * Returns the device for a path: the path itself, or its parent if it is a series. Returns undefined if there are
+ * devices below the path.
  */
 export async function deviceOf(serving: Serving, path: string): Promise<string | undefined> {
   if ((await firstOf(serving, `SHOW TIMESERIES ${path} LIMIT 1`)) === path) return splitSeries(path).device;
@@ -14,7 +14,7 @@ export async function deviceOf(serving: Serving, path: string): Promise<string |
 
 const TIMEOUT_MS = 10_000;
 
-/** The first value of a result. Undefined when it has no rows. */
+/** Returns the first value of a query's result, or undefined if it has no rows. */
 async function firstOf({ sessions }: Serving, sql: string): Promise<string | undefined> {
   const result = await sessions.execute(sessions.ownSession(), {
     sql,

@@ -14,7 +14,7 @@ import { syncProblems } from "./sync-problems.ts";
 
 const PAUSE_MS = 1000;
 
-/** Looks at the cluster twice, and says what is wrong. */
+/** Implements `nodetool doctor`: samples the cluster twice and reports its problems. */
 export async function examine({ cluster, clock, config, sessions }: Serving): Promise<DoctorReport> {
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
@@ -25,7 +25,7 @@ export async function examine({ cluster, clock, config, sessions }: Serving): Pr
   return { problems: problemsOf({ ...facts, continuousQueries, ...backups, isReadOnly, earlier }) };
 }
 
-/** All that is wrong, and what to do about it. */
+/** Returns every problem with advice. The `problem` names are a public interface. */
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
     nodeProblems,

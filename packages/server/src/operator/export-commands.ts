@@ -10,7 +10,7 @@ import { collectFacts } from "./facts.ts";
 
 type Command = (serving: Serving, fields: Fields, principal: Principal) => Promise<unknown>;
 
-/** The commands about exports. Each checks the rights that it needs. */
+/** The export commands. Each checks its own privileges. */
 export const EXPORT_COMMANDS: ReadonlyMap<unknown, Command> = new Map<string, Command>([
   ["createExport", ofUser(createExport)],
   ["deleteExport", ofUser(deleteExport)],
@@ -22,7 +22,7 @@ export const EXPORT_COMMANDS: ReadonlyMap<unknown, Command> = new Map<string, Co
   ["exportHistory", history],
 ]);
 
-/** An order about the task of a path. The audit names it, but not its destination, which may have a password by mistake. */
+/** Wraps a user's command on a task. The audit log omits the destination, which may contain a password by mistake. */
 function ofUser(act: Command): Command {
   return (serving, fields, principal) => {
     const path = textOf(fields, "path");
@@ -31,7 +31,7 @@ function ofUser(act: Command): Command {
   };
 }
 
-/** A SyncTool gets the rows of all tasks. It asks every few seconds, so the audit names only who is refused. */
+/** Wraps a SyncTool's command. A SyncTool reads all tasks' rows. It polls often, so only refusals are audited. */
 function ofSyncTool(act: (serving: Serving, fields: Fields) => Promise<unknown>): Command {
   return async (serving, fields, principal) => {
     await serving.sessions.require(principal, needsToExport("root"), "SyncTool");
@@ -50,7 +50,7 @@ async function history(serving: Serving, _fields: Fields, principal: Principal):
   return { tasks: serving.cluster.metaState.exports.history.filter(isShown) };
 }
 
-/** Who may monitor the cluster sees all tasks, and who may export sees those of paths that he may read. */
+/** A user with MONITOR sees all tasks. A user with EXPORT sees the tasks on paths that the user may read. */
 async function shownTo({ cluster, sessions }: Serving, principal: Principal): Promise<(task: ExportOrder) => boolean> {
   await cluster.coordinator.catchUpMetaForWrite();
   const { access } = cluster.metaState;

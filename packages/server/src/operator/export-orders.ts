@@ -18,7 +18,7 @@ import type { Serving } from "../readiness.ts";
 import { collectFacts } from "./facts.ts";
 import { copyReport, forgetLosses } from "./sync.ts";
 
-/* Creates, deletes and retries the tasks of exports. The caller has checked the rights on the path. */
+/* Creates, deletes and retries export tasks. The caller has checked the privileges on the path. */
 
 const MAX_REASON_LENGTH = 1000;
 
@@ -38,7 +38,7 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   });
   const task = metaState.exports.tasks.find((one) => one.id === id);
   if (task === undefined)
-    throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it: see status");
+    throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it yet: see status");
   const note = await noteOnPath(serving, principal, task.path);
   return { task, ...(note !== undefined && { note }) };
 }
@@ -46,12 +46,16 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
 function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {
   const mode = EXPORT_MODES.find((one) => one === fields["mode"]);
   const from = optionalText(fields, "from");
-  if (mode === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `the modes are ${EXPORT_MODES.join(", ")}`);
+  if (mode === undefined)
+    throw new RingtideError("CONFIG_INVALID_VALUE", `the mode must be one of ${EXPORT_MODES.join(", ")}`);
   if (mode === "INCREMENTAL_BY_TIMESTAMP" && from === undefined)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `mode 1 (${mode}) needs -ts: the first time that is exported`);
+    throw new RingtideError("CONFIG_INVALID_VALUE", `mode 1 (${mode}) needs -ts: the earliest timestamp to export`);
   if (from === undefined) return { mode };
   if (mode !== "INCREMENTAL_BY_TIMESTAMP")
-    throw new RingtideError("CONFIG_INVALID_VALUE", `-ts belongs to mode 1: ${mode} exports rows of all times`);
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `-ts applies only to mode 1: ${mode} exports rows regardless of their timestamps`,
+    );
   return { mode, from: String(parseTimestamp(from, { precision: cluster.record.precision, zone: config.timeZone })) };
 }
 
@@ -88,5 +92,5 @@ async function taskNamed({ coordinator, metaState }: RunningCluster, fields: Fie
       ofPath.length === 0 ? `no task exports ${path}: see status` : `${path} is exported only to ${known}`,
     );
   if (second === undefined) return task;
-  throw new RingtideError("CONFIG_INVALID_VALUE", `${path} has several destinations. Name one with -d: ${known}`);
+  throw new RingtideError("CONFIG_INVALID_VALUE", `${path} has several destinations; choose one with -d: ${known}`);
 }

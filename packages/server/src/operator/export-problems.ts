@@ -4,10 +4,9 @@ import { readPathOf } from "../exports/rights.ts";
 import { exportsReport } from "./exports.ts";
 import type { Evidence } from "./facts.ts";
 
-/** Programs are restarted, and stores are away, for a moment. */
+/** Short waits are normal: programs restart, and object stores have brief outages. */
 const MAX_WAITING_SECONDS = 300;
 
-/** Problems of the tasks that export rows to tables. */
 export function exportProblems(evidence: Evidence): readonly Problem[] {
   return exportsReport(evidence).tasks.flatMap((task) => [
     ...standstill(task),
@@ -27,7 +26,7 @@ function standstill(task: TaskReport): readonly Problem[] {
       {
         problem: "export-failed",
         text: `${nameOf(task)} has failed: ${task.failure.code}: ${task.failure.text}`,
-        advice: `mend that, then: synctool-helper.sh retry -t '${task.path}'`,
+        advice: `fix the cause, then run: synctool-helper.sh retry -t '${task.path}'`,
       },
     ];
   const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= MAX_WAITING_SECONDS);
@@ -37,7 +36,7 @@ function standstill(task: TaskReport): readonly Problem[] {
     {
       problem: "export-waits",
       text: `${nameOf(task)} has waited for ${durationText((first.waitingSeconds ?? 0) * 1000)} in ${waiting.length} groups: ${first.reason}`,
-      advice: "mend that; the task goes on by itself",
+      advice: "fix the cause; the task resumes automatically",
     },
   ];
 }
@@ -49,12 +48,12 @@ function emptiness(task: TaskReport, { nowMs }: Evidence): readonly Problem[] {
     {
       problem: "export-empty",
       text: `${nameOf(task)} has found no rows since it was created ${durationText(ageMs)} ago`,
-      advice: `check its path${task.from === undefined ? "" : " and -ts"}. If the task is a mistake: synctool-helper.sh delete -t '${task.path}'`,
+      advice: `check its path${task.from === undefined ? "" : " and -ts"}. If the task was created by mistake, run: synctool-helper.sh delete -t '${task.path}'`,
     },
   ];
 }
 
-/** Rows do not wait for an export: a forgotten task would fill the disk. */
+/** Rows expire even if they are not exported yet. Otherwise a forgotten task would fill the disk. */
 function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem[] {
   const path = readPathOf(task.path);
   const ttlMs = Math.min(...ttlsFor(ttls, path).map((ttl) => ttl.ttlMs));
@@ -63,8 +62,8 @@ function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem
   return [
     {
       problem: "export-behind",
-      text: `${nameOf(task)} is ${durationText(lagMs)} behind, and rows expire after ${durationText(ttlMs)}, exported or not`,
-      advice: "synctool-helper.sh status says what it waits for. SET TTL gives the rows more time",
+      text: `${nameOf(task)} is ${durationText(lagMs)} behind, and rows expire after ${durationText(ttlMs)} even if they were not exported`,
+      advice: "synctool-helper.sh status shows what it is waiting for. Use SET TTL to keep the rows longer",
     },
   ];
 }
@@ -72,9 +71,11 @@ function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem
 function losses(task: TaskReport): readonly Problem[] {
   const { lost, missesDeletions, path } = task;
   const texts = [
-    ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before ${nameOf(task)} had them`]),
-    ...(missesDeletions ? [`there were too many deletions to keep them all for ${nameOf(task)}`] : []),
+    ...(lost === undefined
+      ? []
+      : [`points from ${lost.from} to ${lost.to} expired before ${nameOf(task)} copied them`]),
+    ...(missesDeletions ? [`too many deletions were pending for ${nameOf(task)}, and some were dropped`] : []),
   ];
-  const advice = `the tables stay as they are. Once that is known: synctool-helper.sh retry -t '${path}'`;
+  const advice = `the tables will not be corrected. To acknowledge the loss, run: synctool-helper.sh retry -t '${path}'`;
   return texts.map((text) => ({ problem: "export-lost", text, advice }));
 }

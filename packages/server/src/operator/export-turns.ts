@@ -7,16 +7,16 @@ import { type Fields, numberOf, textOf } from "../fields.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { leaderOf } from "./facts.ts";
 
-/* What a SyncTool asks of the cluster. */
+/* Handles the requests that a SyncTool sends to the cluster. */
 
-/** It is a part of each status that nodes tell each other. */
+/** The progress report is limited because it is part of every status that nodes exchange. */
 const MAX_PROGRESS_LENGTH = 1024 * 1024;
 
-/** Notes how far a SyncTool is, and tells it what to do. */
+/** Records a SyncTool's progress, and returns its work plan. */
 export async function exportTurn({ cluster }: Serving, fields: Fields): Promise<ExportPlan> {
   const tool = toolOf(fields["tool"]);
   cluster.exportPrograms.heardTool(tool, digestOfToken(textOf(fields, "token")));
-  // A node that is cut off would choose every SyncTool that asks it.
+  // Confirm the meta state: a partitioned node would otherwise make every SyncTool that contacts it the active one.
   const [statuses] = await Promise.all([cluster.clusterStatus(), cluster.coordinator.confirmMeta()]);
   const { metaState, record, time, members } = cluster;
   return {
@@ -59,7 +59,7 @@ function toolOf(value: unknown): ToolProgress {
     !tasks.every((task) => isTask({ ...Object(task) })) ||
     JSON.stringify(value).length > MAX_PROGRESS_LENGTH
   )
-    throw new RingtideError("FRAME_MALFORMED", "this is not what a SyncTool tells of itself");
+    throw new RingtideError("FRAME_MALFORMED", "the SyncTool's progress report is malformed or too large");
   return {
     ...{ id: numberOf(fields, "id"), address: textOf(fields, "address"), startedMs: numberOf(fields, "startedMs") },
     ...{ role, defaultStore: textOf(fields, "defaultStore"), destinations: destinations.map(String), tasks },

@@ -9,7 +9,7 @@ export type ExportFacts = SyncFacts & Pick<ClusterFacts, "exports" | "exportFeed
 /** A task has the first of these states that one of its subtasks has. */
 const WORST_FIRST: readonly SubtaskState[] = ["FAILED", "REASSIGNING", "RUNNING", "INIT", "SUCCESS"];
 
-/** The tasks, and the programs that work on them. */
+/** Reports the export tasks and the programs that work on them. */
 export function exportsReport(facts: ExportFacts): ExportsReport {
   const tools = runningTools(facts.statuses);
   const beside = Array.from(facts.statuses).flatMap(([node, status]) => {
@@ -36,7 +36,7 @@ function taskReport(task: ExportTask, tool: HeardTool | undefined, facts: Export
   const progress = told ?? { subtasks: waitingSubtasks(task, tool, secondsBehind, facts), tables: [] };
   const { subtasks } = progress;
   const lags = subtasks.flatMap(({ lagSeconds }) => lagSeconds ?? []);
-  // Groups hear a round later what the tables have.
+  // Prefer the SyncTool's figures: groups learn what the tables contain one round later.
   const lagSeconds = lags.length > 0 && lags.length === subtasks.length ? Math.max(...lags) : secondsBehind;
   return {
     ...task,
@@ -49,7 +49,7 @@ function taskReport(task: ExportTask, tool: HeardTool | undefined, facts: Export
   };
 }
 
-/** Those of a task of which no SyncTool tells. */
+/** Returns placeholder subtasks for a task that no SyncTool reports on. */
 function waitingSubtasks(
   { createdMs }: ExportTask,
   tool: HeardTool | undefined,
@@ -58,7 +58,10 @@ function waitingSubtasks(
 ): readonly SubtaskProgress[] {
   const silentMs = Math.min(nowMs - createdMs, ...heardTools(statuses).map((one) => one.silentMs));
   const waiting = {
-    reason: tool === undefined ? "no SyncTool runs: start one with start-synctool.sh" : "the SyncTool takes it over",
+    reason:
+      tool === undefined
+        ? "no SyncTool is running: start one with start-synctool.sh"
+        : "the SyncTool is taking over the task",
     waitingSeconds: Math.max(0, Math.round(silentMs / 1000)),
   };
   const state = secondsBehind === undefined || secondsBehind === 0 ? "INIT" : "REASSIGNING";

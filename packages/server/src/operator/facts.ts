@@ -11,37 +11,37 @@ import type { CopyFeed, ExportTask, LastBackup } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import type { Statuses } from "../readiness.ts";
 
-/** What the node that is asked knows of the cluster: the plan, and what each node reports. */
+/** The queried node's view of the cluster: the placement plan, and the status that each node reports. */
 export interface ClusterFacts extends PlannedCluster {
   readonly groups: readonly (DataGroupPlan & { readonly slots: number })[];
   readonly isPaused: boolean;
-  /** Nobody is asked for a password. */
+  /** True if the cluster requires no passwords. */
   readonly isOpen: boolean;
   readonly statuses: Statuses;
-  /** Copies of the cluster's rows elsewhere. */
+  /** The change feeds of sync targets. */
   readonly copies: readonly CopyFeed[];
-  /** Clusters that send their rows here. */
+  /** The source clusters that sync their rows to this one. */
   readonly sources: readonly SourcePlan[];
   readonly exports: readonly ExportTask[];
-  /** Those of the exports. They are not among `copies`. */
+  /** The change feeds of exports. They are not included in `copies`. */
   readonly exportFeeds: readonly CopyFeed[];
   readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
   readonly nowMs: number;
   readonly precision: Precision;
 }
 
-/** What the doctor looks at. */
+/** The input of the checks of `nodetool doctor`. */
 export interface Evidence extends ClusterFacts {
-  /** What the nodes reported a second before, to tell what goes on from what stands still. */
+  /** The statuses from one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;
   readonly continuousQueries?: readonly ContinuousState[];
   readonly lastBackup?: LastBackup | undefined;
-  /** Of the node that is asked. */
+  /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;
   readonly isReadOnly?: boolean;
 }
 
-/** Asks all nodes. One that does not answer costs a second. */
+/** Queries all nodes. A node that does not respond delays the result by 1 s. */
 export async function collectFacts(cluster: RunningCluster): Promise<ClusterFacts> {
   const statuses = await cluster.clusterStatus();
   const { plan, table, access, feeds, sources, exports, ttls } = cluster.metaState;
@@ -53,7 +53,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     isOpen: access.isOpen,
     groups,
     statuses,
-    // Feeds that send ahead are a part of another one.
+    // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
     exports: exports.tasks,
     exportFeeds: feeds.filter(({ settings }) => settings.kind === "table"),
@@ -68,20 +68,20 @@ export function replicaOf({ statuses }: Pick<ClusterFacts, "statuses">, group: G
   return replicaIn(statuses.get(node), group);
 }
 
-/** NODE_UNKNOWN names the data groups that there are. */
+/** Finds a data group by name. Throws NODE_UNKNOWN with a list of the existing groups. */
 export function groupNamed({ groups }: Pick<ClusterFacts, "groups">, name: string): ClusterFacts["groups"][number] {
   const found = groups.find(({ group }) => groupName(group) === name);
   if (found !== undefined) return found;
   const known = groups.map(({ group }) => groupName(group)).join(", ");
-  throw new RingtideError("NODE_UNKNOWN", `there is no data group '${name}': ${known}`);
+  throw new RingtideError("NODE_UNKNOWN", `there is no data group '${name}'; the groups are ${known}`);
 }
 
-/** The replicas of a group that were reported. */
+/** Returns the replicas of a group on the nodes that responded. */
 export function replicasOf({ statuses }: Pick<ClusterFacts, "statuses">, group: GroupNumber): readonly ReplicaStatus[] {
   return Array.from(statuses.values()).flatMap((status) => replicaIn(status, group) ?? []);
 }
 
-/** The leader that the replicas of the highest term name, if it answers. 0: there is none. */
+/** Returns the leader named by the replicas with the highest term, or 0 if there is none or it does not respond. */
 export function leaderOf(facts: Pick<ClusterFacts, "statuses">, group: GroupNumber): NodeId {
   const replicas = replicasOf(facts, group);
   const term = Math.max(...replicas.map((replica) => replica.term));
@@ -89,7 +89,7 @@ export function leaderOf(facts: Pick<ClusterFacts, "statuses">, group: GroupNumb
   return facts.statuses.get(leader) === undefined ? 0 : leader;
 }
 
-/** Size of the group's data files, as the replica says that has the most. */
+/** Returns the size of the group's data files on its largest replica. */
 export function bytesOf(facts: Pick<ClusterFacts, "statuses">, group: GroupNumber): number {
   return Math.max(0, ...replicasOf(facts, group).map(({ fileBytes = 0 }) => fileBytes));
 }

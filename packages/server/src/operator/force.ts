@@ -1,7 +1,7 @@
 import { lostGroups, type RunningCluster } from "@ringtide/cluster";
 import type { ForceReport } from "@ringtide/proto";
 
-/** Lets the groups that have lost their majority go on with what is left. With `isTrial`, only says what that means. */
+/** Lets groups that lost their majority continue with the remaining replicas. With `isTrial`, only reports. */
 export async function forceQuorum(cluster: RunningCluster, isTrial: boolean): Promise<ForceReport> {
   const statuses = await cluster.clusterStatus();
   const lost = lostGroups(statuses);

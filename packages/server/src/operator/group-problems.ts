@@ -14,7 +14,6 @@ import { allGroups, type Evidence, leaderOf, replicaOf, replicasOf } from "./fac
 
 type Group = Pick<DataGroupPlan, "group" | "members">;
 
-/** Problems of groups and of their replicas. */
 export function groupProblems(evidence: Evidence): readonly Problem[] {
   return [
     ...allGroups(evidence).flatMap((group) => [
@@ -26,7 +25,7 @@ export function groupProblems(evidence: Evidence): readonly Problem[] {
   ];
 }
 
-/** The data groups that do not move, and will not move as things are. */
+/** Returns the data groups that are not moving and have no move due. */
 function restingGroups(evidence: Evidence): readonly Group[] {
   const { groups, statuses, isPaused } = evidence;
   const due = isPaused ? [] : duePlacements(evidence, statuses);
@@ -40,10 +39,10 @@ function leaderProblems(evidence: Evidence, { group, members }: Group): readonly
   return [
     {
       problem: "no-leader",
-      text: `${groupName(group)} has no leader: it takes no writes`,
+      text: `${groupName(group)} has no leader and cannot accept writes`,
       advice: lacksMajority
-        ? `a majority of its nodes ${members.join(", ")} has to run: start ${absent.join(", ")}. If they are lost for good: nodetool force-quorum`
-        : "an election takes a few seconds. If it lasts longer, look for lost connections between its nodes",
+        ? `a majority of its nodes (${members.join(", ")}) must be running: start ${absent.join(", ")}. If they are permanently lost, run: nodetool force-quorum`
+        : "an election takes a few seconds. If it takes longer, check the network between the group's nodes",
     },
   ];
 }
@@ -56,8 +55,8 @@ function stateProblems({ statuses }: Evidence, { group, members }: Group): reado
   return [
     {
       problem: "state-differs",
-      text: `replicas of ${groupName(group)} have applied the same log and differ, at entry ${since} or earlier: ${differenceText(difference)}`,
-      advice: `${hasMajority ? "the others get the state of the majority by themselves" : "keep all data directories. Once you know which node is right, give the others its state: nodetool repair --from NODE"}. Report it with the versions: ${versions.join(", ")}`,
+      text: `replicas of ${groupName(group)} applied the same log but diverged at entry ${since} or earlier: ${differenceText(difference)}`,
+      advice: `${hasMajority ? "the minority is rebuilt from the majority automatically" : "keep all data directories. Once you know which node is correct, rebuild the others from it: nodetool repair --from NODE"}. File a bug report with these versions: ${versions.join(", ")}`,
     },
   ];
 }
@@ -72,7 +71,7 @@ function replicaProblems(evidence: Evidence, group: GroupNumber, node: NodeId): 
       {
         problem: "replica-stopped",
         text: `the replica of ${name} on node ${node} has stopped: ${now.stopped}`,
-        advice: `start node ${node} again. If the replica stops again, keep the node's log and report it`,
+        advice: `restart node ${node}. If the replica stops again, save the node's log and file a bug report`,
       },
     ];
   const problems: Problem[] = [];
@@ -81,32 +80,32 @@ function replicaProblems(evidence: Evidence, group: GroupNumber, node: NodeId): 
       problem: "files-damaged",
       text: `${now.damagedFiles} data files of ${name} on node ${node} are damaged`,
       advice:
-        "they are fetched from other replicas, which must run for that. Look after the disk. If no node has one whole, nodetool repair --accept-loss FILE names the lost rows, and goes on without them",
+        "they are fetched again from other replicas, which must be running. Check the disk. If no node has an intact copy of a file, nodetool repair --accept-loss FILE lists the lost rows and continues without them",
     });
   if (leaderOf(evidence, group) !== 0 && standsStill(evidence, now, earlier))
     problems.push({
       problem: "replica-behind",
-      text: `the replica of ${name} on node ${node} does not catch up: it lacks ${behindOf(evidence, now)} entries`,
-      advice: `look into the log of node ${node} for the reason: room on the disk, or its connection to the leader, node ${leaderOf(evidence, group)}`,
+      text: `the replica of ${name} on node ${node} is not catching up: it is ${behindOf(evidence, now)} entries behind`,
+      advice: `check the log of node ${node}, its free disk space, and its connection to the leader, node ${leaderOf(evidence, group)}`,
     });
   return problems;
 }
 
-/** Replicas are often some entries behind under load. */
+/** Under load, replicas are often a few entries behind. */
 const MANY_ENTRIES = 1000;
 
 function behindOf(evidence: Evidence, { group, appliedIndex }: ReplicaStatus): number {
   return Math.max(...replicasOf(evidence, group).map(({ commitIndex }) => commitIndex)) - appliedIndex;
 }
 
-/** The replica lacks a lot and got nothing since the earlier look. */
+/** True if the replica is far behind, or behind and not serving, and has made no progress since the earlier sample. */
 function standsStill(evidence: Evidence, now: ReplicaStatus, earlier: ReplicaStatus): boolean {
   const behind = behindOf(evidence, now);
   if (behind === 0 || (now.serves && behind < MANY_ENTRIES) || now.appliedIndex > earlier.appliedIndex) return false;
   return now.incoming === undefined || now.incoming.idleMs > LONG_IDLE_MS;
 }
 
-/** A pull of files that got nothing for longer has a problem. */
+/** A snapshot transfer that receives nothing for longer than this counts as stuck. */
 export const LONG_IDLE_MS = 10_000;
 
 function placeProblems({ nodes, replicas }: Evidence, { group, members }: Group): readonly Problem[] {
@@ -120,21 +119,22 @@ function placeProblems({ nodes, replicas }: Evidence, { group, members }: Group)
         text: `${name} has ${held.length} of ${replicas} replicas`,
         advice:
           staying.length < replicas
-            ? `add ${replicas - staying.length} nodes, or lower the number: nodetool replicas ${staying.length}`
-            : "a node with free disk has to run that has none yet. nodetool moves shows what is planned",
+            ? `add ${replicas - staying.length} nodes, or lower the replication factor: nodetool replicas ${staying.length}`
+            : "a running node with free disk space and no replica of this group is needed. nodetool moves shows what is planned",
       },
     ];
   if (standsApart(held, staying)) return [];
   return [
     {
       problem: "same-place",
-      text: `replicas of ${name} stand in one place, and may fail together: nodes ${members.join(", ")}`,
-      advice: "nodes in other places have to run and to have free disk: then a replica moves there by itself",
+      text: `replicas of ${name} share a site, rack or machine and may fail together: nodes ${members.join(", ")}`,
+      advice:
+        "make sure that nodes in other locations are running and have free disk space; a replica then moves there automatically",
     },
   ];
 }
 
-/** The nodes are at as many sites, in as many racks and on as many machines as there are. */
+/** True if the replicas are spread over as many sites, racks and machines as the cluster allows. */
 function standsApart(held: readonly NodeRecord[], all: readonly NodeRecord[]): boolean {
   for (let part = 0; part < PLACE_PARTS; part++) {
     const places = (nodes: readonly NodeRecord[]) =>

@@ -2,7 +2,7 @@ import { groupName } from "@ringtide/common";
 import type { GroupsReport } from "@ringtide/proto";
 import { bytesOf, type ClusterFacts, leaderOf } from "./facts.ts";
 
-/** The answer to `nodetool slots` and `nodetool groups`. */
+/** Implements `nodetool slots` and `nodetool groups`. */
 export function groupsReport(facts: ClusterFacts): GroupsReport {
   return {
     groups: facts.groups.map(({ group, members, slots, home, wanted }) => ({

@@ -4,7 +4,7 @@ import type { Serving } from "../readiness.ts";
 import { deviceOf } from "./device.ts";
 import { type ClusterFacts, leaderOf } from "./facts.ts";
 
-/** The answer to `nodetool host`: the groups and nodes that have the data of a path. */
+/** Implements `nodetool host`: the groups and nodes that store the data of a path. */
 export async function holdersReport(serving: Serving, facts: ClusterFacts, path: string): Promise<HoldersReport> {
   const { cluster } = serving;
   splitPath(path);

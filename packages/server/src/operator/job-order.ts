@@ -5,10 +5,10 @@ import { type Fields, numberOf, optionalText, textOf } from "../fields.ts";
 import { type ClusterFacts, groupNamed, leaderOf, replicaOf } from "./facts.ts";
 import { verifyReport } from "./verify.ts";
 
-/** What an operator has ordered, with the groups and nodes that there are. */
+/** An operator's request for a verify or repair job, resolved to existing groups and nodes. */
 export interface OrderedJob {
   readonly kind: JobKind;
-  /** Left out: all groups. */
+  /** Default: all groups. */
   readonly groups?: readonly GroupNumber[];
   readonly nodes: readonly NodeId[];
   readonly from?: NodeId;
@@ -17,14 +17,16 @@ export interface OrderedJob {
 
 const KINDS: readonly JobKind[] = ["verify", "partial", "full"];
 
-/** Reads an order, and refuses what cannot be done. */
+/** Parses a job request, and rejects it if it cannot be carried out. */
 export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, fields: Fields): Promise<OrderedJob> {
   const kind = KINDS.find((one) => one === textOf(fields, "kind"));
-  if (kind === undefined)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `'kind' has to be one of ${KINDS.join(", ")}`);
+  if (kind === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `'kind' must be one of ${KINDS.join(", ")}`);
   const node = optionalNode(facts, fields, "node");
   if (kind === "full" && node === undefined)
-    throw new RingtideError("CONFIG_INVALID_VALUE", "say with --node which node gets its replicas anew");
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      "a full repair needs --node: the node whose replicas are rebuilt from scratch",
+    );
   const from = optionalNode(facts, fields, "from");
   const groups = await groupsOf(cluster, facts, fields);
   const holders = facts.groups
@@ -48,10 +50,13 @@ function optionalNode({ nodes }: ClusterFacts, fields: Fields, name: string): No
   if (fields[name] === undefined) return undefined;
   const node = numberOf(fields, name);
   if (nodes.some(({ id }) => id === node)) return node;
-  throw new RingtideError("NODE_UNKNOWN", `the cluster has no node ${node}: ${nodes.map(({ id }) => id).join(", ")}`);
+  throw new RingtideError(
+    "NODE_UNKNOWN",
+    `the cluster has no node ${node}; its nodes are ${nodes.map(({ id }) => id).join(", ")}`,
+  );
 }
 
-/** Undefined: all groups. */
+/** Returns the selected groups, or undefined for all groups. */
 async function groupsOf(
   cluster: RunningCluster,
   facts: ClusterFacts,
@@ -67,7 +72,7 @@ async function groupsOf(
   return facts.groups.map(({ group }) => group).filter((group) => names.includes(groupName(group)));
 }
 
-/** Of these groups, those in which replicas differ, and no majority says who is right. */
+/** Returns those of the `meant` groups whose replicas diverged with no majority for any state. */
 export function contestedIn(
   { groups, statuses }: Pick<ClusterFacts, "groups" | "statuses">,
   meant: readonly GroupNumber[] | undefined,
@@ -78,10 +83,10 @@ export function contestedIn(
   );
 }
 
-/** REPLICA_UNFIT unless others may get their state from this node. */
+/** Throws REPLICA_UNFIT unless other replicas may be rebuilt from the node `from`. */
 function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefined, from: NodeId): void {
   if (facts.statuses.get(from) === undefined)
-    throw new RingtideError("REPLICA_UNFIT", `node ${from} does not answer: name a node that runs`);
+    throw new RingtideError("REPLICA_UNFIT", `node ${from} does not respond: choose a running node`);
   const contested = contestedIn(facts, meant).map(({ group }) => group);
   for (const { group, members } of facts.groups) {
     if (meant?.includes(group) === false) continue;
@@ -91,7 +96,7 @@ function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefi
     } else if (meant !== undefined || contested.includes(group))
       throw new RingtideError(
         "REPLICA_UNFIT",
-        `node ${from} has no replica of ${groupName(group)}: name one of ${members.join(", ")}`,
+        `node ${from} has no replica of ${groupName(group)}: choose one of ${members.join(", ")}`,
       );
   }
 }
@@ -100,14 +105,14 @@ function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId): vo
   const { damagedFiles = 0, serves = false, lastIndex = 0 } = replicaOf(facts, group, node) ?? {};
   const unfit = (state: string) =>
     new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
-  if (damagedFiles > 0) throw unfit("is damaged itself");
-  if (!serves) throw unfit("does not serve");
+  if (damagedFiles > 0) throw unfit("is itself damaged");
+  if (!serves) throw unfit("is not serving");
   const leader = replicaOf(facts, group, leaderOf(facts, group));
   if (lastIndex + 1 < (leader?.firstIndex ?? 0))
-    throw unfit("is so far behind that it needs a snapshot itself: name another node");
+    throw unfit("is so far behind that it needs a snapshot itself: choose another node");
 }
 
-/** With one more replica of its kind, a minority would be the majority, and the rest would get its state too. */
+/** Rejects a source in the minority. One more copy of its state could make it the majority and overwrite the rest. */
 function requireAgreeing(
   facts: ClusterFacts,
   { group, members }: Pick<DataGroupPlan, "group" | "members">,
@@ -117,11 +122,11 @@ function requireAgreeing(
   if (isOut || standingOf(node, facts.statuses, group, members).is === "differs")
     throw new RingtideError(
       "REPLICA_UNFIT",
-      `the replica of ${groupName(group)} on node ${node} differs from the majority: name another node`,
+      `the replica of ${groupName(group)} on node ${node} diverged from the majority: choose another node`,
     );
 }
 
-/** REPLICA_UNFIT unless each replica of `node` can come from others. */
+/** Throws REPLICA_UNFIT unless every selected replica of `node` can be rebuilt from other nodes. */
 function requireSources(
   facts: ClusterFacts,
   meant: readonly GroupNumber[] | undefined,
@@ -129,19 +134,19 @@ function requireSources(
   from: NodeId | undefined,
 ): void {
   if (facts.statuses.get(node) === undefined)
-    throw new RingtideError("REPLICA_UNFIT", `node ${node} does not answer: start it first`);
-  if (from === node) throw new RingtideError("REPLICA_UNFIT", `node ${node} cannot get its replicas from itself`);
+    throw new RingtideError("REPLICA_UNFIT", `node ${node} does not respond: start it first`);
+  if (from === node) throw new RingtideError("REPLICA_UNFIT", `node ${node} cannot be repaired from itself`);
   for (const { group, members } of facts.groups) {
     if (!members.includes(node) || meant?.includes(group) === false) continue;
     if (from === undefined && members.length - 1 <= members.length / 2)
       throw new RingtideError(
         "REPLICA_UNFIT",
-        `without node ${node}, ${groupName(group)} has no majority of its ${members.length} replicas: say which one is good with --from`,
+        `without node ${node}, ${groupName(group)} has no majority of its ${members.length} replicas: choose the source node with --from`,
       );
     if (from !== undefined && !members.includes(from))
       throw new RingtideError(
         "REPLICA_UNFIT",
-        `node ${from} has no replica of ${groupName(group)}: name groups with --group`,
+        `node ${from} has no replica of ${groupName(group)}: select a group with --group`,
       );
   }
 }

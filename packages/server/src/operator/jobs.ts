@@ -5,12 +5,12 @@ import type { Fields } from "../fields.ts";
 import { type ClusterFacts, collectFacts } from "./facts.ts";
 import { contestedIn, type OrderedJob, orderOf } from "./job-order.ts";
 
-/** For the first estimate: what a disk reads, as long as no job has measured it. */
+/** The assumed disk read rate, until a job has measured it. */
 const READ_BYTES_PER_SECOND = 200 * 1024 * 1024;
-/** Less says little about the pace of a disk. */
+/** A job that read less than this is no reliable measurement of the disk. */
 const MEASURED_BYTES = 256 * 1024 * 1024;
 
-/** Says how much a job would do. */
+/** Estimates the size and duration of a job without starting it. */
 export async function planJob(cluster: RunningCluster, fields: Fields): Promise<JobPlan> {
   const facts = await collectFacts(cluster);
   return planOf(facts, await cluster.jobs.parts(), await orderOf(cluster, facts, fields));
@@ -22,7 +22,6 @@ export async function beginJob(cluster: RunningCluster, fields: Fields): Promise
   return jobReport(cluster);
 }
 
-/** Ends the job that runs. */
 export async function stopJob(cluster: RunningCluster): Promise<JobReport> {
   await cluster.jobs.stopAll();
   return jobReport(cluster);
@@ -45,7 +44,7 @@ function planOf(facts: ClusterFacts, parts: JobParts, order: OrderedJob): JobPla
   };
 }
 
-/** What a node reads or receives in a second, as far as is known. */
+/** Returns the estimated rate, in bytes/s, at which a node reads or receives data. */
 function paceOf({ statuses }: ClusterFacts, { kind }: OrderedJob, last: JobPart | null | undefined): number {
   if (kind === "full") {
     const paces = Array.from(statuses.values(), (status) => status?.settings?.snapshotBytesPerSecond);
@@ -57,7 +56,7 @@ function paceOf({ statuses }: ClusterFacts, { kind }: OrderedJob, last: JobPart 
     : READ_BYTES_PER_SECOND;
 }
 
-/** Adds up what the nodes tell of the last job. */
+/** Combines the nodes' reports on the latest job. */
 export async function jobReport(cluster: RunningCluster): Promise<JobReport> {
   const parts = await cluster.jobs.parts();
   const last = newestIn(parts);

@@ -3,7 +3,7 @@ import { assert, type GroupNumber, groupName, META_GROUP, type NodeId, RingtideE
 import type { Changed, DrainReport } from "@ringtide/proto";
 import { collectFacts, groupNamed } from "./facts.ts";
 
-/** Makes this node hand its leaderships to others, or take some again. */
+/** Makes this node hand off its leaderships, or, if `drains` is false, accept leaderships again. */
 export async function drain(cluster: RunningCluster, drains: boolean): Promise<DrainReport> {
   if (drains) await cluster.drain();
   else cluster.undrain();
@@ -12,8 +12,8 @@ export async function drain(cluster: RunningCluster, drains: boolean): Promise<D
 }
 
 /**
- * Makes a node the home of a group. The group's leader then hands leadership to it. Refused when the cluster would undo
- * it at once.
+ * Makes a node the preferred leader of a group, so that the current leader hands over to it. Fails if automatic
+ * placement would immediately undo the change.
  */
 export async function lead(cluster: RunningCluster, name: string, node: NodeId): Promise<Changed> {
   if (name === groupName(META_GROUP)) return leadMeta(cluster, node);
@@ -27,13 +27,13 @@ export async function lead(cluster: RunningCluster, name: string, node: NodeId):
   if (!facts.isPaused && due !== undefined && due.home !== node)
     throw new RingtideError(
       "MOVE_PENDING",
-      `replicas move, and leaderships are spread evenly until they are there: wait until nodetool moves shows none, or pause that with nodetool moves --pause`,
+      "leaders are balanced automatically while replicas are moving: wait until nodetool moves shows none, or run nodetool moves --pause",
     );
   const { affected } = await cluster.coordinator.writeMeta(undefined, { kind: "moveGroup", group, home: node, wanted });
   return { changed: affected > 0 };
 }
 
-/** The meta group has no home: its leader hands leadership over at once. */
+/** The meta group has no preferred leader, so leadership is transferred directly. */
 function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
   const raft = cluster.replica(META_GROUP)?.raft;
   assert(raft !== undefined, "every node has a replica of the meta group");
@@ -41,7 +41,10 @@ function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
   requireFit(META_GROUP, configuration.voters, node);
   if (leader === node) return { changed: false };
   if (role !== "leader")
-    throw new RingtideError("NOT_LEADER", `only the leader of the meta group can hand it over: ask node ${leader}`);
+    throw new RingtideError(
+      "NOT_LEADER",
+      `only the leader of the meta group can transfer its leadership: send the command to node ${leader}`,
+    );
   raft.transferLeadership(node);
   return { changed: true };
 }

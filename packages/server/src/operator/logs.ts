@@ -1,7 +1,7 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import type { LogsReport } from "@ringtide/proto";
 
-/** The answer to `nodetool logview`: the logs of this node's replicas. */
+/** Implements `nodetool logview`: the state of the Raft logs of this node's replicas. */
 export function logsReport(cluster: RunningCluster): LogsReport {
   const { node, logBytes = 0, replicas } = cluster.localStatus();
   const groups = replicas.flatMap((replica) => {

@@ -4,10 +4,10 @@ import type { LossReport } from "@ringtide/proto";
 import { formatTimestamp } from "@ringtide/sql";
 import { type Fields, flagOf, optionalText, textOf } from "../fields.ts";
 
-/** Callers of orders wait 30 s. */
+/** Must be well below the 30 s that the caller waits. */
 const ANSWER_MS = 15_000;
 
-/** The answer to `nodetool repair --accept-loss`. */
+/** Implements `nodetool repair --accept-loss`. */
 export async function acceptLoss(cluster: RunningCluster, fields: Fields): Promise<LossReport> {
   const file = textOf(fields, "file");
   const order = { file, lossId: optionalText(fields, "lossId"), losesOthers: flagOf(fields, "losesOthers") };

@@ -4,7 +4,7 @@ import type { Problem } from "@ringtide/proto";
 import { type Evidence, leaderOf, replicaOf } from "./facts.ts";
 import { LONG_IDLE_MS } from "./group-problems.ts";
 
-/** Problems of replicas that move, and of nodes that leave. */
+/** Finds problems with replica moves and node removals. */
 export function moveProblems(evidence: Evidence): readonly Problem[] {
   return [...pausedMoves(evidence), ...stuckMoves(evidence), ...stuckRemovals(evidence)];
 }
@@ -14,8 +14,8 @@ function pausedMoves({ isPaused }: Evidence): readonly Problem[] {
   return [
     {
       problem: "moves-paused",
-      text: "moves are paused: no replica begins to move, and no node can leave",
-      advice: "when they may go on: nodetool moves --resume",
+      text: "moves are paused: no new move starts, and no node can be removed",
+      advice: "to resume them, run: nodetool moves --resume",
     },
   ];
 }
@@ -30,8 +30,8 @@ function stuckMoves(evidence: Evidence): readonly Problem[] {
         return [
           {
             problem: "move-stuck",
-            text: `${groupName(group)} does not get on with its move to node ${id}: ${reason}`,
-            advice: "remove the cause, or give the move up: nodetool moves --cancel",
+            text: `the move of ${groupName(group)} to node ${id} is stuck: ${reason}`,
+            advice: "fix the cause, or cancel the move: nodetool moves --cancel",
           },
         ];
       }),
@@ -46,10 +46,10 @@ function whyStuck(evidence: Evidence, group: number, node: NodeId): string | und
   const replica = replicaOf(evidence, group, node);
   if ((replica?.stopped ?? "") !== "") return "its replica has stopped";
   const { idleMs = 0, from = 0 } = replica?.incoming ?? {};
-  return idleMs > LONG_IDLE_MS ? `no data came from node ${from} for ${Math.round(idleMs / 1000)} s` : undefined;
+  return idleMs > LONG_IDLE_MS ? `no data received from node ${from} for ${Math.round(idleMs / 1000)} s` : undefined;
 }
 
-/** Nodes that should leave, with replicas that no other node can take. */
+/** Finds leaving nodes with replicas that no other node can take. */
 function stuckRemovals(evidence: Evidence): readonly Problem[] {
   const due = duePlacements(evidence, evidence.statuses);
   return evidence.nodes
@@ -64,7 +64,7 @@ function stuckRemovals(evidence: Evidence): readonly Problem[] {
         {
           problem: "removal-stuck",
           text: `node ${id} cannot leave: no other node can take its replicas of ${stuck.map(({ group }) => groupName(group)).join(", ")}`,
-          advice: `start nodes that are down, make room on their disks, or add a node. To keep node ${id}: nodetool keep ${id}`,
+          advice: `start the nodes that are down, free disk space, or add a node. To keep node ${id}: nodetool keep ${id}`,
         },
       ];
     });

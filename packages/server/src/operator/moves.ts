@@ -10,7 +10,7 @@ import type { CancelReport, MovesReport, NewReplica, NewReplicaState, PlannedMov
 import type { Statuses } from "../readiness.ts";
 import { bytesOf, type ClusterFacts, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 
-/** The answer to `nodetool moves`. */
+/** Implements `nodetool moves`. */
 export function movesReport(facts: ClusterFacts): MovesReport {
   const moves = facts.groups.flatMap((plan) =>
     plan.wanted === undefined ? [] : [groupMove(facts, plan, plan.wanted)],
@@ -31,13 +31,13 @@ export function movesReport(facts: ClusterFacts): MovesReport {
   };
 }
 
-/** What a move takes besides copying: two changes of the members, and the plan. */
+/** The fixed cost of a move besides copying: two membership changes and the update of the plan. */
 const MOVE_MS = 2000;
 const DEFAULT_BYTES_PER_SECOND = 64 * 1024 * 1024;
-/** A shorter transfer says little about the pace. */
+/** A shorter transfer is no reliable measurement of the rate. */
 const MEASURED_MS = 1000;
 
-/** Estimates how long the moves take together. */
+/** Estimates the total duration of the moves. */
 export function msOf({ statuses }: Pick<ClusterFacts, "statuses">, moves: readonly PlannedMove[]): number {
   const copied = sum(moves.map(({ bytes, to }) => bytes * to.length));
   return Math.ceil((copied / bytesPerMs(statuses) + moves.length * MOVE_MS) / Math.min(MAX_MOVES, moves.length || 1));
@@ -48,7 +48,7 @@ function bytesPerMs(statuses: Statuses): number {
   return (paces.length === 0 ? DEFAULT_BYTES_PER_SECOND : Math.min(...paces)) / 1000;
 }
 
-/** The move that brings the group to `wanted`. Empty when its replicas stay. */
+/** Returns the move that gives the group the members `wanted`, or an empty list if it already has them. */
 export function plannedMove(
   facts: ClusterFacts,
   group: GroupNumber,
@@ -90,7 +90,7 @@ function newReplica(facts: ClusterFacts, group: GroupNumber, node: NodeId, bytes
   return is(behind <= CAUGHT_UP_ENTRIES && replica.serves ? "ready" : "log");
 }
 
-/** The leader's log does not reach back to the first entry. */
+/** True if the leader's log is truncated, so that a new replica needs a snapshot. */
 function needsFiles(facts: ClusterFacts, group: GroupNumber): boolean {
   return (replicaOf(facts, group, leaderOf(facts, group))?.firstIndex ?? 1) > 1;
 }
@@ -99,9 +99,7 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0);
 }
 
-/**
- * Gives all groups that move their present members back. Moves are paused first, or the same ones would begin again.
- */
+/** Resets every moving group to its current members. Pauses moves first, or the same ones would start again. */
 export async function cancelMoves({ coordinator, metaState }: RunningCluster): Promise<CancelReport> {
   await coordinator.writeMeta(undefined, { kind: "pauseMoves", isPaused: true });
   const cancelled: string[] = [];

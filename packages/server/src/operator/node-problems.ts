@@ -5,7 +5,6 @@ import type { Evidence } from "./facts.ts";
 
 type Check = (status: NodeStatus, node: NodeRecord, evidence: Evidence) => Problem | undefined;
 
-/** Problems of single nodes. */
 export function nodeProblems(evidence: Evidence): readonly Problem[] {
   const { nodes, statuses } = evidence;
   return nodes
@@ -20,44 +19,45 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
 function isDown({ id, addresses }: NodeRecord): Problem {
   return {
     problem: "node-down",
-    text: `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not answer`,
-    advice: `start it. If it ended by itself, the last line of its log says why. If its data directory is lost, add a node in its place, or remove it: nodetool remove ${id}`,
+    text: `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not respond`,
+    advice: `start it. If it exited unexpectedly, the last line of its log gives the reason. If its data directory is lost, replace the node, or remove it: nodetool remove ${id}`,
   };
 }
 
-/** A sync that takes longer holds up writes noticeably. */
+/** A slower disk sync delays writes noticeably. */
 const SLOW_SYNC_MS = 1000;
 const LONG_TURN_MS = 1000;
-/** Clocks that time servers set are far closer. The answers of the nodes may be up to a second apart. */
+/** Synchronized clocks are far closer than this, but the nodes' responses may be up to 1 s apart. */
 const CLOCK_TOLERANCE_MS = 5000;
 
 const CHECKS: readonly Check[] = [
   ({ diskLevel, diskFreeBytes }, { id }) => {
     if (diskLevel === 0) return undefined;
-    const free = diskFreeBytes === null ? "" : `, ${Math.floor(diskFreeBytes / 1_048_576)} MiB are free`;
-    const advice = `make room on the file systems of data_dirs and log_dir of node ${id}. Everything goes on by itself then`;
+    const free = diskFreeBytes === null ? "" : `, ${Math.floor(diskFreeBytes / 1_048_576)} MiB free`;
+    const advice = `free up space on the file systems of data_dirs and log_dir on node ${id}. Writes then resume automatically`;
     return diskLevel === 1
       ? {
           problem: "disk-low",
-          text: `the disk of node ${id} is nearly full: it takes no more rows as a leader${free}`,
+          text: `the disk of node ${id} is nearly full: the groups that it leads reject inserts${free}`,
           advice,
         }
-      : { problem: "disk-full", text: `the disk of node ${id} is full: it takes no writes${free}`, advice };
+      : { problem: "disk-full", text: `the disk of node ${id} is full: the node rejects all writes${free}`, advice };
   },
   ({ oldestPendingSyncMs }, { id }) => {
     if (oldestPendingSyncMs < SLOW_SYNC_MS) return undefined;
     return {
       problem: "disk-hangs",
       text: `the disk of node ${id} has not finished a write for ${(oldestPendingSyncMs / 1000).toFixed(1)} s`,
-      advice: "look at the disk and at what else uses it. From disk_stall_limit_ms on the node leads no group",
+      advice:
+        "check the disk and other processes that use it. After disk_stall_limit_ms, the node stops leading groups",
     };
   },
   ({ longestTurnMs }, { id }) => {
     if (longestTurnMs < LONG_TURN_MS) return undefined;
     return {
       problem: "node-busy",
-      text: `the main loop of node ${id} stood still for ${(longestTurnMs / 1000).toFixed(1)} s`,
-      advice: "give its machine more processor time, or fewer other programs",
+      text: `the event loop of node ${id} stalled for ${(longestTurnMs / 1000).toFixed(1)} s`,
+      advice: "give the node more CPU, or run fewer other programs on its machine",
     };
   },
   ({ wallMs }, { id }, { statuses }) => {
@@ -70,15 +70,15 @@ const CHECKS: readonly Check[] = [
       problem: "clocks-differ",
       text: `the clock of node ${id} is ${off}`,
       advice:
-        "set it right, best by a time server (NTP). Expired points are not deleted while clocks are over a minute off",
+        "correct the clock, preferably with NTP. Expired points are not deleted while clocks differ by more than a minute",
     };
   },
   ({ drains }, { id }) => {
     if (drains !== true) return undefined;
     return {
       problem: "node-drained",
-      text: `node ${id} was drained: it leads no group`,
-      advice: `when its maintenance is done, ask that node: nodetool drain --end`,
+      text: `node ${id} was drained and leads no groups`,
+      advice: "when its maintenance is done, run this against that node: nodetool drain --end",
     };
   },
 ];

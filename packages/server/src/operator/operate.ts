@@ -23,7 +23,7 @@ import { verifyReport } from "./verify.ts";
 
 type Answer = (serving: Serving, fields: Fields) => unknown;
 
-/** Questions, for which MONITOR is enough. */
+/** Read-only commands, which need MONITOR. */
 const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["groups", async ({ cluster }) => groupsReport(await collectFacts(cluster))],
   ["moves", async ({ cluster }) => movesReport(await collectFacts(cluster))],
@@ -47,7 +47,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["job", ({ cluster }) => jobReport(cluster)],
 ]);
 
-/** Orders, which need MAINTAIN. */
+/** Commands that change the cluster, which need MAINTAIN. */
 const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["pause", ({ cluster }, fields) => order(cluster, { kind: "pauseMoves", isPaused: flagOf(fields, "isPaused") })],
   ["cancel", ({ cluster }) => cancelMoves(cluster)],
@@ -67,10 +67,10 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["stopJob", ({ cluster }) => stopJob(cluster)],
 ]);
 
-/** Carries out a command of the operator's tool, or answers a question. The result is sent as JSON. */
+/** Executes a nodetool command. The result is sent as JSON. */
 export async function operate(serving: Serving, principal: Principal, json: string): Promise<unknown> {
   const { sessions } = serving;
-  const fields = fieldsOf(json, "a command of the operator");
+  const fields = fieldsOf(json, "an operator command");
   const asked = fields["do"];
   const ofExports = EXPORT_COMMANDS.get(asked);
   if (ofExports !== undefined) return ofExports(serving, fields, principal);
@@ -80,8 +80,7 @@ export async function operate(serving: Serving, principal: Principal, json: stri
     return question(serving, fields);
   }
   const order = ORDERS.get(asked);
-  if (order === undefined)
-    throw new RingtideError("UNSUPPORTED", `this node knows no command '${String(asked)}' of the operator`);
+  if (order === undefined) throw new RingtideError("UNSUPPORTED", `unknown operator command '${String(asked)}'`);
   return sessions.order(principal, json, async () => order(serving, fields));
 }
 
@@ -105,7 +104,7 @@ function rangeOf(fields: Fields) {
   return { from: optionalText(fields, "from"), to: optionalText(fields, "to") };
 }
 
-/** The node that `node` names by its id, or `host` and `metaPort` by its address. */
+/** Resolves the node that a command names, by id (`node`) or by address (`host` and `metaPort`). */
 function nodeOf({ members }: RunningCluster, fields: Fields): number {
   if (fields["node"] !== undefined) return numberOf(fields, "node");
   const { host, metaPort } = fields;
@@ -114,9 +113,9 @@ function nodeOf({ members }: RunningCluster, fields: Fields): number {
   const known = members.slice(0, NAMED_NODES).map(({ addresses }) => `${addresses.host}:${addresses.metaPort}`);
   throw new RingtideError(
     "NODE_UNKNOWN",
-    `no member of the cluster has the address ${String(host)}:${String(metaPort)}; there are ${known.join(", ")}${members.length > NAMED_NODES ? " and others" : ""}`,
+    `no member of the cluster has the address ${String(host)}:${String(metaPort)}; the members are ${known.join(", ")}${members.length > NAMED_NODES ? " and others" : ""}`,
   );
 }
 
-/** Number of nodes that a message names. */
+/** The maximum number of nodes that a message lists. */
 const NAMED_NODES = 10;

@@ -4,7 +4,7 @@ import { formatTimestamp, parseTimestamp } from "@ringtide/sql";
 import type { Serving } from "../readiness.ts";
 import { deviceOf } from "./device.ts";
 
-/** As texts: timestamps, or dates in UTC. Undefined: the present. */
+/** The bounds are timestamps or UTC dates, as text. `from` defaults to now, and `to` to `from`. */
 interface TimeRange {
   readonly from: string | undefined;
   readonly to: string | undefined;
@@ -12,12 +12,15 @@ interface TimeRange {
 
 const MAX_PARTITIONS = 1000;
 
-/** The answer to `nodetool partition`. */
+/** Implements `nodetool partition`. */
 export async function partitionsReport(serving: Serving, path: string, range: TimeRange): Promise<PartitionsReport> {
   splitPath(path);
   const device = await deviceOf(serving, path);
   if (device === undefined)
-    throw new RingtideError("PATH_INVALID", `${path} has several devices: name one, or see nodetool host -p ${path}`);
+    throw new RingtideError(
+      "PATH_INVALID",
+      `${path} has several devices: specify one, or see nodetool host -p ${path}`,
+    );
   const { record, data } = serving.cluster;
   const { precision } = record;
   const width = BigInt(serving.config.partitionInterval) * 1000n * TICKS_PER_MS[precision];
@@ -32,7 +35,7 @@ export async function partitionsReport(serving: Serving, path: string, range: Ti
   return { device, partitions };
 }
 
-/** The numbers of the first and the last partition. */
+/** Returns the numbers of the first and the last time partition. */
 function partitionsIn({ cluster }: Serving, { from, to }: TimeRange, width: bigint): readonly [bigint, bigint] {
   const { precision } = cluster.record;
   const read = (text: string) => floorDivide(parseTimestamp(text, { precision, zone: "UTC" }), width);
@@ -42,7 +45,10 @@ function partitionsIn({ cluster }: Serving, { from, to }: TimeRange, width: bigi
   if (last < first) throw new RingtideError("TIME_OUT_OF_RANGE", "the end time is before the start time");
   const count = last - first + 1n;
   if (count <= BigInt(MAX_PARTITIONS)) return [first, last];
-  throw new RingtideError("TIME_OUT_OF_RANGE", `these are ${count} time partitions: ask for ${MAX_PARTITIONS} at most`);
+  throw new RingtideError(
+    "TIME_OUT_OF_RANGE",
+    `the range covers ${count} time partitions: request at most ${MAX_PARTITIONS}`,
+  );
 }
 
 function floorDivide(ticks: bigint, width: bigint): bigint {

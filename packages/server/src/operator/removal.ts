@@ -4,7 +4,7 @@ import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
 import { movesReport, msOf, plannedMove } from "./moves.ts";
 
-/** Removes a node, if that loses no data. With `isTrial` only says what would move. */
+/** Removes a node, provided that no data is lost. With `isTrial`, only reports what would move. */
 export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial: boolean): Promise<RemovalReport> {
   const report = removalReport(await collectFacts(cluster), node);
   if (isTrial) return { ...report, changed: false };
@@ -12,7 +12,7 @@ export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial:
   return { ...report, changed: affected > 0 };
 }
 
-/** What moves when the node is removed. Throws the reason why it cannot be removed now. */
+/** Reports what moves if the node is removed. Throws if it cannot be removed now. */
 export function removalReport(facts: ClusterFacts, node: NodeId): Omit<RemovalReport, "changed"> {
   const { isPaused } = facts;
   if (facts.nodes.find(({ id }) => id === node)?.isLeaving) {
@@ -28,7 +28,7 @@ export function removalReport(facts: ClusterFacts, node: NodeId): Omit<RemovalRe
   const due = duePlacements(without, facts.statuses);
   for (const plan of held) {
     const next = due.find(({ group }) => group === plan.group)?.members;
-    // A group that moves already is planned again afterwards.
+    // A group that is already moving is replanned after that move.
     if (plan.wanted === undefined && (next === undefined || next.includes(node))) throw noPlace(facts, plan, node);
   }
   const moves = due.flatMap(({ group, members }) => plannedMove(facts, group, members));
@@ -46,14 +46,14 @@ function requireRemovable(facts: ClusterFacts, node: NodeId): void {
   if (nodes.length - 1 < replicas)
     throw new RingtideError(
       "CLUSTER_TOO_SMALL",
-      `without node ${node} there are ${nodes.length - 1} nodes, and each slot has ${replicas} replicas: add a node first, or lower the number with nodetool replicas`,
+      `without node ${node} there would be ${nodes.length - 1} nodes, but each slot has ${replicas} replicas: add a node first, or lower the replication factor with nodetool replicas`,
     );
   for (const plan of allGroups(facts)) if (plan.members.includes(node)) requireSound(facts, plan, node);
 }
 
 /**
- * The other replicas must have everything before this one goes: a majority has to work, with no damaged files. After
- * `force-quorum`, a group has fewer voters than the plan names.
+ * The other replicas must have all data before this one is removed: a majority must be working, with no damaged files.
+ * The leader's voters count, because after `force-quorum` a group has fewer than the plan lists.
  */
 function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "members">, node: NodeId): void {
   const { group } = plan;
@@ -62,29 +62,29 @@ function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "
   if (absent.length >= members.length / 2)
     throw new RingtideError(
       "NO_LEADER",
-      `removing node ${node} could lose data: ${groupName(group)} needs a majority of the nodes ${members.join(", ")}, and ${absent.join(", ")} ${absent.length === 1 ? "does" : "do"} not work. Start ${absent.length === 1 ? "it" : "them"} first. If the data is lost for good: nodetool force-quorum`,
+      `removing node ${node} could lose data: ${groupName(group)} needs a majority of the nodes ${members.join(", ")}, and ${absent.join(", ")} ${absent.length === 1 ? "is" : "are"} unavailable. Start ${absent.length === 1 ? "it" : "them"} first. If the data is permanently lost, run: nodetool force-quorum`,
     );
   const damaged = members.find((id) => id !== node && (replicaOf(facts, group, id)?.damagedFiles ?? 0) > 0);
   if (damaged !== undefined)
     throw new RingtideError(
       "MOVE_PENDING",
-      `removing node ${node} could lose data: node ${damaged} repairs data files of ${groupName(group)} and may need node ${node} for that. Wait until it is done`,
+      `removing node ${node} could lose data: node ${damaged} is repairing data files of ${groupName(group)} and may need node ${node} for that. Wait until it is done`,
     );
 }
 
-/** Why no other node can take the replica of the group. */
+/** Builds the error that explains why no other node can take the group's replica. */
 function noPlace(facts: ClusterFacts, plan: DataGroupPlan, node: NodeId): RingtideError {
   const others = facts.nodes.filter(({ id }) => id !== node && !plan.members.includes(id));
   const reasons = others.map(
-    ({ id }) => `node ${id} ${facts.statuses.get(id) === undefined ? "is down" : "has little free disk"}`,
+    ({ id }) => `node ${id} ${facts.statuses.get(id) === undefined ? "is down" : "is low on disk space"}`,
   );
   return new RingtideError(
     "CLUSTER_TOO_SMALL",
-    `no other node can take the replica of ${groupName(plan.group)} that node ${node} has: ${reasons.join(", ")}`,
+    `no other node can take over the replica of ${groupName(plan.group)} from node ${node}: ${reasons.join(", ")}`,
   );
 }
 
-/** Throws DISK_FULL when a node would get more than its disk has room for. */
+/** Throws DISK_FULL if a node would receive more data than fits on its disk. */
 function requireRoom(facts: ClusterFacts, moves: readonly PlannedMove[]): void {
   for (const [id, status] of facts.statuses) {
     if (status === undefined || status.diskFreeBytes === null) continue;
@@ -93,7 +93,7 @@ function requireRoom(facts: ClusterFacts, moves: readonly PlannedMove[]): void {
     if (bytes > 0 && bytes > room)
       throw new RingtideError(
         "DISK_FULL",
-        `node ${id} would get ${bytes} bytes and has room for ${Math.max(0, room)}: make room there, or add a node`,
+        `node ${id} would receive ${bytes} bytes but has space for only ${Math.max(0, room)}: free disk space there, or add a node`,
       );
   }
 }

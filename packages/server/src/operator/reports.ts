@@ -4,10 +4,10 @@ import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";
 import { leaderOf } from "./facts.ts";
 
-/** A group, with the state of each member's replica. A member that does not answer has only `node` and `alive`. */
+/** A group with the state of each replica. A member that does not respond has only `node` and `alive`. */
 interface GroupReport {
   readonly group: string;
-  /** The leader named by the answering replicas of the highest term. 0 when they name none. */
+  /** The leader named by the responding replicas with the highest term, or 0 if they name none. */
   readonly leader: number;
   readonly term: number;
   readonly replicas: readonly ({ readonly node: number; readonly alive: boolean } & Partial<
@@ -15,11 +15,11 @@ interface GroupReport {
   >)[];
 }
 
-/** A warning about a node that other machines reach while the cluster asks nobody for a password. */
+/** The warning for a cluster that is reachable from other machines but requires no passwords. */
 export const OPEN_TO_ALL =
-  "other machines reach this cluster, and everybody may do everything: give root a password (ALTER USER root SET PASSWORD '…'), see docs/users.md";
+  "this cluster is reachable from other machines, and anyone has full access: set a password for root (ALTER USER root SET PASSWORD '…'), see docs/users.md";
 
-/** The answer to `nodetool status`. */
+/** Implements `nodetool status`. */
 export async function statusReport({ cluster, sessions }: Serving) {
   const statuses = await cluster.clusterStatus();
   const { record, self, metaState, members } = cluster;
@@ -51,14 +51,14 @@ export async function statusReport({ cluster, sessions }: Serving) {
   };
 }
 
-/** True when other machines reach one of the nodes. */
+/** True if any node listens beyond loopback. */
 export function isReachable(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): boolean {
   return Array.from(statuses.values()).some(
     (status) => status?.settings !== undefined && !isLoopback(status.settings.bindHost),
   );
 }
 
-/** Whether the node comes or goes, and where it stands. */
+/** Returns whether the node is joining or leaving, and its location. */
 function placeOf({ id, isLeaving, location }: NodeRecord, groups: readonly DataGroupPlan[]) {
   const isNew = !groups.some(({ members }) => members.includes(id));
   return {
@@ -103,8 +103,8 @@ function groupReport(
 }
 
 /**
- * The answer to `nodetool ring`: the nodes in ring order, and how many slots each data group has. The other nodes are
- * only asked when this one does not know all leaders: it may have no replica of a group.
+ * Implements `nodetool ring`: the nodes in ring order, and the number of slots per data group. Other nodes are queried
+ * only if this one does not know all leaders, as happens when it has no replica of a group.
  */
 export async function ringReport(cluster: RunningCluster) {
   const { record, metaState, members, coordinator } = cluster;

@@ -4,7 +4,7 @@ import type { Problem } from "@ringtide/proto";
 import type { Evidence } from "./facts.ts";
 import { isReachable } from "./reports.ts";
 
-/** Settings that are unsafe or do not fit the cluster, and different versions. */
+/** Finds unsafe or inconsistent settings, and mixed versions. */
 export function settingProblems(evidence: Evidence): readonly Problem[] {
   return [
     ...readOnly(evidence),
@@ -16,7 +16,7 @@ export function settingProblems(evidence: Evidence): readonly Problem[] {
   ];
 }
 
-/** The nodes, by what `value` says of them. Nodes for which it says nothing are left out. */
+/** Groups the nodes by `value`, and omits those for which it is undefined. */
 function nodesBy<V>({ statuses }: Evidence, value: (status: NodeStatus) => V | undefined): ReadonlyMap<V, NodeId[]> {
   const nodes = new Map<V, NodeId[]>();
   for (const [id, status] of statuses) {
@@ -31,8 +31,8 @@ function readOnly({ isReadOnly = false }: Evidence): readonly Problem[] {
   return [
     {
       problem: "read-only",
-      text: "the cluster is read-only: it refuses all writes, and continuous queries wait",
-      advice: "when the reason for it is gone: SET SYSTEM TO WRITABLE",
+      text: "the cluster is read-only: it rejects all writes, and continuous queries are waiting",
+      advice: "to allow writes again, run: SET SYSTEM TO WRITABLE",
     },
   ];
 }
@@ -42,21 +42,22 @@ function withoutPassword({ isOpen, statuses }: Evidence): readonly Problem[] {
   return [
     {
       problem: "no-password",
-      text: "other machines reach the cluster, and root has its initial password: everybody may do everything",
-      advice: "let programs name a user, then set a password: ALTER USER root SET PASSWORD '…' (docs/users.md)",
+      text: "the cluster is reachable from other machines, and root has its initial password: anyone has full access",
+      advice:
+        "configure clients with a user name, then set a password: ALTER USER root SET PASSWORD '…' (docs/users.md)",
     },
   ];
 }
 
 function withoutSecret(evidence: Evidence): readonly Problem[] {
-  // With TLS on all ports, only a certificate makes a caller a node.
+  // With TLS required on all ports, a caller needs a certificate to act as a node.
   const isOpen = ({ hasSecret, bindHost, tls }: NodeSettings) =>
     !hasSecret && tls !== "required" && !isLoopback(bindHost);
   const open = nodesBy(evidence, ({ settings }) => (settings !== undefined && isOpen(settings) ? true : undefined));
   return Array.from(open.values(), (ids) => ({
     problem: "no-secret",
-    text: `${nodesText(ids)} can be reached from other machines, and internal_secret is not set: whoever reaches the internal ports can act as a node`,
-    advice: "set the same internal_secret on all nodes, and start all of them again",
+    text: `${nodesText(ids)} can be reached from other machines, and internal_secret is not set: anyone who can reach the internal ports can act as a node`,
+    advice: "set the same internal_secret on all nodes, and restart them all",
   }));
 }
 
@@ -67,8 +68,8 @@ function tlsDiffers(evidence: Evidence): readonly Problem[] {
   return [
     {
       problem: "tls-differs",
-      text: `the change to TLS is not finished: tls is ${list.join("; ")}`,
-      advice: "restart the nodes with tls=optional, and then with tls=required, one after the other (docs/security.md)",
+      text: `the switch to TLS is not finished: tls is ${list.join("; ")}`,
+      advice: "restart the nodes one at a time with tls=optional, then again with tls=required (docs/security.md)",
     },
   ];
 }
@@ -80,8 +81,8 @@ function replicasDiffer(evidence: Evidence): readonly Problem[] {
     .filter(([number]) => number !== replicas)
     .map(([number, ids]) => ({
       problem: "replicas-differ",
-      text: `default_replica_num is ${number} on ${nodesText(ids)}, and the cluster has ${replicas} replicas of each slot`,
-      advice: `if ${replicas} is right, write default_replica_num=${replicas} into the configuration. Else: nodetool replicas ${number}`,
+      text: `default_replica_num is ${number} on ${nodesText(ids)}, but the cluster has ${replicas} replicas of each slot`,
+      advice: `if ${replicas} is correct, set default_replica_num=${replicas} in the configuration. Otherwise run: nodetool replicas ${number}`,
     }));
 }
 
@@ -92,8 +93,8 @@ function versionsDiffer(evidence: Evidence): readonly Problem[] {
   return [
     {
       problem: "versions-differ",
-      text: `the nodes have different versions: ${list.join("; ")}`,
-      advice: "bring all nodes to the newest one, one after the other. Until then its new functions are off",
+      text: `the nodes run different versions: ${list.join("; ")}`,
+      advice: "upgrade all nodes to the newest version, one at a time. Its new features are disabled until then",
     },
   ];
 }

@@ -2,7 +2,7 @@ import { SECRET_KEYS } from "@ringtide/common";
 import type { ConfigReport } from "@ringtide/proto";
 import type { Serving } from "../readiness.ts";
 
-/** The answer to `nodetool config`. */
+/** Implements `nodetool config`. */
 export function configReport({ cluster, settings }: Serving): ConfigReport {
   return {
     node: cluster.self,

@@ -3,17 +3,17 @@ import type { Evidence } from "./facts.ts";
 import { syncReport } from "./sync.ts";
 
 const DAY_SECONDS = 86_400;
-/** Links are away for days, and a person may know why. */
+/** Network links can be down for days, for reasons that the operator already knows. */
 const STILL_DAYS = 7;
 
-/** Problems of rows that go to other clusters, or come from there. */
+/** Finds problems with sync to and from other clusters. */
 export function syncProblems(evidence: Evidence): readonly Problem[] {
   const { copies, troubles, sources } = syncReport(evidence);
   return [
     ...troubles.map(({ node, centre, code, text }) => ({
       problem: "sender-fails",
-      text: `the program beside node ${node} cannot send to ${centre}: ${code}: ${text}`,
-      advice: "mend that; the program tries again by itself",
+      text: `the sync client on node ${node} cannot send to ${centre}: ${code}: ${text}`,
+      advice: "fix the cause; the sync client retries automatically",
     })),
     ...copies.flatMap((copy) => [...stillProblems(copy), ...lossProblems(copy)]),
     ...sources.flatMap(silentSource),
@@ -26,43 +26,43 @@ function stillProblems({ name, state, secondsBehind = 0, secondsWaiting = 0 }: C
   if (days < STILL_DAYS) return [];
   const isAbandoned = secondsWaiting >= STILL_DAYS * DAY_SECONDS;
   const text = isAbandoned
-    ? `no program has asked for rows that ${name} lacks for ${days} days`
-    : `${name} has not got everything for ${days} days`;
+    ? `no sync client has requested the pending rows for ${name} in ${days} days`
+    : `${name} has not been up to date for ${days} days`;
   return [
     {
       problem: "copy-stands-still",
-      text: `${text}. Deletions and expired rows take room until it has them`,
-      advice: `${adviceFor(name, state, isAbandoned)}. If it is not needed any more: nodetool sync --forget ${name}`,
+      text: `${text}. Deletions and expired rows occupy disk space until it catches up`,
+      advice: `${adviceFor(name, state, isAbandoned)}. If it is no longer needed, run: nodetool sync --forget ${name}`,
     },
   ];
 }
 
 function adviceFor(name: string, state: CopyReport["state"], isAbandoned: boolean): string {
-  if (state === "paused") return `nodetool sync --resume ${name} goes on with it`;
-  if (isAbandoned) return "run start-sync-client.sh beside each node";
-  return "look at the log of the programs that send it (start-sync-client.sh), and at the link";
+  if (state === "paused") return `it is paused; resume it with nodetool sync --resume ${name}`;
+  if (isAbandoned) return "run start-sync-client.sh on each node";
+  return "check the logs of its sync clients (start-sync-client.sh) and the network link";
 }
 
 function lossProblems({ name, lost, missesDeletions, refused }: CopyReport): readonly Problem[] {
   const problems: Problem[] = [];
-  const acknowledge = `Once that is known: nodetool sync --acknowledge ${name}`;
+  const acknowledge = `To acknowledge the loss, run: nodetool sync --acknowledge ${name}`;
   if (lost !== undefined)
     problems.push({
       problem: "copy-lost-rows",
-      text: `points from ${lost.from} to ${lost.to} expired before ${name} had them, because the disk was filling up`,
-      advice: `give the nodes more disk, or the link more room. ${acknowledge}`,
+      text: `points from ${lost.from} to ${lost.to} expired before ${name} received them, because the disk was filling up`,
+      advice: `add disk space to the nodes, or bandwidth to the network link. ${acknowledge}`,
     });
   if (missesDeletions)
     problems.push({
       problem: "copy-lost-deletions",
-      text: `there were too many deletions to keep them all until ${name} had them: it may have rows that are deleted here`,
-      advice: `compare both ends with start-sync-client.sh --verify. ${acknowledge}`,
+      text: `too many deletions were pending for ${name}, and some were dropped: it may still have rows that were deleted here`,
+      advice: `compare both clusters with start-sync-client.sh --verify. ${acknowledge}`,
     });
   if (refused.count > 0)
     problems.push({
       problem: "copy-refused-rows",
-      text: `${name} refused rows of ${refused.count} series, such as ${refused.newest[0]?.path ?? "those that nodetool sync names"}`,
-      advice: "nodetool sync says why. Once that is mended: start-sync-client.sh --resend PATH",
+      text: `${name} rejected rows of ${refused.count} series, such as ${refused.newest[0]?.path ?? "those that nodetool sync lists"}`,
+      advice: "nodetool sync shows the reason. After fixing it, run: start-sync-client.sh --resend PATH",
     });
   return problems;
 }
@@ -74,7 +74,7 @@ function silentSource({ clusterName, id, secondsSilent = 0 }: SourceReport): rea
     {
       problem: "source-silent",
       text: `${clusterName} has sent nothing for ${days} days`,
-      advice: `look at its sync client and at the link. If it sends no more: nodetool sync --forget ${id}`,
+      advice: `check its sync clients and the network link. If it no longer syncs to this cluster, run: nodetool sync --forget ${id}`,
     },
   ];
 }

@@ -14,12 +14,12 @@ import type {
 import { formatTimestamp } from "@ringtide/sql";
 import { type ClusterFacts, collectFacts, leaderOf } from "./facts.ts";
 
-/** A program that is sending tells the groups how far it is more often than this. */
+/** An active sync client reports its progress to the groups more often than this. */
 const BUSY_SECONDS = 60;
 
 export type SyncFacts = Pick<ClusterFacts, "statuses" | "groups" | "copies" | "sources" | "precision">;
 
-/** The answer to `nodetool sync`. */
+/** Implements `nodetool sync`. */
 export function syncReport(facts: SyncFacts): SyncReport {
   const troubles = Array.from(facts.statuses).flatMap(([node, status]) =>
     (status?.senderTroubles ?? []).map((trouble) => ({ node, ...trouble })),
@@ -58,13 +58,13 @@ export function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: Sy
   };
 }
 
-/** Groups do not know each other's order, so the example is the latest case of one of them. */
+/** There is no order across groups, so the example is the latest case in one of them. */
 function totalOf(known: readonly FeedStatus[], kind: "conflicts" | "heldBack"): CopyNotices | undefined {
   const all = known.flatMap((one) => one[kind] ?? []);
   return all[0] && { count: all.reduce((sum, { count }) => sum + count, 0), latest: all[0].latest };
 }
 
-/** What the leader of a group says of a feed. */
+/** Returns the status of a change feed as reported by the group's leader. */
 function statusOf(feed: number, group: number, facts: SyncFacts): FeedStatus | undefined {
   const replica = replicaIn(facts.statuses.get(leaderOf(facts, group)), group);
   return replica?.feeds?.find((one) => one.feed === feed);
@@ -105,7 +105,7 @@ function sourceReports({ sources, statuses }: SyncFacts): readonly SourceReport[
   });
 }
 
-/** Pauses a copy, or lets it go on. */
+/** Pauses or resumes the sync to a target. */
 export async function pauseCopy(
   { coordinator, metaState }: RunningCluster,
   given: string,
@@ -117,16 +117,16 @@ export async function pauseCopy(
   return { changed: affected > 0 };
 }
 
-/** Has all groups forget what a copy will never get, because somebody knows it now. */
+/** Clears, in all groups, the record of what a sync target will never receive, once an operator has seen it. */
 export async function acknowledgeLosses(cluster: RunningCluster, given: string): Promise<AcknowledgedSync> {
   const { coordinator, metaState } = cluster;
   await coordinator.catchUpMetaForWrite();
   const { id, name } = copyNamed(metaState.feeds, given);
   const known = syncReport(await collectFacts(cluster)).copies.find((copy) => copy.id === String(id));
   const silent = known?.silentGroups ?? [];
-  // They may have lost something that nobody has read.
+  // Groups that did not respond may have losses that the operator has not seen.
   if (silent.length > 0)
-    throw new RingtideError("NO_LEADER", `${silent.join(", ")} did not say what ${name} lacks: try again`);
+    throw new RingtideError("NO_LEADER", `${silent.join(", ")} did not report what ${name} is missing: retry`);
   await forgetLosses(cluster, id);
   const { lost, missesDeletions = false } = known ?? {};
   return { name, missesDeletions, ...(lost !== undefined && { lost }) };
@@ -137,7 +137,7 @@ export async function forgetLosses({ coordinator, metaState }: RunningCluster, i
     await coordinator.nextRange({ group, id, has: undefined, note: undefined, acknowledgesLosses: true, everyMs: 0 });
 }
 
-/** The feed of an export ends with its task. */
+/** Excludes the change feeds of exports, which end with their tasks. */
 function isOfSync({ settings }: CopyFeed): boolean {
   return settings.kind !== "table";
 }
@@ -149,7 +149,7 @@ function copyNamed(feeds: readonly CopyFeed[], given: string): CopyFeed {
   );
 }
 
-/** Gives up a copy of this cluster's rows, or forgets a cluster that sends its own here. */
+/** Drops a sync target of this cluster, or forgets a source cluster that syncs to it. */
 export async function forgetSync({ coordinator, metaState }: RunningCluster, given: string): Promise<ForgottenSync> {
   await coordinator.catchUpMetaForWrite();
   const copies = metaState.feeds.filter(isOfSync).map(({ id, name }) => ({ was: "copy", id, name }) as const);
@@ -168,17 +168,20 @@ export async function forgetSync({ coordinator, metaState }: RunningCluster, giv
   return { was, name };
 }
 
-/** Ids that a message names. */
+/** The maximum number of ids that a message lists. */
 const NAMED_IDS = 10;
 
 function only<T extends { readonly id: number }>(found: readonly T[], given: string): T {
   const [first, second] = found;
   if (first === undefined)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `nothing is sent to or from '${given}': see nodetool sync`);
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `there is no sync target or source cluster '${given}': see nodetool sync`,
+    );
   if (second === undefined) return first;
   const ids = found.slice(0, NAMED_IDS).map(({ id }) => id);
   throw new RingtideError(
     "CONFIG_INVALID_VALUE",
-    `${found.length} clusters are named '${given}': name one by its id, of ${ids.join(", ")}`,
+    `${found.length} clusters are named '${given}': specify one by its id (${ids.join(", ")})`,
   );
 }

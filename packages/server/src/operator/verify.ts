@@ -8,22 +8,21 @@ type Compared = Awaited<ReturnType<RunningCluster["comparison"]["all"]>>;
 type Group = Pick<ClusterFacts["groups"][number], "group" | "members">;
 
 interface Question {
-  /** Only groups that have devices of it. */
+  /** Restricts the check to groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
-  /** Also compares all that the replicas have at one log position. */
+  /** Also compares the replicas' entire content at one log position. */
   readonly isAdvanced?: boolean;
 }
 
-/** What is known of the replicas. */
 interface Findings extends Pick<ClusterFacts, "statuses"> {
   readonly examined: Examined;
-  /** Undefined: not asked for. */
+  /** Undefined unless the verification is advanced. */
   readonly compared: Compared | undefined;
 }
 
 const ALL_GROUPS_MS = 90_000;
 
-/** The answer to `nodetool verify`: whether the replicas of each group agree. Reads no data. */
+/** Implements `nodetool verify`: checks whether the replicas of each group agree, without reading data. */
 export async function verifyReport(
   cluster: RunningCluster,
   { storageGroup, isAdvanced }: Question,
@@ -32,7 +31,7 @@ export async function verifyReport(
     throw new RingtideError("PATH_NOT_FOUND", `there is no storage group ${storageGroup}`);
   const compared = isAdvanced ? await compare(cluster, storageGroup) : undefined;
   const examined = await cluster.examination.all({ storageGroup });
-  // Asked after that: a replica that was a little behind may have caught up.
+  // Collect the statuses last, so that a replica that was slightly behind has had time to catch up.
   const { groups, statuses } = await collectFacts(cluster);
   const known = storageGroup === undefined ? groups : groups.filter((group) => mayHave(examined, group));
   return { groups: known.map((group) => verifiedGroup(group, { examined, compared, statuses })) };
@@ -45,7 +44,7 @@ async function compare(cluster: RunningCluster, storageGroup: string | undefined
   return cluster.comparison.all(isWanted, ALL_GROUPS_MS);
 }
 
-/** A node that did not answer may have devices of the storage group. */
+/** A node that did not respond may also have devices of the storage group. */
 function mayHave(examined: Examined, { group, members }: Group): boolean {
   return replicasIn(examined, group).length > 0 || members.some((node) => examined.get(node) === undefined);
 }
@@ -94,7 +93,7 @@ function verifiedReplica(node: NodeId, { group, members }: Group, findings: Find
   };
 }
 
-/** `content`: how all that the replica has compares at one log position, if that was asked for. */
+/** `content` is the result of comparing the replica's entire content, if that was requested. */
 function stateOf(
   node: NodeId,
   { group, members }: Group,
@@ -103,12 +102,12 @@ function stateOf(
 ): VerifiedReplica["state"] {
   const { is } = standingOf(node, statuses, group, members);
   if (is === "differs") return is;
-  // Nobody can say which of them is wrong.
+  // Without a majority, there is no way to tell which replica is wrong.
   if (stateDifference(statuses, group, members)?.hasMajority === false) return "differs";
-  // State digests do not show what an advanced verification has found before. The replica remembers it.
+  // State digests miss what an earlier advanced verification found, but the replica remembers it.
   if (content?.is !== "agrees" && replicaIn(statuses.get(node), group)?.differs !== undefined) return "differs";
   if (content !== undefined) return content.is;
-  // Before its first file, a group has nothing that could differ.
+  // Before its first flush, a group has nothing that could differ.
   const isNew = members.every((id) => replicaIn(statuses.get(id), group)?.checkpointIndex === 0);
   return isNew ? "agrees" : is;
 }
@@ -117,7 +116,7 @@ function replicasIn(examined: Examined, group: number): readonly ExaminedReplica
   return Array.from(examined.values()).flatMap((replicas = []) => replicas.filter((one) => one.group === group));
 }
 
-/** At least as many replicas have another file of this name as have this one. */
+/** True if at least as many replicas have a different digest for this file as have this one. */
 function isOutvoted(examined: Examined, group: number, name: string, digest: string | undefined): boolean {
   const digests = replicasIn(examined, group).flatMap(({ files }) => files[name] ?? []);
   const same = digests.filter((one) => one === digest).length;

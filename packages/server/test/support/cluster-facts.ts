@@ -11,7 +11,7 @@ export interface Changes {
   readonly replicas?: Partial<ReplicaStatus>;
 }
 
-/** A node of a sound cluster. It leads the group of its number, and node 1 leads the meta group. */
+/** The status of a healthy node. It leads the group with its number, and node 1 also leads the meta group. */
 function statusOf(node: NodeId, groups: Evidence["groups"], changes: Changes = {}): NodeStatus {
   const held = groups.filter(({ members, wanted = [] }) => members.includes(node) || wanted.includes(node));
   const replica = (group: number, leader: NodeId): ReplicaStatus => ({
@@ -55,8 +55,8 @@ function statusOf(node: NodeId, groups: Evidence["groups"], changes: Changes = {
 }
 
 /**
- * A sound cluster of nodes 1 to 4, in which each group has 3 replicas. `changed` has the nodes that report something
- * else; undefined: the node is down.
+ * A healthy cluster of nodes 1 to 4 with 3 replicas per group. `changed` overrides what nodes report; undefined means
+ * that the node is down.
  */
 export function soundCluster(
   changed: Readonly<Record<NodeId, Changes | undefined>> = {},
