@@ -13,8 +13,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "range-done-before-its-last-answers",
     file: "packages/sync-client/src/range-transfer.ts",
-    pattern: "    await delivery.settled();\n    // The group may have",
-    replacement: "    // The group may have",
+    pattern: "    await delivery.settled();\n    // The hard links may be gone",
+    replacement: "    // The hard links may be gone",
     what: "a sender takes a range for done whose last chunks have no answer yet",
   },
   {
