@@ -229,7 +229,7 @@ describe("a backup", () => {
     await at.backUp();
     expect(await missed()).toEqual([]);
     await later();
-    expect(await missed()).toEqual(["the last good backup is 2.0 h old, and backup_max_age_hours is 1"]);
+    expect(await missed()).toEqual(["the last successful backup is 2.0 h old, and backup_max_age_hours is 1"]);
   });
 });
 

@@ -180,7 +180,7 @@ describe("programs", () => {
     await create();
     const reasons = (text: string) =>
       task(text, ({ subtasks }) => subtasks.every(({ reason }) => reason?.includes(text)));
-    expect(await reasons("no SyncTool runs")).toMatchObject({ state: "INIT", failedSubtasks: 0 });
+    expect(await reasons("no SyncTool is running")).toMatchObject({ state: "INIT", failedSubtasks: 0 });
     expect(await problems()).toEqual([]);
     await cluster.run(300_000);
     expect(await problems()).toMatchObject([{ problem: "export-waits", text: expect.stringContaining("no SyncTool") }]);
