@@ -33,7 +33,7 @@ it.runIf(isClosed)("a node says at its start which directory it may not write, a
     expect({ key, code }).toEqual({ key, code: 1 });
     expect(err).toMatch(/^DISK_DENIED: [^\n]* \((EROFS|EACCES)\)[^\n]*\n$/);
     expect(err).toContain(path);
-    expect(err).toContain(`It comes from ${key}\n`);
+    expect(err).toContain(`(set by ${key})\n`);
   }
 });
 

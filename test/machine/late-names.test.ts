@@ -40,7 +40,7 @@ describe.runIf(canTest("host names that resolve late", "namespaces"))("a name th
 
     publish("a.test");
     await seeds.says(0, "host name 'b.test' does not resolve yet");
-    expect(await seeds.page(0, "/ready")).toMatch(/^503 .*no answer from b\.test:/);
+    expect(await seeds.page(0, "/ready")).toMatch(/^503 .*no response from b\.test:/);
 
     publish("b.test");
     const since = performance.now();
@@ -91,7 +91,7 @@ describe.runIf(canTest("host names that resolve late", "namespaces"))("a name th
     const ended = await seeds.start(0, { through, script, flags: { formation_timeout_ms: 5000 } }).finished();
     expect(ended).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/^HOST_UNRESOLVED: host name 'b\.test' .*formation_timeout_ms, 5000 ms/),
+      err: expect.stringMatching(/^HOST_UNRESOLVED: host name 'b\.test' .*formation_timeout_ms \(5000 ms\)/),
     });
   });
 });

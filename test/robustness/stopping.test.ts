@@ -57,5 +57,5 @@ it("a node that does not come to a clean stop ends all the same, some seconds af
   const { node, end } = await hangingNode({ shutdown_grace_ms: "100" });
   process.kill(node.pid, "SIGTERM");
   expect(await end()).toEqual({ code: 1, signal: null });
-  expect(node.logTail()).toContain("did not come to a clean stop within 5200 ms");
+  expect(node.logTail()).toContain("did not stop cleanly within 5200 ms");
 });

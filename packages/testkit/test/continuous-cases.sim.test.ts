@@ -79,7 +79,7 @@ describe("a chain of continuous queries", () => {
       { state: "active", "waits for": null },
       { state: "waiting", "waits for": "a" },
     ]);
-    expect((await at.doctor())[0]).toMatch(/query a stands still: .*; d waits for it/);
+    expect((await at.doctor())[0]).toMatch(/query a is stalled: .*; d waits for it/);
     await at.sql("DELETE TIMESERIES root.a.d.v");
     await at.cluster.run(10_000);
     expect(new Set(await at.values("d"))).toEqual(new Set([1]));

@@ -123,7 +123,7 @@ describe("continuous queries", () => {
       { state: "standing still", "last error": expect.stringMatching(/^TYPE_M/) },
     ]);
     expect(await at.doctor()).toMatchObject([
-      { text: expect.stringMatching(/query c stands still: .*root.t.c.n is TEXT/) },
+      { text: expect.stringMatching(/query c is stalled: .*root.t.c.n is TEXT/) },
     ]);
     await at.sql("DELETE TIMESERIES root.t.c.n");
     await at.cluster.run(35_000);

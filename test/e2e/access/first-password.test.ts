@@ -78,8 +78,8 @@ it("serves nobody after a crash between forming and the password, says why, and 
   for (const node of await startAll(seeds)) await node.end();
   const file = withFile(seeds, FIRST);
   const stopped = seeds.start(0, file);
-  await seeds.says(0, "it serves nobody until root has its first password, which needs a majority of the nodes");
-  await prints(stopped, "waiting for the first password of root");
+  await seeds.says(0, "it serves no clients until root has its first password, which needs a majority of the nodes");
+  await prints(stopped, "waiting to set the first password for root");
   expect(await answer(seeds, 0)).toBe("NET_UNREACHABLE");
   stopped.child.kill("SIGTERM");
   expect((await stopped.finished()).code).toBe(0);
@@ -113,7 +113,7 @@ it.each([
   ["a mark and the line ends of Windows", `\ufeff${FIRST}\r\n\r\n`],
 ])("reads the same password from a file with %s", async (_, content) => {
   const seeds = await Seeds.of([HERE]);
-  await prints(seeds.start(0, withFile(seeds, content)), "root has its first password");
+  await prints(seeds.start(0, withFile(seeds, content)), "first password for root set");
   await seeds.says(0, "200 ready");
   expect(await answer(seeds, 0, FIRST)).toBe("served");
 });
@@ -137,7 +137,7 @@ it.each<readonly [string, (seeds: Seeds) => ReturnType<typeof named>, RegExp]>([
   const seeds = await Seeds.of([HERE]);
   const { code, err } = await seeds.start(0, file(seeds)).finished();
   expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(says) });
-  expect(err).toContain(`RINGTIDE_ROOT_PASSWORD_FILE names ${seeds.directory}/password`);
+  expect(err).toContain(`${seeds.directory}/password (RINGTIDE_ROOT_PASSWORD_FILE)`);
   expect(existsSync(`${seeds.directory}/0/data/identity.json`)).toBe(false);
 });
 
@@ -145,6 +145,6 @@ it("refuses a variable that names no file", async () => {
   const seeds = await Seeds.of([HERE]);
   expect(await seeds.start(0, named("")).finished()).toMatchObject({
     code: 1,
-    err: "CONFIG_INVALID_VALUE: RINGTIDE_ROOT_PASSWORD_FILE is empty: name a file, or unset it\n",
+    err: "CONFIG_INVALID_VALUE: RINGTIDE_ROOT_PASSWORD_FILE is empty: set it to a file name, or unset it\n",
   });
 });

@@ -131,7 +131,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     await expect(connect({ addresses: [addressOf(1)], retryTimeoutMs: 100 })).rejects.toThrow(
       /max_sessions_per_user is 1/,
     );
-    await expect.poll(() => nodes[1]?.out.trim().split("\n").at(-1)).toContain("read the configuration again");
+    await expect.poll(() => nodes[1]?.out.trim().split("\n").at(-1)).toContain("configuration reloaded");
     expect(await load()).toEqual([["memtable_close_bytes", "after a restart"]]);
     await session.close();
     const [host = "", port = ""] = addressOf(1).split(":");

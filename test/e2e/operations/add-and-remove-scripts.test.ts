@@ -57,7 +57,7 @@ it("add-node.sh and remove-node.sh take a node in, restart it with either script
   expect(await remove(1)).toMatchObject({ code: 1, out: "not found\n" });
   expect(await remove(ports.meta)).toMatchObject({ code: 0, out: "removed\n" });
   const { code, err } = await last.finished();
-  expect(err).toMatch(/\nthis node was removed from the cluster, and stops\n$/);
+  expect(err).toMatch(/\nthis node was removed from the cluster and is stopping\n$/);
   expect(code).toBe(0);
   const again = await start("start-node.sh", flags).finished();
   expect(again).toMatchObject({ code: 1, err: expect.stringMatching(/^NODE_REMOVED: /m) });

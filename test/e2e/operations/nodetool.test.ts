@@ -219,7 +219,7 @@ it("removes a node, whose data the others have then", async () => {
   await session.close();
   const refused = await ask(1, "remove", "3");
   expect(refused.code).toBe(1);
-  expect(refused.out).toMatch(/^cluster too small: without node 3 there are 2 nodes/);
+  expect(refused.out).toMatch(/^cluster too small: without node 3 there would be 2 nodes/);
 });
 
 it("finds a node that is down, and a number of replicas that differs from the configuration", async () => {
@@ -235,7 +235,7 @@ it("finds a node that is down, and a number of replicas that differs from the co
   expect((await ask(1, "verify")).code).toBe(2);
   expect((await ask(1, "verify", "--advanced")).code).toBe(2);
   expect(await ask(3, "verify")).toMatchObject({ code: 2, err: expect.stringMatching(/^NET_UNREACHABLE/) as string });
-  expect(out).toMatch(/^node-down: node 3 \(127.0.0.1, meta port \d+\) does not answer\n {2}→ start it/);
+  expect(out).toMatch(/^node-down: node 3 \(127.0.0.1, meta port \d+\) does not respond\n {2}→ start it/);
 });
 
 it("inspect says what is in data files and whether they are whole, and asks no node", async () => {

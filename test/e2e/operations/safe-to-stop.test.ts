@@ -19,7 +19,7 @@ it("a node that is ready says whether the cluster can spare it", async () => {
 
   await killNode(state.directory, 3);
   expect(await page("/ready")).toBe("200 ready\n");
-  const refusal = /not safe to stop: \S+ would lose its majority without this node: .*node 3 does not answer/;
+  const refusal = /not safe to stop: \S+ would lose its majority without this node: .*node 3 does not respond/;
   expect(await page("/safe-to-stop")).toMatch(new RegExp(`^503 ${refusal.source}`));
   // As deploy/kubernetes/update.sh asks.
   const inContainer = await new Promise((resolve) => {

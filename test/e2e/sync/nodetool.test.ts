@@ -51,7 +51,7 @@ it("shows copies elsewhere and sources while nothing runs beside the node, pause
   expect((await nodetool("--resume", "centre")).out).toBe("centre gets rows again\n");
   expect((await nodetool("--acknowledge", "centre")).out).toBe("centre has lost nothing since the last time\n");
   expect((await nodetool("--forget", "nobody")).err).toMatch(
-    /^CONFIG_INVALID_VALUE: nothing is sent to or from 'nobody'/,
+    /^CONFIG_INVALID_VALUE: there is no sync target or source cluster 'nobody'/,
   );
   expect((await nodetool("--forget", "edge")).out).toBe("edge is forgotten, until it sends again\n");
   expect((await nodetool("--forget", "centre")).out).toMatch(/^centre gets no more rows/);

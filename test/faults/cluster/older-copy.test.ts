@@ -72,7 +72,7 @@ it("an older copy of a node's directory is refused, and add-node.sh --replace le
 
   const { problems } = await operate<DoctorReport>(parseAddress(first.rpc), { do: "doctor" });
   expect(problems.find(({ problem }) => problem === "node-stale")).toMatchObject({
-    text: "node 3 does not start: its data directory is an older copy (DATA_DIR_STALE)",
+    text: "node 3 cannot start: its data directory is a stale copy (DATA_DIR_STALE)",
     advice: expect.stringContaining("add-node.sh --replace"),
   });
 

@@ -102,7 +102,7 @@ it("refuses what is unknown, by its name", async () => {
     nodetool(1, "repair", "-sg", "root.none"),
     nodetool(1, "repair", "--dry-run"),
   ]);
-  expect(node.err).toContain("the cluster has no node 9: 1, 2, 3");
+  expect(node.err).toContain("the cluster has no node 9; its nodes are 1, 2, 3");
   expect(group.err).toContain("there is no data group 'data(9,0)'");
   expect(storageGroup.err).toContain("there is no storage group root.none");
   expect(trial.out).toMatch(/repair takes about .*:\n {2}node 1 reads .*all replicas agree/s);

@@ -260,14 +260,14 @@ export const CALL_CASES: readonly OnlineCase[] = [
   {
     name: "the removal of a node without which there are too few",
     code: "CLUSTER_TOO_SMALL",
-    says: /without node 3 there are 2 nodes, and each slot has 3 replicas/,
+    says: /without node 3 there would be 2 nodes, but each slot has 3 replicas/,
     metaEntries: 1,
     send: (target) => operate(target.address(1, "client"), { do: "remove", node: 3 }),
   },
   {
     name: "the removal of a node that is none",
     code: "NODE_UNKNOWN",
-    says: /127\.0\.0\.1:1; there are /,
+    says: /127\.0\.0\.1:1; the members are /,
     send: (target) => operate(target.address(1, "client"), { do: "remove", host: "127.0.0.1", metaPort: 1 }),
   },
   {

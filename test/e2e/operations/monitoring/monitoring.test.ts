@@ -69,8 +69,8 @@ describe("the port for monitoring", () => {
     expect(await ask("GET", "/health")).toEqual([200, plain, "the process works\n"]);
     expect(await ask("GET", "/ready?verbose")).toEqual([200, plain, "ready\n"]);
     expect(await ask("HEAD", "/metrics")).toEqual([200, "text/plain; version=0.0.4; charset=utf-8", ""]);
-    expect(await ask("POST", "/ready")).toEqual([405, plain, "pages are only read: use GET or HEAD\n"]);
-    const pages = "there is no such page; there are /metrics, /health, /ready, /safe-to-stop\n";
+    expect(await ask("POST", "/ready")).toEqual([405, plain, "method not allowed: use GET or HEAD\n"]);
+    const pages = "no such page; available pages: /metrics, /health, /ready, /safe-to-stop\n";
     expect(await ask("GET", "/<script>")).toEqual([404, plain, pages]);
     expect(await ask("GET", "/constructor")).toEqual([404, plain, pages]);
   });
@@ -115,6 +115,6 @@ it("is not ready while the replicas of the node catch up", async () => {
   const answer = await fetch(url("/ready"));
   expect([answer.status, await answer.text()]).toEqual([
     503,
-    "this node catches up: its replicas of meta, data(1,0), data(2,0), data(3,0) are behind\n",
+    "this node is catching up: its replicas of meta, data(1,0), data(2,0), data(3,0) are behind\n",
   ]);
 });

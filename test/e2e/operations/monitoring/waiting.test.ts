@@ -47,12 +47,12 @@ it("a node that waits for its seeds says so; one whose http_port is taken starts
     const answer = await fetch(`http://127.0.0.1:${httpPort}/ready`).catch(() => undefined);
     expect(answer?.status ?? 503).toBe(503);
     waiting = (await answer?.text()) ?? "";
-    return waiting.includes("no answer");
+    return waiting.includes("no response");
   });
   expect(waiting).toMatch(
-    /^this node waits for the other seeds to form the cluster, since \d{4}-\d\d-\d\dT[\d:.]+Z: no answer from [\d.:]+\n$/,
+    /^this node is waiting for the other seeds to form the cluster \(since \d{4}-\d\d-\d\dT[\d:.]+Z\): no response from [\d.:]+\n$/,
   );
-  expect(waiting).toContain(`no answer from ${seedOf(two)}`);
+  expect(waiting).toContain(`no response from ${seedOf(two)}`);
   expect(await nodetool()).toEqual({ code: 1, out: "", err: `NOT_FORMED: ${waiting}` });
   const json = await nodetool("--format", "json");
   expect(json.code).toBe(1);
