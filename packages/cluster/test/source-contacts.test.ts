@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { SourceContacts } from "../src/health/source-contacts.ts";
 
-it("tells when other clusters were heard of, and how much they send", () => {
+it("reports when each source cluster last called, and how much it sends", () => {
   let nowMs = 5000;
   const contacts = new SourceContacts({ monotonicMs: () => nowMs });
   expect(contacts.list).toEqual([]);
@@ -18,7 +18,7 @@ it("tells when other clusters were heard of, and how much they send", () => {
   expect(contacts.list[1]).toEqual({ feed: 7, silentMs: 100_000, bytesPerSecond: 0 });
 });
 
-it("remembers a bounded number of them", () => {
+it("tracks a bounded number of source clusters", () => {
   const contacts = new SourceContacts({ monotonicMs: () => 0 });
   for (let feed = 1; feed <= 10_005; feed++) contacts.heard(feed, 0);
   expect(contacts.list).toHaveLength(10_000);

@@ -18,9 +18,9 @@ interface Ports {
   readonly clock: Clock;
 }
 
-/** Three nodes with a feed, whose disks have as much room as the test says. */
+/** Starts three nodes with a change feed. The test controls their free disk space. */
 async function start(options: { readonly diskReserveBytes?: number } = {}) {
-  // Rare heartbeats: many minutes pass.
+  // Heartbeats are rare, because many minutes pass.
   const pace = { tickMs: 200, heartbeatMs: 1000, electionMinMs: 5000, electionMaxMs: 10_000 };
   const nodes = new VirtualNodes({ ...pace, diskLowWaterBytes: 100 * MIB, compactionFiles: 2, ...options });
   const room = { freeBytes: 1000 * MIB, totalBytes: 1000 * MIB };
@@ -46,7 +46,7 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
   };
   const ask = (has: Border | undefined) =>
     coordinator.nextRange({ group: GROUP, id: FEED, has, note: undefined, everyMs: 10_000 });
-  /** The end of the next range, as soon as the group has it. */
+  /** Waits for the group's next change range, and returns its end. */
   const next = async (has: Border | undefined): Promise<Border> => {
     expect(await nodes.during(ask(has))).toMatchObject({ state: "range" });
     const ends = () => IDS.map((id) => replicaOf(node(id), GROUP).storage.feeds()[0]?.end);
@@ -55,7 +55,7 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
   };
   const link = (id: number, end: Border, copy = "centre") =>
     node(id).cluster.rangeLinks.link({ feed: FEED, group: GROUP, end, copy }, 10_000);
-  /** The devices of a range, as a program reads them from its links. */
+  /** The devices of a range, read from its links as a sync client does. */
   const devicesIn = async (group: GroupNumber, directory: string) => {
     const { clock, disk } = ports.get(1) as Ports;
     const how = { slotStrategy: SLOTS, encoderVersion: 2 };
@@ -68,7 +68,7 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
   return { nodes, room, node, coordinator, write, ask, next, link, isThere, devicesIn };
 }
 
-it("links a range at any replica, and drops it ten minutes after the last call", async () => {
+it("links a range on any replica, and releases it 10 minutes after the last call", async () => {
   const { nodes, write, next, link, isThere } = await start();
   await write(1);
   const end = await next(undefined);
@@ -86,14 +86,14 @@ it("links a range at any replica, and drops it ten minutes after the last call",
   await expect(nodes.during(link(1, { ...end, name: end.name + 1 }))).rejects.toMatchObject({ code: "BORDER_UNKNOWN" });
 });
 
-it("waits for a replica that is behind, and gives nothing of a group that has moved away", async () => {
+it("waits for a lagging replica, and links nothing of a group that has moved away", async () => {
   const { nodes, node, write, ask, next, link, isThere } = await start();
   await write(1);
   const first = await next(undefined);
   const leader = IDS.find((id) => replicaOf(node(id), GROUP).raft.status().role === "leader") ?? 0;
   const slow = IDS.find((id) => id !== leader) ?? 0;
   const links = await nodes.during(link(slow, first));
-  // The group goes on without this replica.
+  // The group continues without this replica.
   await nodes.during(node(slow).cluster.closeReplica(GROUP));
   await nodes.pass(2000);
   expect(await isThere(slow, links.directory)).toBe(false);
@@ -107,7 +107,7 @@ it("waits for a replica that is behind, and gives nothing of a group that has mo
   expect((await nodes.during(link(slow, second))).bytes).toBeGreaterThan(0);
 });
 
-/** Has a node apply what `during` writes in another way, as a bug or a flipped bit would. */
+/** Makes a node apply the writes of `during` differently, as a bug or a bit flip would. */
 async function applyOtherwise(node: ClusterNode, during: () => Promise<void>): Promise<void> {
   const { storage } = replicaOf(node, GROUP);
   const apply = storage.apply.bind(storage);
@@ -118,7 +118,7 @@ async function applyOtherwise(node: ClusterNode, during: () => Promise<void>): P
   storage.apply = apply;
 }
 
-it("links nothing of a replica that differs, also before the nodes compare, and what is right after it was mended", async () => {
+it("links nothing of a replica that differs, even before a comparison, and correct files after its repair", async () => {
   const { nodes, node, write, next, link, devicesIn } = await start();
   await write(1);
   const first = await next(undefined);
@@ -128,14 +128,14 @@ it("links nothing of a replica that differs, also before the nodes compare, and 
   await expect(nodes.during(link(1, second))).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   expect((await nodes.during(link(2, second))).bytes).toBeGreaterThan(0);
   const digests = () => IDS.map((id) => replicaOf(node(id), GROUP).storage.stateDigests.at(-1)?.digest);
-  await nodes.until("node 1 has the state of the others", () => new Set(digests()).size === 1, 2 * MINUTE_MS);
+  await nodes.until("node 1 agrees with the others", () => new Set(digests()).size === 1, 2 * MINUTE_MS);
   await nodes.pass(MINUTE_MS);
   const { directory, bytes } = await nodes.during(link(1, second));
   expect(bytes).toBe((await nodes.during(link(2, second))).bytes);
   expect(await nodes.during(devicesIn(GROUP, directory))).toEqual(["root.a.d"]);
 });
 
-it("links a range while other nodes are away, and waits for none of them when a majority is there", async () => {
+it("links a range while other nodes are down, and does not wait for them if a majority is up", async () => {
   const { nodes, write, next, link } = await start();
   await write(1);
   const end = await next(undefined);
@@ -149,7 +149,7 @@ it("links a range while other nodes are away, and waits for none of them when a 
   expect((await nodes.during(link(1, end, "another"))).bytes).toBeGreaterThan(0);
 });
 
-/** Links of a range whose files the group has replaced since, and of one whose files it still has. */
+/** Links one range whose files the group has since compacted, and one whose files it still has. */
 async function linkTwoRanges({ nodes, node, coordinator, write, next, link }: Awaited<ReturnType<typeof start>>) {
   for (const time of [1, 2]) {
     await write(time);
@@ -164,11 +164,14 @@ async function linkTwoRanges({ nodes, node, coordinator, write, next, link }: Aw
   const second = await next(first);
   const current = await nodes.during(link(1, second, "current"));
   await nodes.during(coordinator.compactFiles(GROUP, true));
-  await nodes.until("the files before the border are merged", () => !files().some(({ name }) => linked.has(name)));
+  await nodes.until(
+    "the files before the feed position are compacted",
+    () => !files().some(({ name }) => linked.has(name)),
+  );
   return [old.directory, current.directory] as const;
 }
 
-it("frees a full disk of links only where the group has replaced the files", async () => {
+it("on a full disk, releases only links to files that the group no longer has", async () => {
   const world = await start();
   const { nodes, room, isThere } = world;
   const [old, current] = await linkTwoRanges(world);
@@ -178,19 +181,19 @@ it("frees a full disk of links only where the group has replaced the files", asy
   expect([await isThere(1, old), await isThere(1, current)]).toEqual([false, true]);
 });
 
-it("frees the room that only links take before it gets so short that rows have to go", async () => {
+it("releases links to obsolete files before the lack of space forces rows to be deleted", async () => {
   const world = await start({ diskReserveBytes: 100 * MIB });
   const { nodes, room, isThere } = world;
   const [old] = await linkTwoRanges(world);
   await nodes.pass(3000);
   expect(await isThere(1, old)).toBe(true);
-  // Rows are still taken, but the links take more than an eighth of this.
+  // Inserts are still accepted, but the links take more than an eighth of this.
   room.freeBytes = 100 * MIB + 1000;
   await nodes.pass(3000);
   expect(await isThere(1, old)).toBe(false);
 });
 
-it("gives a good copy of a file that the program found damaged", async () => {
+it("provides an intact copy of a file that the reader found damaged", async () => {
   const { nodes, node, write, next, link } = await start();
   await write(1);
   const end = await next(undefined);

@@ -6,7 +6,7 @@ const DAY_MS = 24 * 3_600_000;
 /** What correct clocks show when the test begins. */
 const NOON_MS = 1_800_000_000_000;
 
-/** The clocks of one node, which the test moves. */
+/** The clocks of one node, advanced by the test. */
 class NodeClock implements Pick<Clock, "monotonicMs" | "wallMs" | "setTimer"> {
   passedMs = 0;
   aheadMs = 0;
@@ -41,7 +41,7 @@ function timeOf(members: readonly NodeId[]) {
 }
 
 describe("the time that a cluster agrees on", () => {
-  it("is unknown until a majority was heard from", () => {
+  it("is unknown until a majority has reported its clocks", () => {
     const { time, hear } = timeOf([1, 2, 3, 4, 5]);
     hear({ 2: 0 });
     expect(time.agreedMs).toBeUndefined();
@@ -56,14 +56,14 @@ describe("the time that a cluster agrees on", () => {
     ["one is ahead, one behind", [1, 2, 3], { 2: -60 * DAY_MS, 3: 60 * DAY_MS }, 0],
     ["of two the earlier counts", [1, 2], { 2: -DAY_MS }, -DAY_MS],
     ["of four three have to have reached it", [1, 2, 3, 4], { 2: DAY_MS, 3: 2 * DAY_MS, 4: -DAY_MS }, 0],
-  ])("is that of no single clock: %s", (_, members, ahead, agreedAheadMs) => {
+  ])("is not decided by a single clock: %s", (_, members, ahead, agreedAheadMs) => {
     const { time, hear } = timeOf(members);
     hear(ahead);
     expect(time.agreedMs).toBe(NOON_MS + agreedAheadMs);
     expect(time.isSure).toBe(false);
   });
 
-  it("runs on while the peers are silent, and ignores a silent peer whose clock was wrong", () => {
+  it("keeps running while the peers are silent, and ignores a silent peer whose clock was wrong", () => {
     const { clock, time, hear } = timeOf([1, 2, 3]);
     hear({ 2: 0, 3: DAY_MS });
     clock.passedMs = 3_600_000;
@@ -72,7 +72,7 @@ describe("the time that a cluster agrees on", () => {
     expect(time.isSure).toBe(true);
   });
 
-  it("is believed one day after a leap forward, and at once after a step back", () => {
+  it("follows a forward jump after one day, and a backward jump immediately", () => {
     const { clock, time } = timeOf([1]);
     clock.aheadMs = 60 * DAY_MS;
     for (const [passedMs, aheadMs, isSure] of [
@@ -89,7 +89,7 @@ describe("the time that a cluster agrees on", () => {
     expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + DAY_MS, true]);
   });
 
-  it("follows the clocks at once for `now()`, when they are set or the machine wakes up", () => {
+  it("follows the clocks immediately for `now()`, when they are set or the machine resumes", () => {
     const { clock, time } = timeOf([1]);
     for (const aheadMs of [8 * 3_600_000, -DAY_MS, 0]) {
       clock.aheadMs = aheadMs;

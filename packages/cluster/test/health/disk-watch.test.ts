@@ -3,7 +3,7 @@ import { createDisk } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { DiskWatch } from "../../src/health/disk-watch.ts";
 
-/** A clock that stands still until the test moves it. */
+/** A clock that only the test advances. */
 class HandClock implements Clock {
   #nowMs = 0;
   #timers: { readonly atMs: number; readonly callback: () => void }[] = [];
@@ -56,7 +56,7 @@ function watch(free: Map<string, number>, replaceFile: () => Promise<void> = () 
   return { clock, watch: new DiskWatch(options) };
 }
 
-it("reports the fullest directory, and leaves a level only with a tenth more room", async () => {
+it("reports the fullest directory, and leaves a level only with 10% more free space", async () => {
   const free = new Map([
     ["data", 5000],
     ["log", 5000],
@@ -84,7 +84,7 @@ it("reports the fullest directory, and leaves a level only with a tenth more roo
   disk.stop();
 });
 
-it("reports a full disk once a write did not fit, and for some time after, whatever the file system says", async () => {
+it("reports a full disk for some time after a write failed, whatever the file system reports", async () => {
   const free = new Map([
     ["data", 5000],
     ["log", 5000],

@@ -19,7 +19,7 @@ function member(known: readonly number[]): RunningCluster {
   } as unknown as RunningCluster;
 }
 
-it("a member that is behind sends a new node on to others, so that the node never starts without its own record", async () => {
+it("a lagging member refers a joining node to others, so that the node never starts without its own record", async () => {
   const hello = helloOf({ ...self, nodeUuid: "uuid 4" });
   const request = encodeMessage(JoinRequest, { hello, addresses: JSON.stringify(addresses), replace: false });
   await expect(admitNode(member([1, 2, 3]), self, request, "10.0.0.4")).rejects.toMatchObject({

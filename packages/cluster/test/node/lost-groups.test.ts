@@ -27,7 +27,7 @@ it("a group has lost its majority when half of its voters are gone", () => {
   expect(lostOf([1], { voters: [1, 2], role: "leader" })).toBeUndefined();
 });
 
-it("while its voters change, a group needs a majority of those before, too", () => {
+it("while its voters change, a group also needs a majority of the outgoing voters", () => {
   expect(lostOf([2, 3], { voters: [2, 3], votersOutgoing: [1, 2] })).toEqual([1]);
   expect(lostOf([2, 3, 4], { voters: [2, 3, 4], votersOutgoing: [1, 2, 3] })).toBeUndefined();
 });

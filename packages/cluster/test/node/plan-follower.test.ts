@@ -34,7 +34,7 @@ it("removes a replica that has moved away although another group has no leader t
   await follower.close();
 });
 
-it("opens a replica again whose removal has failed on the way when the group comes back", async () => {
+it("reopens a replica whose removal failed halfway when the group moves back", async () => {
   const open = new Set<GroupNumber>([GONE]);
   const state = { appliedIndex: 1, table: { groups: [] as { group: GroupNumber }[], holdersOf: () => [1] } };
   const parts = {

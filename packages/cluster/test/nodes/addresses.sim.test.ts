@@ -18,7 +18,7 @@ async function form(nodes: VirtualNodes): Promise<void> {
   );
 }
 
-/** Where all nodes say that the members are. */
+/** The members' addresses, as each node knows them. */
 function addressBook(nodes: readonly ClusterNode[]): string[] {
   return nodes.map(({ cluster }) => cluster.members.map(({ addresses }) => addressText(addresses)).join(" "));
 }
@@ -33,7 +33,7 @@ function series(path: string) {
 
 const groups = (count: number) => Array.from({ length: count }, (_, i) => dataGroup(i + 1, 0));
 
-it("a node that comes back at another address is found, also when only it can make a majority", () =>
+it("a node that returns at another address is found, even when a majority depends on it", () =>
   simulate(async (nodes) => {
     await form(nodes);
     const [first, other] = [nodes.node(1), otherAddresses(2)];
@@ -44,13 +44,13 @@ it("a node that comes back at another address is found, also when only it can ma
     for (const group of groups(3)) await writeCommand(first, group, series(`root.a.${groupName(group)[5]}.s`));
     await nodes.until("the plan has the new address", () => planned(first)[1] === addressText(other));
 
-    // This one hears of it from its data directory and the others, not from its seed list.
+    // This node learns the address from its data directory and the others, not from its seed list.
     await nodes.start(3);
     const where = [addressesOf(1), other, addressesOf(3)].map(addressText).join(" ");
     await nodes.until("all know where all are", () => addressBook(nodes.all).every((text) => text === where));
   }));
 
-it("a cluster of which all nodes have moved finds itself through the seeds", () =>
+it("nodes find each other through the seeds after all of them have moved", () =>
   simulate(async (nodes) => {
     await form(nodes);
     for (const id of [1, 2, 3]) await nodes.stop(id);
@@ -62,7 +62,7 @@ it("a cluster of which all nodes have moved finds itself through the seeds", () 
     );
   }));
 
-it("a copy of a node's directory does not start beside the node", () =>
+it("a copy of a node's directory does not start while the node is running", () =>
   simulate(async (nodes) => {
     await form(nodes);
     nodes.files(4).write("identity.json", nodes.files(2).read("identity.json"));

@@ -6,7 +6,7 @@ import { VirtualNodes } from "../support/virtual-nodes.ts";
 
 const GROUP = 16;
 
-it("finishes a compaction whose leader died before it closed a file for it, although rows wait in memory", async () => {
+it("finishes a compaction whose leader died before the flush for it, although rows wait in memory", async () => {
   const nodes = new VirtualNodes({});
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
   const leader = () =>

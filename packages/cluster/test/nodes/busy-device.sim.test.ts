@@ -5,10 +5,7 @@ import { GROUP } from "../support/nodes.ts";
 import type { VirtualNodes } from "../support/virtual-nodes.ts";
 import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
 
-/**
- * Rows that have to wait for earlier writes, while many writes are under way. A commit takes a few milliseconds of
- * virtual time.
- */
+/** Tests rows that must wait for earlier writes while many are in flight. A commit takes a few ms of virtual time. */
 const ONE: LooseValue = { kind: "integer", value: 1n };
 
 let nodes: VirtualNodes;
@@ -16,7 +13,7 @@ beforeAll(async () => {
   nodes = await startNodes({ maxEntryBytes: 20_000 });
 });
 
-it("gives a row a time while other rows of its device arrive with times of their own", async () => {
+it("assigns a timestamp to a row while other rows of its device arrive with their own", async () => {
   const leader = leaderOf(nodes);
   const device = "root.busy.clocks";
   const { scheduler } = nodes.world;
@@ -43,7 +40,7 @@ it("gives a row a time while other rows of its device arrive with times of their
 it.each([
   ["that have nothing for a series that is not there", () => ({ s: ONE, t: { kind: "null" } }) as const],
   ["that each make a series of their device", (i: number) => ({ [`s${i}`]: ONE })],
-])("writes rows side by side %s", async (name, valuesOf) => {
+])("writes rows concurrently %s", async (name, valuesOf) => {
   const leader = leaderOf(nodes);
   const device = `root.busy.d${name.length}`;
   await nodes.during(insertRow(leader, device, 1n, { s: ONE }));
@@ -78,7 +75,7 @@ it("writes rows while series of other devices are being deleted", async () => {
   await nodes.during(Promise.all([deleting, ...deletions]));
 });
 
-it("gives a number the type of a series that is being created, also when a later change was refused for lack of room", async () => {
+it("gives a number the type of a series that is being created, even if a later change was refused for lack of space", async () => {
   const leader = leaderOf(nodes);
   const { coordinator } = leader.cluster;
   const write = (payload: Uint8Array) =>

@@ -29,10 +29,7 @@ async function writeRows(node: ClusterNode, from: number, writes: number): Promi
 
 const points = (storage: ReplicaStorage): number => storage.files().reduce((sum, file) => sum + file.points, 0);
 
-/**
- * Checks that all replicas closed their rows into files at the same log positions, and that no rows are left only in
- * memory.
- */
+/** Checks that all replicas flushed at the same log positions, and that no rows are left only in memory. */
 async function expectSameFiles(nodes: VirtualNodes, rows: number): Promise<void> {
   const storages = nodes.all.map((node) => replicaOf(node, GROUP).storage);
   await nodes.until("every replica has all rows in files", () => storages.every((storage) => points(storage) === rows));
@@ -44,7 +41,7 @@ async function expectSameFiles(nodes: VirtualNodes, rows: number): Promise<void>
   }
 }
 
-it("closes a full memtable by itself, at the same entry on every replica", () =>
+it("flushes a full memtable automatically, at the same entry on every replica", () =>
   simulate(async (nodes) => {
     const writer = await startThree(nodes, { memtableCloseBytes: 20_000, logCloseBytes: LARGE });
     const checkpoints = () => nodes.all.map((node) => replicaOf(node, GROUP).storage.checkpointIndex);
@@ -55,13 +52,13 @@ it("closes a full memtable by itself, at the same entry on every replica", () =>
       for (; !haveMoved() && writes < MAX_WRITES; writes++) await writeRows(writer, writes, 1);
       expect(haveMoved()).toBe(true);
     }
-    // The remaining rows are too few to be closed by themselves.
+    // The remaining rows are too few to trigger a flush.
     await writer.cluster.coordinator.flush(GROUP);
     await expectSameFiles(nodes, writes * ROWS_PER_WRITE);
     expect(replicaOf(writer, GROUP).storage.files().length).toBeGreaterThan(1);
   }));
 
-it("closes the memtable of every group that holds too much of the log, also without rows", () =>
+it("flushes the memtable of every group that pins too much of the log, even without rows", () =>
   simulate(async (nodes) => {
     const writer = await startThree(nodes, { memtableCloseBytes: LARGE, logCloseBytes: 20_000 });
     const idle = [32, 48];
@@ -79,7 +76,7 @@ it("closes the memtable of every group that holds too much of the log, also with
     for (const node of nodes.all) for (const group of idle) expect(replicaOf(node, group).storage.files()).toEqual([]);
   }));
 
-it("compacts all files on request, also while due files are being compacted", () =>
+it("compacts all files on request, even while due files are being compacted", () =>
   simulate(async (nodes) => {
     const writer = await startThree(nodes, { memtableCloseBytes: LARGE, logCloseBytes: LARGE, compactionFiles: 3 });
     const { coordinator } = writer.cluster;
@@ -90,7 +87,7 @@ it("compacts all files on request, also while due files are being compacted", ()
         await coordinator.flush(GROUP);
       }
       await Promise.all([coordinator.compactFiles(GROUP, false), coordinator.compactFiles(GROUP, true)]);
-      await nodes.until("no merge is pending", () => storage.pendingCompactions === 0);
+      await nodes.until("no compaction is pending", () => storage.pendingCompactions === 0);
       expect(storage.files()).toMatchObject([{ points: (round + 1) * 4 * ROWS_PER_WRITE }]);
     }
   }));

@@ -39,9 +39,9 @@ it("strong reads see what the former leader acknowledged, right after a new lead
     }
   }));
 
-it("a leader that was cut off without noticing answers no strong read; mid and weak reads report local data", () =>
+it("a leader that is partitioned without noticing serves no strong read; mid and weak reads report local data", () =>
   simulate(async (nodes) => {
-    // Node 1 needs long to notice that nobody answers it.
+    // Node 1 takes a long time to notice that it gets no responses.
     const [one, two, three] = await startThree(nodes, { electionMaxMs: 8000 });
     await write(one, 1);
     nodes.world.network.partition(["n1"], ["n2", "n3"]);
@@ -61,7 +61,7 @@ it("a leader that was cut off without noticing answers no strong read; mid and w
     expect(await asked).toEqual({ value: "2", served: "leader" });
   }));
 
-it("a leader needs no heartbeats for the read of a voter that is in its term, and does for any other", () =>
+it("a leader needs no heartbeats for a read from a voter in its term, but does for any other", () =>
   simulate(async (nodes) => {
     const [one, two, three] = await startThree(nodes, { electionMaxMs: 8000 });
     await write(one, 1);
@@ -87,7 +87,7 @@ it("a leader needs no heartbeats for the read of a voter that is in its term, an
       await expect(serve(confirmation)).rejects.toMatchObject({ code: "CONSISTENCY_UNAVAILABLE" });
   }));
 
-it("a follower confirms the leader of its read, but not one that lacks what is committed or needs more votes", () =>
+it("a follower confirms the leader of its read, unless that is missing committed entries or needs more votes", () =>
   simulate(async (nodes) => {
     const [one, two] = await startThree(nodes);
     await write(one, 1);
@@ -105,7 +105,7 @@ it("a follower confirms the leader of its read, but not one that lacks what is c
     expect(verdicts).toEqual([true, false, false, false]);
   }));
 
-it("ends reads of all groups within one time-out when two of three nodes are down", () =>
+it("ends reads of all groups within one timeout when two of three nodes are down", () =>
   simulate(async (nodes) => {
     const [one] = await startThree(nodes);
     await write(one, 1);

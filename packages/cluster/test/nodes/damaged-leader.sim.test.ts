@@ -7,7 +7,7 @@ import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 const ROWS = 20;
 
-/** Answers with a message before it reads any file, as queries name their series, and then with the number of rows. */
+/** Sends a message before it reads any file, as queries do to name their series, and then the number of rows. */
 const countRows: ClusterOptions["runFragment"] = async function* (_fragment, reader, signal) {
   yield new Uint8Array([0]);
   let rows = 0;
@@ -16,7 +16,7 @@ const countRows: ClusterOptions["runFragment"] = async function* (_fragment, rea
   yield new Uint8Array([rows]);
 };
 
-/** Reads as queries do: when a replica meets damage, another one is asked. */
+/** Reads as queries do: when a replica finds damage, it retries on another one. */
 async function count(nodes: VirtualNodes, id: number, consistency: Consistency, timeoutMs = 10_000) {
   const damage: RingtideError[] = [];
   const deadline = new Deadline(nodes.clock, timeoutMs);
@@ -57,7 +57,7 @@ async function withFile(nodes: VirtualNodes, count = 3): Promise<string> {
 
 const leads = (nodes: VirtualNodes, id: number) => nodes.replica(id).raft.status().role === "leader";
 
-it("answers every read while the leader has a damaged file, and leads elsewhere until it is whole", () =>
+it("serves every read while the leader has a damaged file, and moves leadership until it is repaired", () =>
   simulate(async (nodes) => {
     const file = await withFile(nodes);
     await nodes.stop(1);
@@ -74,7 +74,7 @@ it("answers every read while the leader has a damaged file, and leads elsewhere 
     expect(nodes.replica(1).storage.damagedFiles()).toHaveLength(1);
     expect(leads(nodes, 1)).toBe(false);
 
-    // Longer than leadership takes to go home.
+    // Longer than leadership takes to return to the preferred leader.
     const untilMs = nodes.world.nowMs + 4000;
     while (nodes.world.nowMs < untilMs) {
       for (const id of [1, 2, 3]) {
@@ -85,7 +85,7 @@ it("answers every read while the leader has a damaged file, and leads elsewhere 
       await nodes.pass(250);
     }
     isHeld = false;
-    await nodes.until("node 1 is whole and leads again", () => leads(nodes, 1));
+    await nodes.until("node 1 is intact and leads again", () => leads(nodes, 1));
     expect(nodes.replica(1).storage.damagedFiles()).toEqual([]);
   }));
 
@@ -100,7 +100,7 @@ it.each([
   }),
 );
 
-it("says DISK_CORRUPT within seconds when no replica is whole, and leadership stays where it is", () =>
+it("fails with DISK_CORRUPT within seconds when no replica is intact, and leadership does not move", () =>
   simulate(async (nodes) => {
     const file = await withFile(nodes);
     for (const id of [1, 2, 3]) nodes.files(id).flipBit(file);
@@ -110,7 +110,7 @@ it("says DISK_CORRUPT within seconds when no replica is whole, and leadership st
     await nodes.until("all know it", () =>
       [1, 2, 3].every((id) => [1, 2, 3].every((peer) => peer === id || knows(id, peer))),
     );
-    await nodes.pass(4000); // leadership may be on its way, from before all knew it
+    await nodes.pass(4000); // a transfer may be in flight from before all nodes knew of the damage
     const { term } = nodes.replica(1).raft.status();
     const beganMs = nodes.world.nowMs;
     while (nodes.world.nowMs < beganMs + 4000) {
@@ -122,7 +122,7 @@ it("says DISK_CORRUPT within seconds when no replica is whole, and leadership st
     expect(nodes.replica(1).raft.status().term).toBe(term);
   }));
 
-it("says DISK_CORRUPT at once when there is only one replica", () =>
+it("fails with DISK_CORRUPT immediately when there is only one replica", () =>
   simulate(async (nodes) => {
     const file = await withFile(nodes, 1);
     nodes.files(1).flipBit(file);

@@ -8,8 +8,8 @@ import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 const DAMAGED = 3;
 
 /**
- * Every small file of a data directory, and what a start does when it is damaged. `content` is for a file that a young node
- * has not got yet. Data files, log segments and the files of LevelDB have tests of their own.
+ * Every small file of a data directory, and what a start does if it is damaged. `content` is for a file that a new node
+ * does not have yet. Data files, log segments and LevelDB's files have their own tests.
  */
 const FILES: readonly { readonly name: string; readonly content?: string; readonly refused?: readonly string[] }[] = [
   { name: "identity.json", refused: ["flipped", "cut", "empty"] },
@@ -28,7 +28,7 @@ async function stoppedNode(nodes: VirtualNodes) {
   await nodes.form(3);
   await nodes.stop(DAMAGED);
   let time = 0n;
-  /** Starts the damaged node, and has it do its work. Returns the error that keeps it from that. */
+  /** Starts the damaged node and exercises it. Returns the error if that fails. */
   const startDamaged = async (changes: Partial<ClusterOptions> = {}): Promise<string> => {
     try {
       await nodes.start(DAMAGED, { changes });
@@ -47,7 +47,7 @@ async function stoppedNode(nodes: VirtualNodes) {
   return { home: nodes.files(DAMAGED), startDamaged };
 }
 
-it("starts with any small file damaged, or names the file, what is wrong and the way out", () =>
+it("starts with any small file damaged, or names the file, the problem and the remedy", () =>
   simulate(async (nodes) => {
     const { home, startDamaged } = await stoppedNode(nodes);
     for (const { name, content, refused = [] } of FILES)
@@ -66,7 +66,7 @@ it("starts with any small file damaged, or names the file, what is wrong and the
     expect(await startDamaged()).toBe("works");
   }));
 
-it("names the way out when both files with the ages are damaged, and that way works", () =>
+it("names the remedy when both generation files are damaged, and the remedy works", () =>
   simulate(async (nodes) => {
     const { home, startDamaged } = await stoppedNode(nodes);
     const files = ["ages.json", "ages-copy.json"];

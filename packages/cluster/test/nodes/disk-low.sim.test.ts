@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { GROUP } from "../support/nodes.ts";
 import { simulate } from "../support/virtual-nodes.ts";
 
-it("refuses rows while the disk is nearly full, still deletes, and goes on by itself", () =>
+it("refuses rows while the disk is nearly full, still deletes, and resumes automatically", () =>
   simulate(async (nodes) => {
     let freeBytes = 10_000;
     const disk = (inner: Disk) => wrapDisk(inner, { space: () => Promise.resolve({ freeBytes, totalBytes: 100_000 }) });

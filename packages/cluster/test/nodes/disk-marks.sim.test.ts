@@ -7,7 +7,7 @@ import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 const LOW_WATER = 1000;
 const RESERVE = 100;
-/** Free bytes above both marks, between them, and below both. */
+/** Free bytes above both thresholds, between them, and below both. */
 const ROOM = 10_000;
 const LOW = 500;
 const FULL = 50;
@@ -38,14 +38,14 @@ function remove(node: ClusterNode): Promise<unknown> {
 const makeStorageGroup = (node: ClusterNode, path: string) =>
   node.cluster.coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path });
 
-it("moves leadership away from a node whose disk fills up, without refusing a write, and back once there is room", () =>
+it("moves leadership off a node whose disk fills up, without refusing a write, and back once there is space", () =>
   simulate(async (nodes) => {
     const free = [ROOM, ROOM, ROOM];
     const [one] = await startThree(nodes, free);
     let time = 1;
     free[0] = LOW;
     await nodes.until("node 1 knows that its disk is low", () => diskLevel(one) === 1);
-    // Writes go through the node with the low disk. Its group is moving to another node, which takes them.
+    // Writes go through the node that is low on space. Its leadership is moving to another node, which accepts them.
     for (; time <= 20; time++) await write(one, time);
     await nodes.until("node 1 leads nothing", () => leads(one).length === 0);
     // Longer than any balancing or election takes.
@@ -61,7 +61,7 @@ it("moves leadership away from a node whose disk fills up, without refusing a wr
     await write(one, ++time);
   }));
 
-it("continues without a follower whose disk is full, which later catches up by itself", () =>
+it("continues without a follower whose disk is full, which later catches up automatically", () =>
   simulate(async (nodes) => {
     const free = [ROOM, ROOM, ROOM];
     const [one, , three] = await startThree(nodes, free);
@@ -78,8 +78,8 @@ it("continues without a follower whose disk is full, which later catches up by i
   }));
 
 /**
- * Waits until leadership has not moved for a second. It moves after each disk that fills up, and each move may fail
- * commands that are under way.
+ * Waits until leadership has not moved for 1 s. It moves after each disk that fills up, and each move may fail commands
+ * in flight.
  */
 async function leadershipRests(nodes: VirtualNodes): Promise<void> {
   let seen = "";
@@ -95,7 +95,7 @@ async function leadershipRests(nodes: VirtualNodes): Promise<void> {
   });
 }
 
-it("refuses rows, then all commands, while too many disks fill up; reads, elections and flushes go on", () =>
+it("refuses rows, then all commands, while too many disks fill up; reads, elections and flushes continue", () =>
   simulate(async (nodes) => {
     const free = [ROOM, ROOM, ROOM];
     const [one, two, three] = await startThree(nodes, free);
@@ -127,7 +127,7 @@ it("refuses rows, then all commands, while too many disks fill up; reads, electi
     await two.cluster.coordinator.flush(GROUP);
 
     free.fill(ROOM);
-    await nodes.until("all disks have room", () => nodes.all.every((node) => diskLevel(node) === 0));
+    await nodes.until("all disks have space", () => nodes.all.every((node) => diskLevel(node) === 0));
     await nodes.until("the leader has heard of it", () => nodes.all.some((node) => leads(node).includes(GROUP)));
     const isTaken = () =>
       write(two, 3).then(
@@ -137,7 +137,7 @@ it("refuses rows, then all commands, while too many disks fill up; reads, electi
     await nodes.poll("rows are accepted again", isTaken, 5000);
   }));
 
-it("a leader with room refuses rows while a majority has no room", () =>
+it("a leader with free space refuses rows while a majority has none", () =>
   simulate(async (nodes) => {
     const free = [ROOM, ROOM, ROOM];
     const [one] = await startThree(nodes, free);

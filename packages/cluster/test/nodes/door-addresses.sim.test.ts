@@ -4,7 +4,7 @@ import { simulate } from "../support/virtual-nodes.ts";
 
 const at = (port: number) => ({ host: "10.0.0.7", port });
 
-it("a node tells the others where its doors are, also as nodes of 0.2 read it", () =>
+it("a node reports its ports to the others, also in the form that nodes of 0.2 read", () =>
   simulate(async (nodes) => {
     const doors = { client: at(55560), iotdb: at(6667) };
     await nodes.form(1, { doorAddresses: () => doors });

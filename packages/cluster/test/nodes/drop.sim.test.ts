@@ -66,7 +66,7 @@ describe("dropping a storage group", () => {
       expect(storage?.schema.ofDevice("root.a.d")).toHaveLength(1);
     }));
 
-  it("drops many storage groups side by side, and late repeats drop nothing", () =>
+  it("drops many storage groups concurrently, and late retries drop nothing", () =>
     simulate(async (nodes) => {
       await nodes.form(1);
       const node = nodes.node(1);

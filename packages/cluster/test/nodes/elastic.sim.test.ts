@@ -86,7 +86,7 @@ it("a node is removed: its replicas move first, and it stops", () =>
     await expect(nodes.start(4)).rejects.toMatchObject({ code: "NODE_REMOVED" });
   }));
 
-it("a node that was away while another joined follows that one as leader", () =>
+it("a node that was down while another joined follows that one as leader", () =>
   simulate(async (nodes) => {
     await nodes.form(3, FAST_ELECTIONS);
     const [one, two] = [nodes.node(1), nodes.node(2)];

@@ -7,7 +7,7 @@ import { VirtualNodes } from "../support/virtual-nodes.ts";
 const GROUP = 16;
 const FEED = 5;
 
-/** A group with a row and a feed. `next` asks beside its leader. */
+/** Starts a group with a row and a change feed. `next` requests a range on the leader's node. */
 async function start() {
   const nodes = new VirtualNodes({ clusterVersion: NEWEST_CLUSTER_VERSION });
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
@@ -31,7 +31,7 @@ async function start() {
   return { nodes, node, next };
 }
 
-it("logs a note of a copy only when it has changed", async () => {
+it("logs the note of a sync target only when it has changed", async () => {
   const { node, next } = await start();
   await next("a");
   const { storage } = replicaOf(node, GROUP);
@@ -43,7 +43,7 @@ it("logs a note of a copy only when it has changed", async () => {
   expect(storage.appliedIndex).toBe(before + 1);
 });
 
-it("takes a note of a program that only looks, and leaves the group to the one that copies it", async () => {
+it("accepts a note from a client that only observes, and leaves the group to the one that copies it", async () => {
   const { nodes, node, next } = await start();
   await next("a");
   const { coordinator } = (Array.from(nodes.running.values()).find((one) => one !== node) ?? expect.fail()).cluster;

@@ -10,7 +10,7 @@ const GROUP = 16;
 const FEED = 5;
 const IDS = [1, 2, 3];
 
-/** Three nodes, and a program that copies the rows of one group. */
+/** Three nodes, and a sync client that copies the rows of one group. */
 class World {
   readonly nodes: VirtualNodes;
   readonly #ports = new Map<number, { readonly disk: Disk; readonly clock: Clock }>();
@@ -61,20 +61,20 @@ class World {
     await writeCommand(this.node(this.leader), GROUP, { kind: "insertRows", rows });
   }
 
-  /** Asks for the next range, as a program beside a node. */
+  /** Requests the next change range, as a node's sync client does. */
   async next(by: number, everyMs = 1): Promise<string> {
     const { has } = this;
     const { coordinator } = this.node(by).cluster;
     return (await coordinator.nextRange({ group: GROUP, id: FEED, has, note: undefined, everyMs })).state;
   }
 
-  /** After this, any program may copy the group. */
+  /** After this, any sync client may copy the group. */
   async turnEnds(): Promise<void> {
     const { clock } = this.#ports.get(1) ?? {};
     if (clock !== undefined) await sleep(clock, 10);
   }
 
-  /** The end of the range under way, and its rows, as the replica of a node has them. */
+  /** The end of the current range and its rows, read from a node's replica. */
   async read(id: number): Promise<{ readonly end: Border; readonly rows: number }> {
     const { storage } = replicaOf(this.node(id), GROUP);
     const end = storage.feeds()[0]?.end;
@@ -94,7 +94,7 @@ class World {
   }
 }
 
-it("gives a copy outside the same ranges at every replica, whoever leads, and an idle group stays quiet", async () => {
+it("gives a sync target the same ranges on every replica, whoever leads, and an idle group stays quiescent", async () => {
   const world = new World();
   const { nodes } = world;
   const during = <T>(work: Promise<T>) => nodes.during(work);
@@ -113,7 +113,7 @@ it("gives a copy outside the same ranges at every replica, whoever leads, and an
   await during(world.turnEnds());
   expect(await during(world.next(3))).toBe("range");
   await during(world.write(10, 5));
-  // Asking again gives the same range, also when another node leads.
+  // A repeated request returns the same range, even under another leader.
   const first = await during(world.read(1));
   nodes.kill(world.leader);
   await nodes.until("another node leads", () =>
@@ -140,7 +140,7 @@ it("gives a copy outside the same ranges at every replica, whoever leads, and an
   await nodes.until("the group has forgotten the feed", () => storage.feeds().length === 0, 120_000);
 });
 
-it("has one program copy a group, that beside the leader first, and none while the copy is paused", async () => {
+it("lets one sync client copy a group, preferring the leader's, and none while the target is paused", async () => {
   const world = new World();
   const { nodes } = world;
   const during = <T>(work: Promise<T>) => nodes.during(work);
@@ -159,7 +159,7 @@ it("has one program copy a group, that beside the leader first, and none while t
   const next = (by: number) => during(world.next(by, 60_000));
   expect([await next(first), await next(second), await next(leader)]).toEqual(["range", "elsewhere", "elsewhere"]);
   const { end } = await during(world.read(leader));
-  // What a program has got counts, whoever copies the group by now.
+  // A client's progress counts, whichever client copies the group by now.
   world.has = end;
   expect(await next(second)).toBe("elsewhere");
   const { storage } = replicaOf(world.node(leader), GROUP);
@@ -173,7 +173,7 @@ it("has one program copy a group, that beside the leader first, and none while t
   await pause(true);
   expect(await next(leader)).toBe("idle");
   await pause(false);
-  // Who only looks changes nothing.
+  // A client that only observes changes nothing.
   const entries = storage.appliedIndex;
   expect(await during(world.next(first, 0))).toBe("range");
   expect([storage.appliedIndex, storage.feeds()[0]?.end]).toEqual([entries, undefined]);
@@ -182,7 +182,7 @@ it("has one program copy a group, that beside the leader first, and none while t
   expect(await next(leader)).toBe("range");
 });
 
-it("tells how far a copy is behind, and what it refused", async () => {
+it("reports how far a sync target lags, and what it refused", async () => {
   const world = new World();
   const { nodes } = world;
   const during = <T>(work: Promise<T>) => nodes.during(work);
@@ -213,7 +213,7 @@ it("tells how far a copy is behind, and what it refused", async () => {
     refused: { count: 9, newest: refused.slice(1).reverse() },
   };
   expect(statusAt(leader)).toEqual([complete]);
-  // A row after a long silence is not behind by all that time.
+  // The lag of a row after a long idle period does not include that period.
   await pass(100);
   await during(world.write(1000, 1));
   await pass(30);
@@ -223,7 +223,7 @@ it("tells how far a copy is behind, and what it refused", async () => {
   for (const id of IDS) if (id !== leader) expect(statusAt(id)).toBeUndefined();
 });
 
-it("takes what another cluster sends in all groups, once, whatever dies meanwhile", async () => {
+it("ingests what another cluster sends in all groups exactly once, whatever dies meanwhile", async () => {
   const world = new World();
   const { nodes } = world;
   await nodes.during(Promise.all(IDS.map((id) => world.start(id))));
@@ -272,7 +272,7 @@ it("takes what another cluster sends in all groups, once, whatever dies meanwhil
   await nodes.until("all groups forget it", () => storages().every((one) => one.sources().length === 0), 120_000);
 });
 
-it("takes no copy outside while some node does not know what that is", async () => {
+it("accepts no sync target while some node does not support them", async () => {
   const world = new World(2);
   const { nodes } = world;
   await nodes.during(Promise.all(IDS.map((id) => world.start(id))));

@@ -58,7 +58,7 @@ async function sendVotes(nodes: VirtualNodes, net: Net, node: ClusterNode, uuid:
   }
 }
 
-it("a new cluster can do all that its nodes know once they have started", () =>
+it("a new cluster supports all features of its nodes once they have started", () =>
   simulate(async (nodes) => {
     await nodes.form(3);
     for (const { cluster } of nodes.all) expect(cluster.metaState.clusterVersion).toBe(NEWEST_CLUSTER_VERSION);
@@ -137,8 +137,8 @@ it("ignores the votes of a wiped node: with only those, one survivor of three is
     expect(await codeOf(nodes.start(3))).toBe("ALREADY_FORMED");
     const { net } = nodes.machine(3).startBeside();
     const asks = () => metaReplica(survivor)?.role === "preCandidate";
-    // The wiped node has given up. If it went on and voted for the survivor in each election, its votes would not be
-    // counted either.
+    // The wiped node has given up. If it had continued and voted for the survivor in each election, its votes would not
+    // count either.
     for (let election = 0; election < 5; election++) {
       await nodes.until("the survivor asks for votes", asks);
       expect(await sendVotes(nodes, net, survivor, `00000000-0000-4000-8000-00000000000${election}`)).toBe(

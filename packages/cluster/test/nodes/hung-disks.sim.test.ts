@@ -12,7 +12,7 @@ function disksAt(now: { ms: number }): HungDisks {
   return new HungDisks({ clock: { monotonicMs: () => now.ms } as Clock, diskStallLimitMs: LIMIT_MS });
 }
 
-it("a disk hangs when a sync takes longer than the limit, and much longer than on the quickest other node", () => {
+it("a disk hangs when a sync takes longer than the limit, and much longer than on the fastest other node", () => {
   const disks = disksAt({ ms: 0 });
   expect(disks.hangs(1, LIMIT_MS + 1), "no other node is known").toBe(true);
   disks.note(2, 2000);

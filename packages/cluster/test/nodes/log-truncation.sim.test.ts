@@ -35,7 +35,7 @@ async function firstIndexOnDisk(nodes: VirtualNodes, id: number) {
   }
 }
 
-it("cuts the log as far as the slowest replica has it, and further once that replica has caught up", () =>
+it("truncates the log up to the slowest replica, and further once that replica has caught up", () =>
   simulate(async (nodes) => {
     // With few entries in memory, the node that comes back gets its entries from the others' disks.
     const changes = { segmentBytes: SEGMENT_BYTES, memtableCloseBytes: 200_000, logCloseBytes: 500_000 };
@@ -52,7 +52,7 @@ it("cuts the log as far as the slowest replica has it, and further once that rep
     await nodes.until("files are closed far behind what the stopped node has", () =>
       up.every((node) => replicaOf(node, GROUP).storage.checkpointIndex > lastIndex + WRITES / 2),
     );
-    await nodes.pass(500); // two rounds of upkeep, each of which could cut the log
+    await nodes.pass(500); // two rounds of maintenance, each of which could truncate the log
     for (const node of up) expect(replicaOf(node, GROUP).raft.status().firstIndex).toBeLessThanOrEqual(lastIndex + 1);
 
     await nodes.start(STOPPED);
@@ -61,7 +61,7 @@ it("cuts the log as far as the slowest replica has it, and further once that rep
     await nodes.until("the stopped node catches up", () =>
       all.every((node) => replicaOf(node, GROUP).raft.status().applied >= commit),
     );
-    await nodes.until("the log is cut on every node", () =>
+    await nodes.until("the log is truncated on every node", () =>
       all.every((node) => replicaOf(node, GROUP).raft.status().firstIndex > lastIndex + WRITES / 2),
     );
 
@@ -71,7 +71,7 @@ it("cuts the log as far as the slowest replica has it, and further once that rep
     expect(await firstIndexOnDisk(nodes, 1)).toBeGreaterThanOrEqual(firstIndex);
   }));
 
-it("forgets cut entries at once, also while the disk is slow to remove them", () =>
+it("forgets truncated entries immediately, even while the disk is slow to remove them", () =>
   simulate(async (nodes) => {
     let held: Promise<void> | undefined;
     let isWaiting = false;

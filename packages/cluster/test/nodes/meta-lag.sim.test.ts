@@ -6,7 +6,7 @@ import { simulate } from "../support/virtual-nodes.ts";
 it("every node knows a storage group once its creation was acknowledged, and refuses inserts once it was deleted", () =>
   simulate(async (nodes) => {
     await nodes.form(3);
-    // A write without a request number is not repeated when leadership moves to another node.
+    // A write without a request number is not retried when leadership moves to another node.
     const leaders = () => new Set(nodes.all.map(({ cluster }) => cluster.coordinator.leaderOf(META_GROUP)));
     await nodes.until("all know one meta leader", () => leaders().size === 1 && !leaders().has(0));
     for (let round = 0; round < 12; round++) {

@@ -8,7 +8,7 @@ import { VirtualNodes } from "../support/virtual-nodes.ts";
 const GROUP = 16;
 const DEVICE = "root.a.d";
 
-/** Always the same place of the same range. */
+/** Always the same position in the same change range. */
 function importOf(measurements: readonly string[]): ImportCommand {
   const columns = measurements.map(() => columnFromValues(DataType.DOUBLE, [1]));
   const block = encodeBlock({ rows: 1, times: timesFromNumbers([1]), columns });
@@ -16,7 +16,7 @@ function importOf(measurements: readonly string[]): ImportCommand {
   return { kind: "import", origin: { feed: 9, group: 3 }, border: { index: 9, name: 1 }, cut: 1, splits: [], items };
 }
 
-it("names a column of another type also when its repeat meets a leader that was just elected", async () => {
+it("reports a column of another type even when the retry reaches a newly elected leader", async () => {
   const nodes = new VirtualNodes({ clusterVersion: NEWEST_CLUSTER_VERSION });
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
   const statusOf = (node: ClusterNode) => replicaOf(node, GROUP).raft.status();

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { read, readLast, write } from "../support/reads.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
-/** A copy of a node's disk, as a snapshot of its volume has it. */
+/** A copy of a node's disk, like a snapshot of its volume. */
 class Copy {
   readonly #nodes: VirtualNodes;
   readonly #id: number;
@@ -23,7 +23,7 @@ class Copy {
     return JSON.parse(this.#nodes.files(id).read(name).toString());
   }
 
-  /** Resolves when the other nodes have heard of a later generation of the node than this copy has. */
+  /** Resolves when the other nodes have seen a later generation of the node than this copy has. */
   untilOutdated(): Promise<void> {
     const { nodeUuid } = this.#json(this.#id, "identity.json");
     const others = [1, 2, 3].filter((id) => id !== this.#id);
@@ -44,7 +44,7 @@ const codeOf = (start: Promise<ClusterNode>): Promise<string> =>
     (error: unknown) => (hasCode(error, "DATA_DIR_STALE") ? error.code : String(error)),
   );
 
-it("an older copy of a directory does not start, and comes back with --replace", () =>
+it("a stale copy of a data directory does not start, and rejoins with --replace", () =>
   simulate(async (nodes) => {
     await nodes.form(3, { runFragment: readLast });
     await write(nodes.node(1), 1);
@@ -57,9 +57,9 @@ it("an older copy of a directory does not start, and comes back with --replace",
     copy.putBack();
 
     expect(await codeOf(nodes.start(3))).toBe("DATA_DIR_STALE");
-    // The others can tell why the node is away.
+    // The other nodes report why the node is down.
     expect([1, 2].map((id) => nodes.node(id).cluster.localStatus().olderCopies)).toEqual([[3], [3]]);
-    // The directory remembers it, so nobody has to be there to tell.
+    // The directory records that it is stale, so no other node has to be up.
     await nodes.stop(1, 2);
     expect(await codeOf(nodes.start(3))).toBe("DATA_DIR_STALE");
     await Promise.all([1, 2].map((id) => nodes.start(id)));
@@ -89,7 +89,7 @@ it("a copy that was made while the node ran is refused, though the node has not 
     expect(await codeOf(nodes.start(2))).toBe("DATA_DIR_STALE");
   }));
 
-it("nodes that start all at once, again and again, are never taken for older copies", () =>
+it("nodes that repeatedly start at the same time are never mistaken for stale copies", () =>
   simulate(async (nodes) => {
     await nodes.form(3, { runFragment: readLast });
     for (let round = 1; round <= 3; round++) {

@@ -24,11 +24,11 @@ it("a replica is closed and opened again while its node runs, and catches up", (
     expect(await timesAt(nodes.node(3))).toEqual(range(10));
   }));
 
-it("a quiet group gets a new leader when the replica that led it is closed", () =>
+it("a quiescent group gets a new leader when the replica that led it is closed", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, { quiesceAfterMs: 200 });
     await writeLarge(nodes.node(1), 0);
-    await nodes.until("the group is quiet", () => [1, 2, 3].every((id) => nodes.replica(id).raft.isQuiet));
+    await nodes.until("the group is quiescent", () => [1, 2, 3].every((id) => nodes.replica(id).raft.isQuiet));
     await nodes.node(1).cluster.closeReplica(GROUP);
     expect([2, 3].some((id) => nodes.replica(id).raft.status().role === "leader")).toBe(true);
     await writeLarge(nodes.node(1), 1);
@@ -39,7 +39,7 @@ it("a quiet group gets a new leader when the replica that led it is closed", () 
     expect(await timesAt(nodes.node(2))).toEqual(range(2));
   }));
 
-it("replicas are closed and opened one after the other, however they are asked for", () =>
+it("replicas are closed and opened one at a time, even on concurrent requests", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3);
     await writeLarge(nodes.node(1), 0);
@@ -68,7 +68,7 @@ it("a node that stops waits for replicas that are being closed or opened, and op
     expect(await timesAt(nodes.node(3))).toEqual(range(1));
   }));
 
-it("a replica serves reads when the first message from its leader makes the group quiet", () =>
+it("a replica serves reads when the first message from its leader makes the group quiescent", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, { quiesceAfterMs: 200 });
     const { raft } = nodes.replica(3);
@@ -81,7 +81,7 @@ it("a replica serves reads when the first message from its leader makes the grou
     await writeLarge(nodes.node(1), 0);
     // After a flush the reopened replica has no entries to apply.
     await nodes.node(1).cluster.coordinator.flush(GROUP);
-    await nodes.until("the group is quiet", () => [1, 2, 3].every((id) => nodes.replica(id).raft.isQuiet));
+    await nodes.until("the group is quiescent", () => [1, 2, 3].every((id) => nodes.replica(id).raft.isQuiet));
     const last = heard.at(-1) as Message;
 
     nodes.world.network.partition(["n1", "n2"], ["n3"]);

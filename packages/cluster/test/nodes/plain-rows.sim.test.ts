@@ -96,7 +96,7 @@ it("the rows of one request reach all their groups", async () => {
 });
 
 it.each([0, 1, 2, 4, 8])(
-  "a row meets its series as the log has it, %i ms after a deletion and another type began",
+  "a row sees its series in log order, %i ms after it was deleted and recreated with another type",
   async (afterMs) => {
     const { nodes, leader, follower, a, b, c } = await prepared();
     const series = [{ path: `${b}.s`, type: DataType.INT32, encoding: "", compression: "" }];
@@ -145,7 +145,7 @@ it("a declined row is not overtaken by more rows than its group remembers", asyn
   expect(await pointsOf(nodes, a)).toEqual([[1n, 1]]);
 });
 
-it("a cluster that is read-only takes no row", async () => {
+it("a read-only cluster accepts no row", async () => {
   const { nodes, follower, a } = await prepared();
   await nodes.during(follower.cluster.coordinator.writeMeta(undefined, { kind: "setMode", isReadOnly: true }));
   expect(await nodes.during(write(follower, rowOf(a, 1, 1)))).toBe("READ_ONLY");
@@ -171,7 +171,7 @@ it("no row is lost or refused while the groups split", async () => {
   for (const device of devices) expect(await pointsOf(nodes, device)).toHaveLength(rounds);
 });
 
-it("a row without a time gets none that a plain row has", async () => {
+it("a row without a timestamp is not assigned one that a single row has", async () => {
   const { nodes, leader, a } = await prepared();
   const untimed = () => nodes.during(insertRow(leader, a, undefined, { s: { kind: "decimal", value: -1 } }));
   await untimed();
@@ -181,7 +181,7 @@ it("a row without a time gets none that a plain row has", async () => {
   expect(await pointsOf(nodes, a)).toHaveLength(503);
 });
 
-it("a row whose leader dies before it answers takes effect once", async () => {
+it("a row whose leader dies before it responds takes effect once", async () => {
   const { nodes, leader, follower, a } = await prepared();
   const grew: boolean[] = [];
   const { storage } = replicaOf(follower, GROUP);
@@ -201,7 +201,7 @@ it("a row whose leader dies before it answers takes effect once", async () => {
   expect(grew, "the row and its repeat").toEqual([true, false]);
 });
 
-it("without a majority, a row ends within the write time-out, and its outcome is unknown", async () => {
+it("without a majority, a write ends within the write timeout, and its outcome is unknown", async () => {
   const { nodes, leader, a } = await prepared();
   for (const node of [...nodes.running.values()]) if (node !== leader) nodes.kill(node.cluster.self);
   expect(await nodes.during(write(leader, rowOf(a, 1, 1)), 10_100)).toBe("WRITE_TIMEOUT");

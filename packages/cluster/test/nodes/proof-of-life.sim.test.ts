@@ -22,7 +22,7 @@ async function startThree(nodes: VirtualNodes, heldDirectory?: string) {
 
 const statusOf = (node: ClusterNode) => node.cluster.replica(GROUP)?.raft.status();
 
-it("another node takes over from a leader whose disk hangs while its main loop runs on", () =>
+it("another node takes over from a leader whose disk hangs while its event loop keeps running", () =>
   simulate(async (nodes) => {
     const { gate, first, second, third } = await startThree(nodes);
     const term = statusOf(first)?.term ?? 0;
@@ -49,7 +49,7 @@ it("another node takes over from a leader whose disk hangs while its main loop r
     const commit = Math.max(...[second, third].map((node) => statusOf(node)?.commit ?? 0));
     gate.release();
     await nodes.until("node 1 has applied what it missed", () => (statusOf(first)?.applied ?? 0) >= commit);
-    // A disk that hung may hang again. Balancing, which comes every 3 s, must not hand leadership back yet.
+    // A disk that hung may hang again. Balancing, which runs every 3 s, must not return leadership yet.
     await nodes.pass(3500);
     const movesBack = () =>
       nodes.logged("moving leadership").filter(({ atMs, fields }) => atMs >= releasedMs && fields["to"] === 1);

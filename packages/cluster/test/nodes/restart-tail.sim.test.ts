@@ -18,9 +18,9 @@ it("has a working leader after all nodes restart with more log to apply than may
     // far more.
     await nodes.form(3, { maxEntryBytes: 2048 });
     const ready = (node: ClusterNode) => node.cluster.replica(GROUP)?.raft.status().leaderReady === true;
-    // The header leads in the end. Before that, leadership may move during a write. A write without a request number is
-    // not repeated then.
-    await nodes.until("the header leads", () => ready(nodes.node(1)), 20_000);
+    // The preferred leader leads eventually. Until then, leadership may move during a write, and a write without a
+    // request number is not retried.
+    await nodes.until("the preferred leader leads", () => ready(nodes.node(1)), 20_000);
     for (let at = 0; at < ROWS; at += 20)
       await Promise.all(Array.from({ length: 20 }, (_, i) => insert(nodes.node(1), at + i)));
     for (const id of [1, 2, 3]) await nodes.stop(id);

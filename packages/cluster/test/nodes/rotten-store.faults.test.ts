@@ -7,7 +7,7 @@ import { GROUP, newRequest, replicaOf } from "../support/nodes.ts";
 import { RealNodes } from "../support/real-nodes.ts";
 import { range, SMALL, timesAt, writeLarge } from "../support/small-logs.ts";
 
-/** Damage to the files of LevelDB, which the simulated key-value store does not have. */
+/** Tests damage to LevelDB's files, which the simulated key-value store does not have. */
 
 /** Forms a cluster, and writes 60 rows. Resolves when every node has truncated its log. */
 async function filled(count: number): Promise<RealNodes> {
@@ -64,7 +64,7 @@ it("refuses to start when there is no other replica, and leaves everything as it
   expect(String(error)).toContain(`${file} is damaged at byte`);
   expect(String(error)).toContain("no other node has a replica");
   expect(readdirSync(nodes.directory(1)).sort()).toEqual(before);
-  // Once the file is repaired, as from a copy, the node starts.
+  // The node starts once the file is repaired, for example from a copy.
   const bytes = readFileSync(file);
   const at = bytes.length >> 1;
   bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);

@@ -6,8 +6,8 @@ import { formSmall, range, timesAt, writeLarge } from "../support/small-logs.ts"
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 /**
- * Writes until every node has cut the log of the group before a checkpoint. With many storage groups, the log of the
- * meta group is cut too.
+ * Writes until every node has truncated the group's log. With many storage groups, the meta group's log is truncated
+ * too.
  */
 async function fill(nodes: VirtualNodes, rows: number, storageGroups = 1): Promise<void> {
   for (let i = 0; i < storageGroups; i++)
@@ -19,7 +19,7 @@ async function fill(nodes: VirtualNodes, rows: number, storageGroups = 1): Promi
     (storageGroups > 256 ? [GROUP, META_GROUP] : [GROUP]).every(
       (group) => (node.cluster.replica(group)?.raft.status().firstIndex ?? 0) > 1,
     );
-  await nodes.until("all nodes have cut their logs", () => Array.from(nodes.running.values()).every(isCut));
+  await nodes.until("all nodes have truncated their logs", () => Array.from(nodes.running.values()).every(isCut));
 }
 
 /** Waits until the node has everything that a leader knows to be committed. */
@@ -79,7 +79,7 @@ it("rebuilds two damaged stores of three from the third, without a leader", () =
     }
   }));
 
-it("logs that it waits for the other nodes while they are away, and can be stopped", () =>
+it("logs that it waits for the other nodes while they are down, and can be stopped", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3);
     await fill(nodes, 60);

@@ -5,7 +5,7 @@ import { DataType, MAX_TIME, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile"
 import { beforeAll, expect, it } from "vitest";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
 
-/** Rows without a time, on simulated nodes whose clocks jump and whose leaders change. */
+/** Tests rows without a timestamp, on simulated nodes whose clocks jump and whose leaders change. */
 const GROUP = 16;
 const HOUR_MS = 3_600_000;
 
@@ -35,7 +35,7 @@ function row(device: string, value: number, time?: bigint): WrittenRow {
   return { device, time, measurements: ["s"], values: [{ kind: "integer", value: BigInt(value) }] };
 }
 
-/** Inserts rows through one node, which repeats the write when the leader changes. */
+/** Inserts rows through one node, which retries the write when the leader changes. */
 async function insert(node: ClusterNode, rows: readonly WrittenRow[], request?: RequestId): Promise<void> {
   const id = request ?? { session: ++lastSession, sequence: 1, acknowledged: 0, retry: false };
   await node.cluster.coordinator.write(GROUP, id, (retry) => encodeWrittenRows({ ...id, retry }, rows));
@@ -107,7 +107,7 @@ it("gives the rows of one statement consecutive times that no other row has", as
   await expectValues(device, 151);
 });
 
-it("writes no second row for a repeat", async () => {
+it("writes no second row for a retry", async () => {
   const device = "root.times.repeat";
   const request = { session: ++lastSession, sequence: 1, acknowledged: 0, retry: false };
   const [one, two] = all() as [ClusterNode, ClusterNode];
@@ -122,7 +122,7 @@ it("writes no second row for a repeat", async () => {
   await expectValues(device, 2);
 });
 
-it("gives a number the type of its series, also while that series is being created", async () => {
+it("gives a number the type of its series, even while that series is being created", async () => {
   const node = leader() as ClusterNode;
   const { coordinator } = node.cluster;
   const value: LooseValue = { kind: "integer", value: 16_777_217n };

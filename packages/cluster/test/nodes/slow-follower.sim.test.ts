@@ -40,7 +40,7 @@ async function fillFollower(nodes: VirtualNodes) {
 
   for (let time = 1; time <= WRITES; time++) await writeText(one, time);
   const { raft, storage } = replicaOf(three, GROUP);
-  // A node that was behind gets them all at once, and can refuse only what comes after them.
+  // A lagging node receives all entries in one batch, and can refuse only later ones.
   const { lastIndex } = replicaOf(one, GROUP).raft.status();
   const hasAll = () => raft.status().lastIndex >= lastIndex || raft.status().ignored.overloaded > 0;
   await nodes.until("node 3 has filled its memory", () => storage.memtableBytes > LIMIT_BYTES && hasAll());
@@ -56,7 +56,7 @@ async function expectCaughtUp(nodes: VirtualNodes, node: ClusterNode, leader: Cl
   expect(await read(nodes.clock, node, "weak")).toEqual({ value: String(WRITES), served: "local" });
 }
 
-it("a follower stops applying while it closes files too slowly for its memory, and continues by itself", () =>
+it("a follower stops applying while it flushes too slowly for its memory, and resumes automatically", () =>
   simulate(async (nodes) => {
     const { one, three, release } = await fillFollower(nodes);
     expect(await read(nodes.clock, three, "strong")).toEqual({ value: String(WRITES), served: "leader" });

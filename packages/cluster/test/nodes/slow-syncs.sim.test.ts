@@ -6,7 +6,7 @@ import { VirtualNodes } from "../support/virtual-nodes.ts";
 const IDS = [1, 2, 3];
 const SYNC_MS = 100;
 const PARTS = 8;
-/** From the plan to the leaders of all parts. Syncs that begin together count once. */
+/** Sequential syncs from the planning of a split until all parts have leaders. Concurrent syncs count once. */
 const SYNCS_IN_A_ROW = 15;
 
 /** A disk that others keep busy. */
@@ -61,7 +61,7 @@ it("a group that splits waits for few syncs in a row, however many parts it gets
   expect((nodes.world.nowMs - sinceMs) / SYNC_MS / groups).toBeLessThan(SYNCS_IN_A_ROW);
 });
 
-it("new parts do not wait until their nodes have noted them, and outlive a loss of power before that", async () => {
+it("new parts do not wait until their nodes have recorded them, and survive a power failure before that", async () => {
   let isStuck = false;
   const stuck: DiskOf = (inner) =>
     wrapDisk(inner, {

@@ -4,7 +4,7 @@ import { GROUP } from "../support/nodes.ts";
 import { formSmall, leaveBehind, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
 import { simulate } from "../support/virtual-nodes.ts";
 
-it("does not pull a snapshot that would use the disk's reserve, and pulls it once there is room", () =>
+it("does not pull a snapshot that would use the disk's reserve, and pulls it once there is space", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, SHORT);
     await writeLarge(nodes.node(1), 0);
@@ -22,7 +22,7 @@ it("does not pull a snapshot that would use the disk's reserve, and pulls it onc
     expect(await timesAt(nodes.node(3))).toEqual(range(80));
   }));
 
-it("ends the node when its disk fails while a snapshot is installed", () =>
+it("stops the node when its disk fails while a snapshot is installed", () =>
   simulate(async (nodes) => {
     const fatal: Error[] = [];
     await formSmall(nodes, 3, { ...SHORT, onFatal: (error) => fatal.push(error) });
@@ -41,11 +41,11 @@ it("ends the node when its disk fails while a snapshot is installed", () =>
         },
       });
     await nodes.start(3, { disk });
-    await nodes.until("the node ends", () => fatal.length > 0);
+    await nodes.until("the node stops", () => fatal.length > 0);
     expect(fatal[0]).toMatchObject({ code: "DISK_IO", message: expect.stringContaining("the disk is gone") });
   }));
 
-it("ends the node when a file of a snapshot cannot be synced, and removes the file so that no later start uses it", () =>
+it("stops the node when a snapshot file cannot be synced, and removes the file so that no later start uses it", () =>
   simulate(async (nodes) => {
     const ends: { readonly error: Error; readonly isLeft: boolean }[] = [];
     let failed = "";
@@ -69,7 +69,7 @@ it("ends the node when a file of a snapshot cannot be synced, and removes the fi
         },
       });
     await nodes.start(3, { disk });
-    await nodes.until("the node ends", () => ends.length > 0);
+    await nodes.until("the node stops", () => ends.length > 0);
     const message = expect.stringContaining(`datasync of ${failed} failed: EIO`);
     expect(ends[0]).toMatchObject({ error: { code: "DISK_IO", message }, isLeft: false });
   }));

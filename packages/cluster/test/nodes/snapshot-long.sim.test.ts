@@ -12,7 +12,7 @@ const FILE_READ_MS = 70_000;
 const FILES = 5;
 const HOUR_MS = 3_600_000;
 
-/** Small enough that the log before a checkpoint is cut after a few writes, even while a node is away. */
+/** Small enough that the log is truncated after a few writes, even while a node is down. */
 const SMALL = {
   segmentBytes: 100_000,
   memtableCloseBytes: 100_000,
@@ -33,7 +33,7 @@ async function write(node: ClusterNode, count: number): Promise<void> {
   }
 }
 
-/** Starts three nodes. One was away until the others had cut the entries that it needs. */
+/** Starts three nodes. One was down until the others had truncated the entries that it needs. */
 async function withOneBehind() {
   const nodes = new VirtualNodes(SMALL);
   await nodes.during(Promise.all([1, 2, AWAY].map((id) => nodes.start(id))));
@@ -48,7 +48,7 @@ async function withOneBehind() {
   await nodes.until("it has all files", () => replicaOf(behind, GROUP).storage.checkpointIndex === checkpointIndex);
   nodes.kill(AWAY);
   await nodes.during(write(leader, 60));
-  await nodes.until("the log is cut without it", () =>
+  await nodes.until("the log is truncated without it", () =>
     [...nodes.running.values()].every((node) => replicaOf(node, GROUP).raft.status().firstIndex > checkpointIndex + 1),
   );
   return { nodes, leader };
@@ -58,7 +58,7 @@ function failures({ world }: VirtualNodes) {
   return world.logs.lines.filter(({ message }) => message.startsWith("snapshot transfer failed"));
 }
 
-/** A disk that needs long to read a whole data file of the group. */
+/** A disk that takes a long time to read a whole data file of the group. */
 function slowlyRead(reads: string[]) {
   return (disk: Disk, clock: Clock): Disk =>
     wrapDisk(disk, {
@@ -81,7 +81,7 @@ function slow(file: DiskFile, path: string, clock: Clock, reads: string[]): Disk
   });
 }
 
-it("recovers a replica that needs longer than any time-out to read its files, and reads each file once", async () => {
+it("recovers a replica that takes longer than any timeout to read its files, and reads each file once", async () => {
   const { nodes, leader } = await withOneBehind();
   const reads: string[] = [];
   const back = await nodes.during(nodes.start(AWAY, { disk: slowlyRead(reads) }));
@@ -118,7 +118,7 @@ it("removes the files of an unfinished snapshot when the replica no longer needs
   const gathered = () => nodes.machine(AWAY).disk.files(`${nodes.directory(AWAY)}/incoming/`);
   const hangs = (disk: Disk): Disk =>
     wrapDisk(disk, {
-      // Only of this group: another one may need a snapshot, too, and they come one after the other.
+      // Only for this group: another one may need a snapshot too, and snapshots are pulled one at a time.
       removeDir: (path) => (path.endsWith(`/incoming/${GROUP}`) ? new Promise(() => undefined) : disk.removeDir(path)),
     });
   const first = await nodes.during(nodes.start(AWAY, { disk: hangs }));

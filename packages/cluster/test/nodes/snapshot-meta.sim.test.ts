@@ -5,10 +5,10 @@ import { newRequest } from "../support/nodes.ts";
 import { formSmall, SHORT } from "../support/small-logs.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
-/** Waits until all running nodes have cut the log: any of them may lead when another comes back. */
+/** Waits until all running nodes have truncated the log, because any of them may lead when another returns. */
 function metaLogIsTruncated(nodes: VirtualNodes): Promise<void> {
   const isCut = ({ cluster }: ClusterNode) => (cluster.replica(META_GROUP)?.raft.status().firstIndex ?? 0) > 200;
-  return nodes.until("the meta log is cut without the stopped node", () => nodes.all.every(isCut));
+  return nodes.until("the meta log is truncated without the stopped node", () => nodes.all.every(isCut));
 }
 
 it("recovers the meta group by a snapshot", () =>

@@ -3,7 +3,7 @@ import { GROUP } from "../support/nodes.ts";
 import { formSmall, leaveBehind, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
 import { simulate } from "../support/virtual-nodes.ts";
 
-it("recovers a replica whose next entries the others have cut, by a snapshot and the log after it", () =>
+it("recovers a replica whose next entries the others have truncated, from a snapshot and the log after it", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, SHORT);
     await writeLarge(nodes.node(1), 0);
@@ -29,7 +29,7 @@ it("recovers a replica whose next entries the others have cut, by a snapshot and
     expect(await timesAt(nodes.node(3))).toEqual(range(100));
   }));
 
-it("installs a snapshot although a file of the replica was damaged while the node was away", () =>
+it("installs a snapshot although a file of the replica was damaged while the node was down", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, SHORT);
     for (let time = 0; time < 20; time++) await writeLarge(nodes.node(1), time);
@@ -62,5 +62,5 @@ it("recovers a replica although a file of the leader is damaged: the leader firs
     await nodes.until("the stopped node catches up", () => nodes.replica(3).raft.status().applied >= commit, 30_000);
     await nodes.until("it has installed a snapshot", () => nodes.hasInstalledSnapshot(3));
     expect(await timesAt(nodes.node(3))).toEqual(range(80));
-    await nodes.until("the file is whole again", () => nodes.files(1).read(rotten).equals(sound));
+    await nodes.until("the file is intact again", () => nodes.files(1).read(rotten).equals(sound));
   }));

@@ -49,7 +49,7 @@ async function formThree(nodes: VirtualNodes): Promise<ClusterNode> {
   return one;
 }
 
-it("a group splits: each part has its own devices, leads itself and outlives a restart", () =>
+it("a group splits: each part has its own devices and leader, and survives a restart", () =>
   simulate(async (nodes) => {
     await nodes.form(3, FAST_ELECTIONS);
     const [one, two, three] = [nodes.node(1), nodes.node(2), nodes.node(3)];
@@ -77,7 +77,7 @@ it("a group splits: each part has its own devices, leads itself and outlives a r
       await nodes.until("the replicas of all parts are here", () => parts.every((part) => node.cluster.replica(part)));
       expect(devicesOn(node, parts)).toEqual(planned);
     }
-    // Both parts know what the group has done.
+    // Both parts remember the requests that the group applied.
     for (const part of parts) {
       const epoch = one.cluster.metaState.epochOf(part);
       const { index } = await one.cluster.coordinator.write(part, request, () => again(epoch));
@@ -96,7 +96,7 @@ it("a group splits: each part has its own devices, leads itself and outlives a r
     );
   }));
 
-it("serves a group again that has split twice as planned once, and can split it further", () =>
+it("serves a group again that split twice for one planned split, and can split it further", () =>
   simulate(async (nodes) => {
     await nodes.form(3, FAST_ELECTIONS);
     const one = nodes.node(1);
@@ -122,7 +122,7 @@ it("serves a group again that has split twice as planned once, and can split it 
     await write(3n);
   }));
 
-it("gives no snapshot from before a split, which has the data of all parts", () =>
+it("serves no snapshot from before a split, which has the data of all parts", () =>
   simulate(async (nodes) => {
     const one = await formThree(nodes);
     const own = DEVICES.filter((device) => groupOf(one, device) === GROUP);
@@ -139,7 +139,7 @@ it("gives no snapshot from before a split, which has the data of all parts", () 
     await expect(open()).rejects.toMatchObject({ code: "OVERLOADED" });
   }));
 
-it("a group splits although its other replicas are lost for good", () =>
+it("a group splits although its other replicas are permanently lost", () =>
   simulate(async (nodes) => {
     const one = await formThree(nodes);
     for (const number of [2, 3]) await nodes.stop(number);

@@ -12,7 +12,7 @@ function insert(node: ClusterNode): Promise<unknown> {
   return node.cluster.coordinator.write(GROUP, undefined, () => encodeCommand(undefined, { kind: "insertRows", rows }));
 }
 
-it("can be stopped while its log waits for room on a full disk", () =>
+it("can be stopped while its log waits for space on a full disk", () =>
   simulate(async (nodes) => {
     let refused = 0;
     let isFull = false;
@@ -36,7 +36,7 @@ it("can be stopped while its log waits for room on a full disk", () =>
     await insert(node);
     isFull = true;
     const write = insert(node).catch((error: unknown) => error);
-    await nodes.until("the log waits for room", () => refused > 0);
+    await nodes.until("the log waits for space", () => refused > 0);
     await node.close();
     expect(await write).toMatchObject({ code: "LEADERSHIP_LOST" });
   }));

@@ -11,13 +11,13 @@ const HOUR_MS = 3_600_000;
 const HOURS = 10;
 const IDS = [1, 2, 3];
 
-/** Three nodes with a copy outside that lacks one point for each of the last hours, each in a file of its own. */
+/** Three nodes with a sync target that is missing one point for each of the last hours, each in its own file. */
 class World {
-  /** Of each node's disk. Below 1 MB rows are refused. */
+  /** The space of each node's disk. Below 1 MB, rows are refused. */
   readonly space = { freeBytes: 1e9, totalBytes: 1e9 };
   readonly nodes: VirtualNodes;
   firstTime = 0n;
-  /** False: no program has asked the group for a range. */
+  /** False if no client has requested a range from the group. */
   isAsked = true;
 
   constructor(expiryIntervalMs = 1000) {
@@ -69,7 +69,7 @@ class World {
     for (let hour = 0; hour < hours; hour++) {
       const time = this.firstTime + BigInt(hour * HOUR_MS);
       const values = [{ kind: "integer", value: time }] as const;
-      // Each device has a block of its own, also in merged files.
+      // Each device has its own block, even in compacted files.
       const row = { device: `root.a.d${hour % devices}`, time, measurements: ["s"], values };
       await this.during(writeCommand(this.leader, GROUP, { kind: "insertRows", rows: [row] }));
       await this.during(coordinator.flush(GROUP));
@@ -100,8 +100,8 @@ it("keeps expired points until another cluster has them, and then deletes them",
   expect(world.feed.lost).toBeUndefined();
 });
 
-it("deletes the oldest of them when room gets short, and notes which times the copy will never have", async () => {
-  // Expired points are looked for each quarter of an hour, but now there is no time to lose.
+it("deletes the oldest of them when space is low, and records which times the target will never get", async () => {
+  // Expiry normally runs every 15 minutes, but low disk space must not wait for that.
   const world = new World(900_000);
   await world.start("sync");
   world.space.freeBytes = 3.9e6;
@@ -130,21 +130,21 @@ it("deletes the oldest of them when room gets short, and notes which times the c
   expect((await acknowledge()).index, "an entry for nothing").toBe(index);
 });
 
-it("frees one file after the other while room stays short", async () => {
+it("frees one file at a time while space stays low", async () => {
   const world = new World();
   await world.start("sync", 32, 1);
   world.space.freeBytes = 3.9e6;
   await world.nodes.until("all are gone", () => world.points === 0, 60_000);
 });
 
-it("does not wait for files that are exported, and notes what they lack", async () => {
+it("does not wait for an export, and records what its files are missing", async () => {
   const world = new World();
   await world.start("export");
   await world.nodes.until("all are gone", () => world.points === 0, 300_000);
   expect(world.feed.lost).toMatchObject({ from: world.firstTime });
 });
 
-it.each(["sync", "export"] as const)("notes losses also where no program has asked yet: %s", async (kind) => {
+it.each(["sync", "export"] as const)("records losses even if no client has requested a range yet: %s", async (kind) => {
   const world = new World();
   world.isAsked = false;
   await world.start(kind);
@@ -158,7 +158,7 @@ it.each(["sync", "export"] as const)("notes losses also where no program has ask
   expect(world.feed).toMatchObject(lacking);
 });
 
-it("notes no losses of a feed that only sends ahead: it has to begin at a border of the other one", async () => {
+it("records no losses for a feed that only sends ahead: it must begin at a position of the other feed", async () => {
   const world = new World();
   world.isAsked = false;
   await world.start("ahead");

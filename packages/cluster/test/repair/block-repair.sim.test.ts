@@ -24,7 +24,7 @@ async function withFile(nodes: VirtualNodes) {
 
 const isWhole = (nodes: VirtualNodes, id: number) => nodes.replica(id).storage.damagedFiles().length === 0;
 
-/** Counts what the node gets in answer to its calls. Calls of this name fail as at a node that does not know them. */
+/** Counts the response bytes that the node receives. The named method fails as on a node that does not support it. */
 function counting(received: Map<string, number>, unknown = ""): (net: Net) => Net {
   return (net) => ({
     ...{ listen: (address, options) => net.listen(address, options), resolves: (host) => net.resolves(host) },
@@ -55,14 +55,14 @@ it("fetches only the damaged blocks, and hardly any other byte", () =>
     const received = new Map<string, number>();
     await nodes.start(3, { net: counting(received) });
     await nodes.replica(3).storage.verify(new AbortController().signal);
-    await nodes.until("the file is whole", () => isWhole(nodes, 3));
+    await nodes.until("the file is intact", () => isWhole(nodes, 3));
     expect(isSound(3)).toBe(true);
     expect(received.get("FilePart")).toBe(2 * BLOCK_BYTES);
     expect(received.get("BlockDigests")).toBeLessThan(0.1 * BLOCK_BYTES);
     expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
   }));
 
-it("makes a file whole that is damaged in another place on each replica", () =>
+it("repairs a file that is damaged at a different offset on each replica", () =>
   simulate(async (nodes) => {
     const { path, damageBlock, isSound } = await withFile(nodes);
     damageBlock(1, 2);
@@ -70,14 +70,14 @@ it("makes a file whole that is damaged in another place on each replica", () =>
     nodes.files(3).truncate(path, 10 * BLOCK_BYTES);
     const { signal } = new AbortController();
     await Promise.all([1, 2, 3].map((id) => nodes.replica(id).storage.verify(signal)));
-    await nodes.until("all are whole", () => [1, 2, 3].every((id) => isWhole(nodes, id)));
+    await nodes.until("all are intact", () => [1, 2, 3].every((id) => isWhole(nodes, id)));
     for (const id of [1, 2, 3]) {
       expect(isSound(id)).toBe(true);
       expect(await timesAt(nodes.node(id))).toEqual(range(ROWS));
     }
   }));
 
-it("gets the whole file from nodes that do not know blocks", () =>
+it("fetches the whole file from nodes that do not support block repair", () =>
   simulate(async (nodes) => {
     const { sizeBytes, damageBlock, isSound } = await withFile(nodes);
     await nodes.stop(3);
@@ -85,7 +85,7 @@ it("gets the whole file from nodes that do not know blocks", () =>
     const received = new Map<string, number>();
     await nodes.start(3, { net: counting(received, "BlockDigests") });
     await nodes.replica(3).storage.verify(new AbortController().signal);
-    await nodes.until("the file is whole", () => isWhole(nodes, 3));
+    await nodes.until("the file is intact", () => isWhole(nodes, 3));
     expect(isSound(3)).toBe(true);
     expect(received.get("FilePart")).toBe(sizeBytes);
   }));

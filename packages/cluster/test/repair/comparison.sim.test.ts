@@ -17,7 +17,7 @@ function differenceAt({ cluster }: ClusterNode) {
   return cluster.localStatus().replicas.find(({ group }) => group === GROUP)?.differs;
 }
 
-it("finds that replicas agree while writes, merges and changes of leader go on", () =>
+it("finds that replicas agree during writes, compactions and leader changes", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3, { compactionFiles: 2 });
     let isDone = false;
@@ -43,7 +43,7 @@ function spoil(node: ClusterNode): void {
   };
 }
 
-it("finds the replica that differs, and cannot tell of a node that is down", () =>
+it("finds the replica that differs, and reports a node that is down as unknown", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3);
     await writeLarge(nodes.node(1), 0);
@@ -67,7 +67,7 @@ async function startThree() {
     const rows = [{ device: "root.a.d", time: BigInt(time), measurements: ["speed"], values }];
     return nodes.during(writeCommand(node(1), GROUP, { kind: "insertRows", rows }));
   };
-  /** How node 2 compares. */
+  /** Returns the comparison result of node 2. */
   const compare = async () => {
     const compared = await nodes.during(node(1).cluster.comparison.all((group) => group === GROUP, 30_000));
     return compared.get(GROUP)?.replicas.get(2);
@@ -82,19 +82,19 @@ async function startThree() {
   return { nodes, node, write, compare, seriesAt };
 }
 
-it("has the replica that differs get what the majority has, though it applied all as the others", async () => {
+it("replaces a replica whose content differs from the majority, although it applied the same entries", async () => {
   const { nodes, write, compare, seriesAt } = await startThree();
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
   await nodes.during(nodes.start(2));
   expect(seriesAt(2)).toBe("steed");
   expect(await compare()).toEqual({ is: "differs", in: ["schema"], from: [1, 3] });
-  await nodes.until("it has the state of the others", () => seriesAt(2) === "speed", 120_000);
+  await nodes.until("it agrees with the others", () => seriesAt(2) === "speed", 120_000);
   await write(2);
   expect(await compare()).toEqual(agrees);
 });
 
-it.each([0, 5, 20, 60])("goes on to mend it after kill -9, %i ms after it went out of service", async (ms) => {
+it.each([0, 5, 20, 60])("resumes its repair after kill -9, %i ms after it went out of service", async (ms) => {
   const { nodes, node, compare, seriesAt } = await startThree();
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
@@ -115,7 +115,7 @@ it.each([0, 5, 20, 60])("goes on to mend it after kill -9, %i ms after it went o
   expect(await compare()).toEqual(agrees);
 });
 
-it("keeps it out of service while no majority can tell, and compares it anew when one can", async () => {
+it("keeps it out of service without a majority to compare with, and compares it again once there is one", async () => {
   const { nodes, node, compare, seriesAt } = await startThree();
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
@@ -129,7 +129,7 @@ it("keeps it out of service while no majority can tell, and compares it anew whe
   await nodes.during(nodes.start(2));
   await nodes.pass(30_000);
   expect([seriesAt(2), differenceAt(node(2))]).toEqual(["steed", "mending"]);
-  // It forgets what it had at the last comparison.
+  // The restart loses the digests of the last comparison.
   nodes.kill(1);
   await nodes.during(Promise.all([nodes.start(1), nodes.start(3)]));
   await nodes.until(
@@ -170,7 +170,7 @@ async function renameSeries(nodes: VirtualNodes, id: number): Promise<void> {
   nodes.machine(id).kill();
 }
 
-it("closes no file early to compare a busy group again and again", async () => {
+it("does not force repeated early flushes to compare a busy group", async () => {
   const memtableCloseBytes = 3_000_000;
   const nodes = new VirtualNodes({ memtableCloseBytes, logCloseBytes: 100_000_000, compactionFiles: 1000 });
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));

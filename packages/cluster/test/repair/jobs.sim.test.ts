@@ -9,7 +9,7 @@ const ALL = [1, 2, 3];
 const FILES = 8;
 const TEXT = "x".repeat(4000);
 
-/** Three nodes with the same data files. A job that reads so slowly takes some seconds. */
+/** Three nodes with the same data files. At this rate, a job takes several seconds. */
 async function withFiles(diskOf?: (disk: Disk) => Disk) {
   const nodes = new VirtualNodes({ compactionFiles: 1000 });
   await nodes.during(Promise.all(ALL.map((id) => nodes.start(id, { disk: id === 3 ? diskOf : undefined }))));
@@ -42,7 +42,7 @@ async function withFiles(diskOf?: (disk: Disk) => Disk) {
 
 const order = { kind: "partial", nodes: ALL, groups: [GROUP] } as const;
 
-it("finds what is damaged on each node, and ends when it is mended", async () => {
+it("finds the damage on each node, and finishes when it is repaired", async () => {
   const { nodes, node, bytes, rot, ended } = await withFiles();
   const [first, second] = [rot(2, 1), rot(3, 5)];
   await nodes.during(node(1).cluster.jobs.begin(order));
@@ -54,7 +54,7 @@ it("finds what is damaged on each node, and ends when it is mended", async () =>
   for (const id of ALL) expect(parts.get(id)).toMatchObject({ state: "done", doneBytes: bytes, leftBytes: 0 });
 });
 
-it("goes on after kill -9 of the node that was asked and of another one, and repeats nothing that was done", async () => {
+it("resumes after kill -9 of the node that started it and of another one, and repeats no finished work", async () => {
   const { nodes, node, bytes, rot, parts, ended } = await withFiles();
   rot(1, FILES - 1);
   rot(3, FILES - 1);
@@ -73,10 +73,10 @@ it("goes on after kill -9 of the node that was asked and of another one, and rep
     expect(after.get(id)?.damages).toMatchObject([{ isMended: true }]);
     expect(after.get(id)?.doneBytes).toBe(bytes);
   }
-  expect(nodes.world.nowMs - againMs, "less than the whole takes").toBeLessThan(36_000);
+  expect(nodes.world.nowMs - againMs, "less than the full job takes").toBeLessThan(36_000);
 });
 
-it("refuses a second job and names the first, until that is stopped at any node", async () => {
+it("rejects a second job and names the first, until that is stopped through any node", async () => {
   const { nodes, node, bytes, ended } = await withFiles();
   const { jobs } = node(1).cluster;
   const first = await nodes.during(jobs.begin({ ...order, kind: "verify", bytesPerSecond: bytes / 100 }));
@@ -94,7 +94,7 @@ it("refuses a second job and names the first, until that is stopped at any node"
   for (const part of (await ended(1)).values()) expect(part).toMatchObject({ state: "done" });
 });
 
-it("lets only one of two jobs begin at once", async () => {
+it("starts only one of two concurrent jobs", async () => {
   const { nodes, node, bytes, parts } = await withFiles();
   const slow = { ...order, bytesPerSecond: bytes / 100 };
   const both = [1, 2].map((id) => node(id).cluster.jobs.begin(slow));
@@ -104,7 +104,7 @@ it("lets only one of two jobs begin at once", async () => {
   expect(new Set(running).size).toBe(1);
 });
 
-it("has a node take part that was away when the job began", async () => {
+it("includes a node that was down when the job began", async () => {
   const { nodes, node, rot, ended } = await withFiles();
   rot(3, 2);
   nodes.kill(3);
@@ -114,7 +114,7 @@ it("has a node take part that was away when the job began", async () => {
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
 });
 
-it("has a node take part that was cut off when the job began, and hear that it was stopped", async () => {
+it("includes a node that was partitioned when the job began, which also learns that it was stopped", async () => {
   const { nodes, node, bytes, parts } = await withFiles();
   const { jobs } = node(1).cluster;
   const cutOff = async (order: () => Promise<unknown>) => {
@@ -129,7 +129,7 @@ it("has a node take part that was cut off when the job began, and hear that it w
   expect(await cutOff(() => jobs.stopAll())).toBe("stopped");
 });
 
-it("leaves each side its job when both began one while they were apart", async () => {
+it("lets each side keep its job when both started one during a partition", async () => {
   const { nodes, node, parts } = await withFiles();
   await nodes.pass(5000);
   nodes.world.network.partition(["n1"], ["n2", "n3"]);
@@ -140,7 +140,7 @@ it("leaves each side its job when both began one while they were apart", async (
   expect(Array.from((await parts(1)).values(), (part) => part?.job.id)).toEqual([one.id, other.id, other.id]);
 });
 
-it("does not call a file damaged whose replica has moved to another node", async () => {
+it("does not report a file as damaged whose replica has moved to another node", async () => {
   const { nodes, node, rot, ended } = await withFiles();
   rot(3, 2);
   await nodes.during(node(1).cluster.jobs.begin(order));
@@ -152,7 +152,7 @@ it("does not call a file damaged whose replica has moved to another node", async
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
 });
 
-it("waits for room for the repaired file, says so, and goes on by itself", async () => {
+it("waits for disk space for the repaired file, reports that, and resumes automatically", async () => {
   let freeBytes = 1e9;
   const { nodes, node, rot, parts, ended } = await withFiles((disk) =>
     wrapDisk(disk, { space: async (path) => ({ ...(await disk.space(path)), freeBytes }) }),
@@ -170,7 +170,7 @@ it("waits for room for the repaired file, says so, and goes on by itself", async
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
 });
 
-it("asks the others again at once for a file that nobody had whole", async () => {
+it("immediately retries a file that no node had intact", async () => {
   const { nodes, node, rot, ended } = await withFiles();
   for (const id of ALL) rot(id, 2);
   await nodes.during(node(1).cluster.jobs.begin(order));
@@ -181,7 +181,7 @@ it("asks the others again at once for a file that nobody had whole", async () =>
   expect((await ended(1)).get(2)?.damages).toMatchObject([{ isMended: true }]);
 });
 
-it("says why the snapshot does not come that replaces a file which the others have merged", async () => {
+it("reports why the snapshot fails that should replace a file which the others have compacted", async () => {
   let freeBytes = 1e9;
   const diskOf = (disk: Disk) =>
     wrapDisk(disk, { space: async (path) => ({ ...(await disk.space(path)), freeBytes }) });
@@ -189,7 +189,7 @@ it("says why the snapshot does not come that replaces a file which the others ha
   nodes.kill(3);
   rot(3, 2);
   await nodes.during(node(1).cluster.coordinator.compactFiles(GROUP, true));
-  await nodes.until("they are merged", () =>
+  await nodes.until("they are compacted", () =>
     [1, 2].every((id) => replicaOf(node(id), GROUP).storage.files().length === 1),
   );
   freeBytes = Math.round(bytes / 4);
@@ -202,7 +202,7 @@ it("says why the snapshot does not come that replaces a file which the others ha
   expect((await ended(1)).get(3)?.damages).toMatchObject([{ isMended: true }]);
 });
 
-it("finds damage in key-value store and log, which the next start of the node mends", async () => {
+it("finds damage in the key-value store and the log, which the node's next start repairs", async () => {
   const { nodes, node, ended } = await withFiles();
   const { disk } = nodes.machine(2);
   disk.kvIn(`${nodes.directory(2)}/kv`).damage(utf8Bytes("group/16/"));
@@ -224,7 +224,7 @@ it("finds damage in key-value store and log, which the next start of the node me
   expect((await ended(1)).get(2)?.damages).toEqual([]);
 });
 
-it("stops an earlier job too, which a node goes on with because it was cut off", async () => {
+it("also stops an earlier job that a partitioned node is still running", async () => {
   const { nodes, node, bytes, parts } = await withFiles();
   const { jobs } = node(1).cluster;
   await nodes.during(jobs.begin({ ...order, bytesPerSecond: bytes / 1000 }));

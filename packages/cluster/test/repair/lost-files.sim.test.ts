@@ -51,7 +51,7 @@ async function counts(nodes: VirtualNodes, id: number): Promise<readonly number[
 const filesAt = (nodes: VirtualNodes, id: number) => nodes.replica(id).storage.files();
 const isWhole = (nodes: VirtualNodes, id: number) => nodes.replica(id).storage.damagedFiles().length === 0;
 
-it.each([1, 3])("goes on without what %i replicas have lost, and with all else", (count) =>
+it.each([1, 3])("continues without what %i replicas have lost, and keeps everything else", (count) =>
   simulate(async (nodes) => {
     const { ids, file, losses } = await withFile(nodes, count);
     for (const id of ids) await damage(nodes, id, file, 3);
@@ -86,7 +86,7 @@ it.each([1, 3])("goes on without what %i replicas have lost, and with all else",
   }),
 );
 
-it("takes from each replica what is whole there", () =>
+it("salvages the intact parts of each replica", () =>
   simulate(async (nodes) => {
     const { ids, file, losses } = await withFile(nodes, 3);
     for (const id of ids) {
@@ -104,7 +104,7 @@ it("takes from each replica what is whole there", () =>
     }
   }));
 
-it("refuses while another node may have what is missing, unless that is lost on purpose", () =>
+it("refuses while another node may have the missing data, unless the operator accepts losing it", () =>
   simulate(async (nodes) => {
     const { file, losses } = await withFile(nodes, 3);
     const order = { file, lossId: undefined, losesOthers: false };
@@ -129,7 +129,7 @@ it("refuses while another node may have what is missing, unless that is lost on 
     expect(await counts(nodes, 3)).toEqual(await counts(nodes, 1));
   }));
 
-/** Nodes answer each other, but no part of a file comes through. */
+/** Nodes respond to each other, but every file transfer fails. */
 function withoutFileParts(net: Net): Net {
   return {
     ...{ listen: (address, options) => net.listen(address, options), resolves: (host) => net.resolves(host) },
@@ -148,7 +148,7 @@ function withoutFileParts(net: Net): Net {
   };
 }
 
-it("refuses while the copy of another node cannot be fetched, unless that is lost on purpose", () =>
+it("refuses while another node's copy cannot be fetched, unless the operator accepts losing it", () =>
   simulate(async (nodes) => {
     const { ids, file, losses } = await withFile(nodes, 3, { net: withoutFileParts });
     for (const id of ids) await damage(nodes, id, file, 2 * id);
@@ -180,7 +180,7 @@ it("does not wait for a replica that could only get the damaged file itself", ()
     await nodes.until("node 3 has caught up", () => filesAt(nodes, 3).at(-1)?.name === last() && isWhole(nodes, 3));
   }));
 
-it("is refused by name while the cluster has an older version", () =>
+it("is refused with an explanation while the cluster has an older version", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 1, { ...SHORT, clusterVersion: 2 });
     const order = { file: "16-1.tsfile", lossId: undefined, losesOthers: false };

@@ -7,7 +7,7 @@ import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
 
 const ALL = [1, 2, 3];
 const FILES = 6;
-/** Moments after a job began, in ms of virtual time. With so few bytes it takes about a second. */
+/** Offsets from the start of a job, in ms of virtual time. With so little data, the job takes about 1 s. */
 const MOMENTS = [0, 2, 5, 10, 20, 35, 60, 100, 160, 250, 400, 700, 1100].filter((_, i) => i % amount(4, 1) === 0);
 
 /** Three nodes with the same data files. */
@@ -48,7 +48,7 @@ async function withFiles(device = "root.a.d") {
 
 const full = { kind: "full", nodes: [2], groups: [GROUP] } as const;
 
-it("gets all of a replica anew, also files with bytes that nobody knows to be damaged, and keeps its vote", async () => {
+it("replaces a replica from scratch, including files with undetected damage, and keeps its vote", async () => {
   const { nodes, node, storage, write, contents, bytes, ended } = await withFiles();
   for (const { name } of storage(2).files())
     nodes.machine(2).disk.flipBit(`${nodes.directory(2)}/groups/${GROUP}/${name}`, 100);
@@ -61,7 +61,7 @@ it("gets all of a replica anew, also files with bytes that nobody knows to be da
   expect(storage(2).stateDigests.at(-1)).toEqual(storage(1).stateDigests.at(-1));
 });
 
-it("goes on after kill -9 of the node that gets its replicas, and fetches no file twice", async () => {
+it("resumes after kill -9 of the receiving node, and fetches no file twice", async () => {
   const { nodes, node, contents, bytes, part, ended } = await withFiles();
   await nodes.during(node(1).cluster.jobs.begin({ ...full, bytesPerSecond: bytes() / 20 }));
   await nodes.pass(10_000);
@@ -71,33 +71,30 @@ it("goes on after kill -9 of the node that gets its replicas, and fetches no fil
   const againMs = nodes.world.nowMs;
   await nodes.during(nodes.start(2));
   await ended(1, [2]);
-  expect(nodes.world.nowMs - againMs, "less than the whole takes").toBeLessThan(18_000);
+  expect(nodes.world.nowMs - againMs, "less than the full job takes").toBeLessThan(18_000);
   expect(contents(2)).toEqual(contents(1));
 });
 
-it.each(MOMENTS)(
-  "ends by itself after kill -9 of the receiver, and then of a sender, %i ms after it began",
-  async (ms) => {
-    const { nodes, node, storage, contents, ended } = await withFiles();
-    for (const order of [full, { ...full, kind: "partial" }] as const) {
-      for (const { name } of storage(2).files())
-        nodes.machine(2).disk.flipBit(`${nodes.directory(2)}/groups/${GROUP}/${name}`, 200);
-      await nodes.during(node(1).cluster.jobs.begin(order));
-      for (const id of [2, 3]) {
-        await nodes.pass(ms);
-        nodes.kill(id);
-        await nodes.during(nodes.start(id));
-      }
-      await ended(1, [2]);
-      expect(
-        contents(2).every((content, i) => content.equals(contents(1)[i] as Buffer)),
-        order.kind,
-      ).toBe(true);
+it.each(MOMENTS)("finishes after kill -9 of the receiver, and then of a sender, %i ms after it began", async (ms) => {
+  const { nodes, node, storage, contents, ended } = await withFiles();
+  for (const order of [full, { ...full, kind: "partial" }] as const) {
+    for (const { name } of storage(2).files())
+      nodes.machine(2).disk.flipBit(`${nodes.directory(2)}/groups/${GROUP}/${name}`, 200);
+    await nodes.during(node(1).cluster.jobs.begin(order));
+    for (const id of [2, 3]) {
+      await nodes.pass(ms);
+      nodes.kill(id);
+      await nodes.during(nodes.start(id));
     }
-  },
-);
+    await ended(1, [2]);
+    expect(
+      contents(2).every((content, i) => content.equals(contents(1)[i] as Buffer)),
+      order.kind,
+    ).toBe(true);
+  }
+});
 
-it("waits while the group has no majority of whole replicas without this one", async () => {
+it("waits while the group has no majority of intact replicas without this one", async () => {
   const { nodes, node, part, ended } = await withFiles();
   nodes.kill(3);
   await nodes.pass(5000);
@@ -111,7 +108,7 @@ it("waits while the group has no majority of whole replicas without this one", a
   await ended(1, [2]);
 });
 
-it("gets all parts of a group anew that splits meanwhile", async () => {
+it("replaces all parts of a group that splits meanwhile", async () => {
   const { nodes, node, storage, bytes, ended } = await withFiles("root.a.d2");
   for (const { name } of storage(2).files())
     nodes.machine(2).disk.flipBit(`${nodes.directory(2)}/groups/${GROUP}/${name}`, 100);
@@ -130,7 +127,7 @@ it("gets all parts of a group anew that splits meanwhile", async () => {
   expect(files, "the device is in a part").toBeGreaterThan(0);
 });
 
-it("takes a quiet group no longer than an election", async () => {
+it("takes no longer than an election for a quiescent group", async () => {
   const { nodes, node, ended } = await withFiles();
   await nodes.pass(60_000);
   expect(node(2).cluster.replica(GROUP)?.raft.isQuiet).toBe(true);
@@ -140,7 +137,7 @@ it("takes a quiet group no longer than an election", async () => {
   expect(nodes.world.nowMs - beganMs).toBeLessThan(5000);
 });
 
-it("keeps a replica as it is when the job is stopped, also one that was away then", async () => {
+it("keeps a replica unchanged when the job is stopped, even if its node was down then", async () => {
   const { nodes, node, storage, write, bytes } = await withFiles();
   const slow = { ...full, bytesPerSecond: bytes() / 100 };
   const before = storage(2);
@@ -150,7 +147,7 @@ it("keeps a replica as it is when the job is stopped, also one that was away the
   await write();
   await nodes.pass(120_000);
   expect(storage(2), "nothing replaces it any more").toBe(before);
-  expect(node(2).cluster.snapshots.pinnedIndex(GROUP), "its log may be cut").toBeUndefined();
+  expect(node(2).cluster.snapshots.pinnedIndex(GROUP), "its log may be truncated").toBeUndefined();
 
   const second = await nodes.during(node(1).cluster.jobs.begin(slow));
   await nodes.pass(5000);
@@ -162,7 +159,7 @@ it("keeps a replica as it is when the job is stopped, also one that was away the
   expect(node(2).cluster.snapshots.pinnedIndex(GROUP)).toBeUndefined();
 });
 
-it("brings a replica back that stays out because it differed twice within a day", async () => {
+it("returns a replica to service that was out because it differed twice within a day", async () => {
   const { nodes, node, storage, write, part } = await withFiles();
   const states = () => new Set(ALL.map((id) => storage(id).stateDigests.at(-1)?.digest)).size;
   const isOut = () => node(1).cluster.peers.proofOf(2)?.unfitReasons?.has(GROUP) === true;
@@ -176,21 +173,21 @@ it("brings a replica back that stays out because it differed twice within a day"
     await nodes.until("the others hear of it", isOut, 120_000);
   };
   await spoil();
-  await nodes.until("it is mended", () => states() === 1 && !isOut(), 120_000);
+  await nodes.until("it is repaired", () => states() === 1 && !isOut(), 120_000);
   await spoil();
   await nodes.pass(120_000);
   expect([states(), isOut()]).toEqual([2, true]);
   const old = storage(2);
   await nodes.during(node(1).cluster.jobs.begin(full));
   await nodes.until("it has another state", () => storage(2) !== old);
-  await write(); // the replica serves at once when its group is not quiet
+  await write(); // the replica serves immediately when its group is not quiescent
   for (let look = 0; look < 600 && (await part(2, 2))?.state !== "done"; look++) await nodes.pass(100);
   const { replicas } = node(2).cluster.localStatus();
   expect(replicas.find(({ group }) => group === GROUP)?.differs, "a verification may follow at once").toBeUndefined();
   await nodes.until("it is back", () => states() === 1 && !isOut(), 120_000);
 });
 
-/** Has each of these nodes apply the next entries in a way of its own. */
+/** Makes each of these nodes apply the next entries differently. */
 function divert(storage: (id: number) => ReplicaStorage, ids: readonly number[]): void {
   for (const id of ids) {
     const apply = storage(id).apply.bind(storage(id));
@@ -200,7 +197,7 @@ function divert(storage: (id: number) => ReplicaStorage, ids: readonly number[])
   }
 }
 
-it("takes the state of the node that a person calls good, when all replicas differ", async () => {
+it("takes the state of the node that the operator declares good, when all replicas differ", async () => {
   const { nodes, node, storage, write, ended } = await withFiles();
   divert(storage, [2, 3]);
   await write();
@@ -216,7 +213,7 @@ it("takes the state of the node that a person calls good, when all replicas diff
   expect(states()).toBe(1);
 });
 
-it("does not wait for a node that the job is not about, when all replicas differ", async () => {
+it("does not wait for a node outside the job, when all replicas differ", async () => {
   const { nodes, node, storage, write, ended } = await withFiles();
   divert(storage, [2, 3]);
   await write();

@@ -8,14 +8,14 @@ import { insertRow, leaderOf } from "../support/written-rows.ts";
 
 const MINUTE_MS = 60_000;
 const ROUND_MS = 10 * MINUTE_MS;
-/** Turns are looked for each minute. */
+/** The scrub checks for due files once per minute. */
 const LATE_MS = 2 * MINUTE_MS;
 const FILES = 5;
 const ROTTEN = 3;
-/** An hour of virtual time has few ticks. */
+/** Keeps the number of ticks in an hour of virtual time low. */
 const SLOW_TICKS = { tickMs: 1000, heartbeatMs: 3000, electionMinMs: 10_000, electionMaxMs: 20_000 };
 
-/** Three nodes with the same data files, of which nobody reads any. */
+/** Three nodes with the same data files, which no query reads. */
 async function withFiles(
   changes: Partial<ClusterOptions> = {},
   diskOf?: (disk: Disk, clock: Clock) => Disk,
@@ -51,7 +51,7 @@ function rot(nodes: VirtualNodes): void {
     nodes.machine(ROTTEN).disk.flipBit(`${nodes.directory(ROTTEN)}/groups/${GROUP}/${name}`, Math.floor(sizeBytes / 2));
 }
 
-/** The number of node 3's files that are as they should be. */
+/** The number of node 3's files that are intact. */
 function sound(nodes: VirtualNodes): number {
   const good = contents(nodes, 1);
   return contents(nodes, ROTTEN).filter((content, i) => content.equals(good[i] as Buffer)).length;
@@ -62,7 +62,7 @@ async function metric(nodes: VirtualNodes, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (.*)$`, "m").exec(text ?? "")?.[1]);
 }
 
-it("finds and mends bytes that rot in files that nobody reads, each file in its turn", async () => {
+it("finds and repairs corruption in files that are never read, each file when it is due", async () => {
   const nodes = await withFiles();
   rot(nodes);
   expect(sound(nodes)).toBe(0);
@@ -77,7 +77,7 @@ it("finds and mends bytes that rot in files that nobody reads, each file in its 
   expect(await metric(nodes, "ringtide_scrub_behind_seconds")).toBeLessThan(LATE_MS / 1000);
 });
 
-it("reads each file once a round", async () => {
+it("reads each file once per round", async () => {
   const nodes = await withFiles();
   const bytes = filesOf(nodes, ROTTEN).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const read = () => metric(nodes, "ringtide_scrub_read_bytes_total");
@@ -86,11 +86,11 @@ it("reads each file once a round", async () => {
   const wanted = amount(1, 3);
   await nodes.pass(wanted * ROUND_MS);
   const rounds = ((await read()) - before) / bytes;
-  // A turn may be just before or after the end.
+  // A file may be due just before or after the end.
   expect(Math.abs(rounds - wanted)).toBeLessThan(1.5 / FILES);
 });
 
-it("goes on after a restart where it was", async () => {
+it("resumes after a restart where it left off", async () => {
   const nodes = await withFiles();
   await nodes.pass(LATE_MS);
   nodes.kill(ROTTEN);
@@ -101,7 +101,7 @@ it("goes on after a restart where it was", async () => {
   expect(sound(nodes), "all turns are made up for").toBe(FILES);
 });
 
-it("begins anew when the record of its place is damaged", async () => {
+it("starts from scratch when its progress file is damaged", async () => {
   const nodes = await withFiles();
   await nodes.pass(LATE_MS);
   nodes.kill(ROTTEN);

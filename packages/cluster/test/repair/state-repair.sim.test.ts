@@ -7,7 +7,7 @@ import { replicaOf, writeCommand } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
 
 const GROUP = dataGroup(1, 0);
-/** Moments after the difference was found, in ms of virtual time. The replica is whole again after some 100 ms. */
+/** Offsets from the detection of the difference, in ms of virtual time. The repair takes a few hundred ms. */
 const MOMENTS = [0, 3, 8, 15, 25, 40, 60, 90, 130, 200].filter((_, i) => i % amount(3, 1) === 0);
 
 const SHORT_LOGS = { segmentBytes: 4096, memoryEntriesMin: 4, memoryEntriesMax: 8, logRetainEntries: 20 };
@@ -20,7 +20,7 @@ function insert(time: number) {
   } as const;
 }
 
-/** Three nodes. `spoil` has node 3 apply an entry in another way, as a bug or a flipped bit would. */
+/** Starts three nodes. `spoil` makes node 3 apply an entry differently, as a bug or a bit flip would. */
 async function startThree(changes: Partial<ClusterOptions> = {}) {
   const nodes = new VirtualNodes(changes);
   const all = [1, 2, 3];
@@ -50,37 +50,40 @@ async function startThree(changes: Partial<ClusterOptions> = {}) {
     nodes.kill(3);
     await nodes.during(nodes.start(3));
   };
-  /** How many states there are. */
+  /** The number of distinct states. */
   const states = () => new Set(storages().map(({ stateDigests }) => stateDigests.at(-1)?.digest)).size;
   const isOut = () => node(1).cluster.peers.proofOf(3)?.unfitReasons?.has(GROUP) === true;
-  const isMended = () => nodes.until("it has the state of the others", () => states() === 1 && !isOut(), 120_000);
-  /** Node 2 is away until the others have cut what it lacks from their logs. */
+  const isMended = () => nodes.until("it agrees with the others", () => states() === 1 && !isOut(), 120_000);
+  /** Keeps node 2 down until the others have truncated the entries that it is missing. */
   const leaveBehind = async () => {
     const { lastIndex } = replicaOf(node(2), GROUP).raft.status();
     nodes.kill(2);
     for (let row = 0; row < 100; row++) await write();
     await close();
     const isCut = (id: number) => replicaOf(node(id), GROUP).raft.status().firstIndex > lastIndex + 1;
-    await nodes.until("the logs are cut", () => isCut(1) && isCut(3));
+    await nodes.until("the logs are truncated", () => isCut(1) && isCut(3));
   };
   return { nodes, node, write, close, spoil, restart, states, isOut, isMended, leaveBehind };
 }
 
-it.each(MOMENTS)("goes on to mend a replica that differs after kill -9, %i ms after that was found", async (ms) => {
-  const { nodes, node, write, close, spoil, restart, states, isOut, isMended } = await startThree();
-  await spoil();
-  expect(states()).toBe(2);
-  await nodes.until("node 3 says that its replica differs", isOut, 120_000);
-  await nodes.pass(ms);
-  await restart();
-  await isMended();
-  await write();
-  await close();
-  expect(states()).toBe(1);
-  expect(replicaOf(node(3), GROUP).raft.status().mayVote).toBe(true);
-});
+it.each(MOMENTS)(
+  "resumes repairing a replica that differs after kill -9, %i ms after the difference was found",
+  async (ms) => {
+    const { nodes, node, write, close, spoil, restart, states, isOut, isMended } = await startThree();
+    await spoil();
+    expect(states()).toBe(2);
+    await nodes.until("node 3 says that its replica differs", isOut, 120_000);
+    await nodes.pass(ms);
+    await restart();
+    await isMended();
+    await write();
+    await close();
+    expect(states()).toBe(1);
+    expect(replicaOf(node(3), GROUP).raft.status().mayVote).toBe(true);
+  },
+);
 
-it("leaves a replica out that differs again within a day, also after a restart, until a full repair is ordered", async () => {
+it("keeps a replica out of service that differs again within a day, across restarts, until a full repair", async () => {
   const { nodes, node, write, close, spoil, restart, states, isOut, isMended } = await startThree();
   const told = () => {
     const { statesAside, replicas } = node(3).cluster.localStatus();
@@ -90,7 +93,7 @@ it("leaves a replica out that differs again within a day, also after a restart, 
   await spoil();
   await nodes.until("node 3 says what it does", () => told().differs === "mending", 120_000);
   await isMended();
-  await nodes.until("node 3 has the state of the others", () => told().differs === undefined);
+  await nodes.until("node 3 agrees with the others", () => told().differs === undefined);
   await spoil();
   await nodes.until("node 3 says that its replica differs", isOut, 120_000);
   await nodes.pass(60_000);
@@ -103,18 +106,18 @@ it("leaves a replica out that differs again within a day, also after a restart, 
   await close();
   await nodes.pass(60_000);
   expect([states(), isOut()]).toEqual([2, true]);
-  // The one that is left agreed with it before.
+  // The remaining node agreed with it before.
   nodes.kill(2);
   await nodes.pass(70_000);
   expect(isOut()).toBe(true);
   await nodes.during(nodes.start(2));
-  // As the doctor says.
+  // This is what nodetool doctor advises.
   await nodes.during(node(1).cluster.jobs.begin({ kind: "full", nodes: [3] }));
   await isMended();
   expect(told()).toMatchObject({ differs: undefined });
 });
 
-it("gives its state to nobody when it differs, also before it was compared", async () => {
+it("sends no snapshot of a replica that differs, even before it was compared", async () => {
   const { nodes, node, spoil } = await startThree();
   await spoil();
   const open = (id: number) => nodes.during(node(id).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
@@ -122,7 +125,7 @@ it("gives its state to nobody when it differs, also before it was compared", asy
   expect(await open(1)).toMatchObject({ group: GROUP });
 });
 
-it("gives its state to nobody when a person has called the node good for other groups", async () => {
+it("sends no snapshot of it when the operator has declared the node good only for other groups", async () => {
   const { nodes, node, spoil } = await startThree();
   nodes.kill(1);
   await spoil();
@@ -133,7 +136,7 @@ it("gives its state to nobody when a person has called the node good for other g
 });
 
 it.each(["the regular comparison", "a snapshot that was asked for"])(
-  "gives its state to nobody while it is not known who is right, also alone and after a restart: found by %s",
+  "sends no snapshot while it is unknown which replica is right, even alone and after a restart: found by %s",
   async (finder) => {
     const { nodes, node, spoil, restart } = await startThree();
     const refusesSnapshot = async () => {
@@ -151,20 +154,23 @@ it.each(["the regular comparison", "a snapshot that was asked for"])(
   },
 );
 
-it.each([0, 30_000, 70_000])("mends all when one that agreed comes back far behind, after %i ms", async (ms) => {
-  const { nodes, node, spoil, isMended, leaveBehind } = await startThree(SHORT_LOGS);
-  await nodes.pass(5000);
-  await spoil();
-  await leaveBehind();
-  await nodes.pass(ms);
-  const right = replicaOf(node(1), GROUP).storage;
-  await nodes.during(nodes.start(2));
-  await isMended();
-  expect(replicaOf(node(1), GROUP).storage).toBe(right);
-});
+it.each([0, 30_000, 70_000])(
+  "repairs all replicas when one that agreed returns far behind, after %i ms",
+  async (ms) => {
+    const { nodes, node, spoil, isMended, leaveBehind } = await startThree(SHORT_LOGS);
+    await nodes.pass(5000);
+    await spoil();
+    await leaveBehind();
+    await nodes.pass(ms);
+    const right = replicaOf(node(1), GROUP).storage;
+    await nodes.during(nodes.start(2));
+    await isMended();
+    expect(replicaOf(node(1), GROUP).storage).toBe(right);
+  },
+);
 
 it.each([1, 3])(
-  "is mended from node %i, which is called good, when the third one is too far behind to tell",
+  "is repaired from node %i, which is declared good, when the third one lags too far to compare",
   async (good) => {
     const { nodes, node, write, close, spoil, states, leaveBehind } = await startThree(SHORT_LOGS);
     await nodes.pass(5000);
@@ -183,7 +189,7 @@ it.each([1, 3])(
   },
 );
 
-it("ends a repair of a node that is too far behind to be compared with the good one", async () => {
+it("finishes the repair of a node that lags too far to be compared with the good one", async () => {
   const { nodes, node, spoil, leaveBehind } = await startThree(SHORT_LOGS);
   await leaveBehind();
   await spoil();
@@ -194,7 +200,7 @@ it("ends a repair of a node that is too far behind to be compared with the good 
   expect((await nodes.during(node(1).cluster.jobs.parts())).get(2)?.state).toBe("done");
 });
 
-it("goes on giving its files to programs after a snapshot for the only other replica that is right", async () => {
+it("keeps linking its files after a snapshot for the only other replica that is right", async () => {
   const { nodes, node, write, close, spoil, isOut, isMended, leaveBehind } = await startThree(SHORT_LOGS);
   for (const isFirst of [true, false]) {
     await spoil();
@@ -210,7 +216,7 @@ it("goes on giving its files to programs after a snapshot for the only other rep
   expect(await nodes.during(node(1).cluster.confirmState(GROUP, 10_000))).toBe(true);
 });
 
-it("gives snapshots again after the node was called good, though it once gave one that nobody could compare", async () => {
+it("sends snapshots again after the node was declared good, although it once sent an unverified one", async () => {
   const { nodes, node, write, close, spoil, states, leaveBehind } = await startThree(SHORT_LOGS);
   await leaveBehind();
   await nodes.pass(5000);
@@ -236,7 +242,7 @@ it("gives snapshots again after the node was called good, though it once gave on
   expect(await nodes.during(node(1).cluster.confirmState(GROUP, 5000))).toBe(true);
 });
 
-describe("a wrong replica, and one that got its state while nobody could compare it", () => {
+describe("a wrong replica, and one that received its state unverified", () => {
   /** Node 3 is wrong, node 2 is its copy, and node 1 is back. */
   async function copied() {
     const three = await startThree(SHORT_LOGS);
@@ -254,7 +260,7 @@ describe("a wrong replica, and one that got its state while nobody could compare
     return { ...three, right };
   }
 
-  it("are no majority, and get the state of the node that is called good", async () => {
+  it("are no majority, and get the state of the node that is declared good", async () => {
     const { nodes, node, write, close, states, right } = await copied();
     const difference = stateDifference(await nodes.during(node(1).cluster.clusterStatus()), GROUP, [1, 2, 3]);
     expect(difference).toMatchObject({ parties: [[2, 3], [1]], hasMajority: false, copied: [3] });
@@ -276,7 +282,7 @@ describe("a wrong replica, and one that got its state while nobody could compare
     for (const id of [1, 2, 3]) expect(await nodes.during(node(id).cluster.confirmState(GROUP, 5000))).toBe(true);
   });
 
-  it("do not clear each other while the third one is away", async () => {
+  it("do not clear each other while the third one is down", async () => {
     const { nodes, node } = await copied();
     nodes.kill(1);
     await nodes.pass(70_000);

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
 
-it("asks for the states of all groups in an eighth of the bytes of a node's status", async () => {
+it("fetches the state digests of all groups in an eighth of the bytes of a node's status", async () => {
   const nodes = new VirtualNodes({ groupsPerHeader: 4 });
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
   const { cluster } = nodes.running.get(1) as ClusterNode;

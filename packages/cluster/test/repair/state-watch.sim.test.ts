@@ -15,7 +15,7 @@ function row(time: number) {
 
 const write = (node: ClusterNode, time: number) => writeCommand(node, GROUP, { kind: "insertRows", rows: [row(time)] });
 
-/** Closes a file on all nodes. */
+/** Flushes on all nodes. */
 async function closeAll(nodes: VirtualNodes): Promise<void> {
   const first = nodes.node(1);
   await first.cluster.coordinator.flush(GROUP);
@@ -25,7 +25,7 @@ async function closeAll(nodes: VirtualNodes): Promise<void> {
   );
 }
 
-/** Replicas are compared after a change of leader. */
+/** Changes the leader, which triggers a comparison. */
 async function changeLeader(nodes: VirtualNodes): Promise<void> {
   const leader = nodes.all.find((node) => replicaOf(node, GROUP).raft.status().role === "leader");
   const next = nodes.all.find((node) => node !== leader);
@@ -34,7 +34,7 @@ async function changeLeader(nodes: VirtualNodes): Promise<void> {
   await nodes.until("another node leads", () => replicaOf(next, GROUP).raft.status().role === "leader");
 }
 
-/** Has one node apply the next entries in another way, as a bug or a flipped bit would. Returns the log index of that. */
+/** Makes one node apply the next entries differently, as a bug or a bit flip would. Returns their log index. */
 async function spoil(nodes: VirtualNodes, spoiled: ClusterNode): Promise<number> {
   const first = nodes.node(1);
   const { storage } = replicaOf(spoiled, GROUP);
@@ -56,7 +56,7 @@ async function timesAt(node: ClusterNode): Promise<readonly bigint[]> {
   return times;
 }
 
-it.each([1, 3])("mends a replica that has applied an entry in another way, on node %i of 3", (number) =>
+it.each([1, 3])("repairs a replica that has applied an entry differently, on node %i of 3", (number) =>
   simulate(async (nodes) => {
     await nodes.form(3);
     await write(nodes.node(1), 1);
@@ -68,7 +68,7 @@ it.each([1, 3])("mends a replica that has applied an entry in another way, on no
     const difference = { since, parties: [others, [number]], hasMajority: true };
     expect(stateDifference(await nodes.node(2).cluster.clusterStatus(), GROUP, [1, 2, 3])).toEqual(difference);
     await changeLeader(nodes);
-    // The others may look only when it is mended.
+    // The other nodes may not compare until it is already repaired.
     await nodes.until("a node has said it", () => found(nodes).length > 0);
     expect(found(nodes)).toContainEqual(
       expect.objectContaining({
@@ -78,7 +78,7 @@ it.each([1, 3])("mends a replica that has applied an entry in another way, on no
       }),
     );
     const digests = () => nodes.all.map((node) => replicaOf(node, GROUP).storage.stateDigests.at(-1)?.digest);
-    await nodes.until("it has the state of the others", () => new Set(digests()).size === 1);
+    await nodes.until("it agrees with the others", () => new Set(digests()).size === 1);
     await write(nodes.node(2), 3);
     const last = Math.max(...nodes.all.map((node) => replicaOf(node, GROUP).raft.status().lastIndex));
     await nodes.until("it applies what follows", () =>
@@ -86,7 +86,7 @@ it.each([1, 3])("mends a replica that has applied an entry in another way, on no
     );
     for (const node of nodes.all) expect(await timesAt(node)).toEqual([1n, 2n, 3n]);
     expect(replicaOf(spoiled, GROUP).raft.status().mayVote).toBe(true);
-    // Its former state, and what is known of it.
+    // The former state, and the file with the marks.
     expect(nodes.files(number).list("aside")).toHaveLength(2);
   }),
 );
@@ -105,7 +105,7 @@ it("changes nothing while no majority agrees", () =>
     expect(nodes.files(3).list("")).not.toContain("aside");
   }));
 
-it("says nothing of replicas that agree, whenever they close and restart", () =>
+it("reports nothing for replicas that agree, whenever they flush and restart", () =>
   simulate(async (nodes) => {
     await nodes.form(3);
     for (let time = 0; time < 3; time++) {

@@ -60,7 +60,7 @@ it("keeps the log after a snapshot from the moment at which the snapshot is requ
     },
   };
   const opened = source.open(GROUP, exporter, { fromIndex: 0, firstIndex: 1 });
-  exporter.checkpointIndex = 150; // a file was closed while the state was being written
+  exporter.checkpointIndex = 150; // a flush finished while the state was being written
   expect(source.pinnedIndex(GROUP)).toBe(100);
   written.resolve();
   expect((await during(opened)).index).toBe(100);
@@ -74,7 +74,7 @@ it("returns the held snapshot while the log continues from it, else a new one", 
   expect(source.pinnedIndex(GROUP)).toBe(200);
 });
 
-it("gives no snapshot that is older than its receiver needs, and makes a new one when the old one is not in use", async () => {
+it("returns no snapshot older than its receiver needs, and creates a new one when the old one is not in use", async () => {
   const open = () => during(source.open(GROUP, groupAt(200), { fromIndex: 150, firstIndex: 1 }));
   await during(source.open(GROUP, groupAt(100), { fromIndex: 0, firstIndex: 1 }));
   await expect(open()).rejects.toMatchObject({ code: "OVERLOADED" });
@@ -82,7 +82,7 @@ it("gives no snapshot that is older than its receiver needs, and makes a new one
   expect((await open()).index).toBe(200);
 });
 
-it("drops a snapshot that nobody reads, and keeps one while its receiver says that it needs it", async () => {
+it("releases a snapshot that is not read, and keeps one that its receiver renews", async () => {
   await during(source.open(GROUP, groupAt(100), { fromIndex: 0, firstIndex: 1 }));
   for (let i = 0; i < 3; i++) {
     await world.scheduler.run(world.nowMs + KEEP_MS - 1);

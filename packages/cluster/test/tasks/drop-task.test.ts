@@ -40,7 +40,7 @@ describe("the meta state", () => {
     return { state, apply };
   }
 
-  it("does not end a later deletion when an earlier one is reported done late", () => {
+  it("does not complete a later deletion when an earlier one is reported done late", () => {
     const { state, apply } = newState();
     for (const command of [create, remove, { kind: "dropDone", path: PATH, number: 1 }, create, remove] as const)
       expect(apply(command)).toMatchObject({ ok: true });
@@ -49,7 +49,7 @@ describe("the meta state", () => {
     expect(new MetaState(state.formation, state.encode(new Uint8Array(0))).drops).toEqual(state.drops);
   });
 
-  it("accepts the repeat of a request that was refused while the storage group was being deleted", () => {
+  it("accepts the retry of a request that was refused while the storage group was being deleted", () => {
     const { apply } = newState();
     apply(create);
     apply(remove);
@@ -59,13 +59,13 @@ describe("the meta state", () => {
   });
 });
 
-/** A timer that fires at once, whatever its delay. */
+/** A timer that fires immediately, whatever its delay. */
 function inNextTurn(run: () => void): Timer {
   const immediate = setImmediate(run);
   return { cancel: () => clearImmediate(immediate) };
 }
 
-it("a drop is not repeated while data groups have still to answer", async () => {
+it("a drop is not repeated while data groups have yet to respond", async () => {
   const asked: number[] = [];
   const write = (group: number) => {
     asked.push(group);

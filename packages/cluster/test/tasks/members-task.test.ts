@@ -38,7 +38,7 @@ function make(version: ClusterVersion) {
   apply({ kind: "splitGroups", parts: 2 });
   const configuration = { voters: [1], votersOutgoing: [], learners: [] };
   const status = { leaderReady: true, transferTo: 0, configuration, configurationIndex: 1, commit: 1 };
-  /** What the leader tells the meta group when the log of its group says this. The meta group takes it. */
+  /** Returns what the leader reports to the meta group for this epoch and these slots. The meta group applies it. */
   const tell = (epoch: number, ...slots: readonly SlotRun[]): readonly MetaCommand[] => {
     const told: MetaCommand[] = [];
     const parts = {
@@ -55,18 +55,18 @@ function make(version: ClusterVersion) {
   return { state, apply, tell };
 }
 
-it.each([2, 3] as const)("tells the meta group of a new split only (version %i)", (version) => {
+it.each([2, 3] as const)("reports only a new split to the meta group (version %i)", (version) => {
   const { state, tell } = make(version);
   expect(tell(0)).toEqual([]);
   expect(tell(20, [0, 50])).toHaveLength(1);
   expect(state.epochOf(GROUP)).toBe(20);
   expect(state.table.groups.map(({ group }) => state.table.slotsOf(group))).toEqual([50, 50]);
   expect(tell(20, [0, 50])).toEqual([]);
-  // This replica still has to carry out the split that the meta group knows of.
+  // This replica has yet to apply the split that the meta group knows of.
   expect(tell(0)).toEqual([]);
 });
 
-it("takes the epoch of a group that has split twice as planned once, and no other slots", () => {
+it("accepts the epoch of a group that split twice for one planned split, but no other slots", () => {
   const { state, apply, tell } = make(3);
   tell(20, [0, 50]);
   tell(30, [0, 50]);
@@ -81,7 +81,7 @@ it("takes the epoch of a group that has split twice as planned once, and no othe
   expect(state.table.slotsOf(GROUP)).toBe(25);
 });
 
-it("does not take a split that was repeated for the next one, while older nodes are members", () => {
+it("does not mistake a repeated split for the next one, while older nodes are members", () => {
   const { state, apply, tell } = make(2);
   tell(20, [0, 50]);
   apply({ kind: "splitGroups", parts: 2 });

@@ -34,11 +34,11 @@ function copies(before: readonly PlaceableGroup[], after: ReturnType<typeof plac
 }
 
 describe("placeReplicas", () => {
-  it("plans a large cluster without holding up the node", () => {
+  it("plans a large cluster without stalling the node", () => {
     const groups = ring(79, 3, 320);
     const sinceMs = performance.now();
     const placed = placeReplicas(groups, nodes(80), 3);
-    // A main loop that stands still for 4 s costs the node its leaderships. This takes 0.1 to 0.3 s.
+    // An event loop stall of 4 s costs the node its leaderships. This takes 0.1 to 0.3 s.
     if (checksSpeed) expect(performance.now() - sinceMs).toBeLessThan(2000);
     expect(loadsOf(placed, 80).every((load) => load === 12)).toBe(true);
   });
@@ -66,7 +66,7 @@ describe("placeReplicas", () => {
     for (const { home, members } of placed) expect(members).toContain(home);
   });
 
-  it("keeps the replicas that live when their number is lowered", () => {
+  it("keeps the replicas on live nodes when the replica count is lowered", () => {
     const placed = placeReplicas(ring(3, 3), nodes(3, { 1: { isOpen: false }, 2: { isOpen: false } }), 1);
     expect(placed.map(({ members }) => members)).toEqual([[3], [3], [3]]);
   });
@@ -86,7 +86,7 @@ describe("placeReplicas", () => {
     expect(placed(["a", "a", "b/1/x", "b/2/x"], [1, 2, 3])).toEqual([1, 3, 4]);
   });
 
-  it("empties a node that leaves, also a dead one", () => {
+  it("empties a leaving node, even a dead one", () => {
     const groups = ring(4, 3);
     const placed = placeReplicas(groups, nodes(4, { 4: { isLeaving: true } }), 3);
     expect(loadsOf(placed, 4)).toEqual([4, 4, 4, 0]);
@@ -98,12 +98,12 @@ describe("placeReplicas", () => {
     expect(group?.members).toEqual([1, 2, 3]);
   });
 
-  it("fills groups up when nodes come, and thins them out when fewer replicas are wanted", () => {
+  it("adds replicas when nodes join, and removes some when fewer are wanted", () => {
     expect(placeReplicas(ring(1, 1), nodes(3), 3)[0]?.members).toEqual([1, 2, 3]);
     expect(placeReplicas(ring(3, 3), nodes(3), 1).map(({ members }) => members.length)).toEqual([1, 1, 1]);
   });
 
-  it("puts replicas in different places, and keeps them there when it balances", () => {
+  it("puts replicas in different locations, and keeps them there when it balances", () => {
     const inTwo = { 1: { place: "a" }, 2: { place: "a" }, 3: { place: "b" }, 4: { place: "b" } };
     for (const { members } of placeReplicas(ring(4, 2, 8), nodes(4, inTwo), 2))
       expect(new Set(members.map((id) => (id <= 2 ? "a" : "b"))).size).toBe(2);
@@ -128,18 +128,18 @@ describe("nextMembers", () => {
     expect(nextMembers(status([2, 3, 4], []), [4, 3, 2])).toBe("done");
   });
 
-  it("waits until a learner has the entry that made it one: it has no vote before", () => {
+  it("waits until a learner has the entry that made it one, because it cannot vote before", () => {
     const late = { ...status([1, 2, 3], [4], [peer(4, 990)]), configurationIndex: 995 };
     expect(nextMembers(late, [2, 3, 4])).toBe("wait");
     expect(nextMembers({ ...late, configurationIndex: 990 }, [2, 3, 4])).toEqual({ voters: [2, 3, 4], learners: [] });
   });
 
-  it("lets a group that grows go on without a node that is down", () => {
+  it("lets a growing group continue without a node that is down", () => {
     const half = status([1], [2, 3], [peer(2, 999), peer(3, 0)]);
     expect(nextMembers(half, [1, 2, 3])).toEqual({ voters: [1, 2], learners: [3] });
   });
 
-  it("removes learners that are not wanted any more, and waits for a change under way", () => {
+  it("removes learners that are no longer wanted, and waits for a change in progress", () => {
     expect(nextMembers(status([1, 2, 3], [4]), [1, 2, 3])).toEqual({ voters: [1, 2, 3], learners: [] });
     expect(nextMembers({ ...status([1, 2, 3], []), configurationIndex: 1001 }, [1, 2])).toBe("wait");
   });

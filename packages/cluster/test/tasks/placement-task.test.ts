@@ -65,7 +65,7 @@ function taskOf(
   });
 }
 
-it("nodes are asked for their status only while there is another place for a replica", () => {
+it("the status of nodes is requested only while a replica could move", () => {
   const plan = planOf(3);
   let asked = 0;
   const tick = (nodes: readonly number[]) =>
@@ -91,7 +91,7 @@ it("a group that moves to a node which is lost meanwhile moves to another node",
   expect(wanted()).toHaveLength(3);
 });
 
-it("no group moves to a node that begins to leave while the nodes are asked", async () => {
+it("no group moves to a node that begins to leave during the status requests", async () => {
   const plan = planOf(3);
   for (const id of [4, 5]) plan.execute({ kind: "addNode", uuid: `uuid ${id}`, addresses: addresses(id) });
   const leave = (): void => void plan.execute({ kind: "removeNode", node: 4 });
@@ -133,7 +133,7 @@ it("a group that has split leaves a node on which its replica has stopped", asyn
   });
 });
 
-it("a group that has split moves to new nodes when a lost majority was given up", async () => {
+it("a group that has split moves to new nodes after force-quorum", async () => {
   const plan = planOf();
   plan.execute({ kind: "splitGroups", parts: 6 });
   for (const { group } of plan.table.groups) plan.execute({ kind: "groupSplit", group, index: 10 });
@@ -184,7 +184,7 @@ it("groups that have split for a new node do not split again for the next ones",
   expect(plan.table.groups).toHaveLength(12);
 });
 
-it("replicas wait for groups that split also after moves were paused", async () => {
+it("replicas wait for splitting groups even after moves were paused", async () => {
   const plan = planOf();
   plan.execute({ kind: "splitGroups", parts: 6 });
   const [first, second] = plan.table.groups;

@@ -68,7 +68,7 @@ describe("forwarding over a stream that carries garbage", () => {
     expect(await forwarder.send(PROPOSAL, HANG_LIMIT_MS)).toEqual({ index: 5, affected: 1 });
   });
 
-  it("ends a stream that carries garbage, and proposes nothing", async () => {
+  it("closes a stream that carries garbage, and proposes nothing", async () => {
     let proposed = 0;
     const propose = (): Promise<Applied> => {
       proposed++;

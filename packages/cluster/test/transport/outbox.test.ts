@@ -2,7 +2,7 @@ import { type Clock, type MessageStream, nullLogger, utf8Bytes, utf8Text } from 
 import { expect, it } from "vitest";
 import { Outbox } from "../../src/transport/outbox.ts";
 
-/** A clock that is moved by hand. */
+/** A clock that only the test advances. */
 class HandClock implements Clock {
   #nowMs = 0;
   #timers: { readonly dueMs: number; readonly callback: () => void }[] = [];
@@ -28,10 +28,10 @@ class HandClock implements Clock {
   }
 }
 
-/** Streams that accept everything, and break when the test says so. */
+/** Streams that accept everything, and break on the test's command. */
 class Streams {
   opened = 0;
-  /** Written bytes that the peer's machine has not taken yet. */
+  /** Written bytes that the peer has not received yet. */
   queuedBytes = 0;
   isFull = false;
   readonly written: string[] = [];
@@ -74,7 +74,7 @@ function outboxOf(streams: Streams, clock: Clock, onRefusal: (item: string) => v
   });
 }
 
-it("refuses items that do not fit into its queue and delivers the rest, so that each repeat gets further", async () => {
+it("rejects items that do not fit in its queue and delivers the rest, so that each retry makes progress", async () => {
   const streams = new Streams();
   const refused: string[] = [];
   const outbox = outboxOf(streams, new HandClock(), (item) => refused.push(item));
@@ -88,7 +88,7 @@ it("refuses items that do not fit into its queue and delivers the rest, so that 
   outbox.close();
 });
 
-it("gathers items that may wait for 10 ms, or until one comes that may not", async () => {
+it("delays items that are not urgent for 10 ms, or until an urgent one arrives", async () => {
   const streams = new Streams();
   const clock = new HandClock();
   const outbox = outboxOf(streams, clock, () => undefined);
@@ -112,7 +112,7 @@ it("gathers items that may wait for 10 ms, or until one comes that may not", asy
   outbox.close();
 });
 
-it("knows for each group whether its messages have left, whatever other groups send", async () => {
+it("tracks per group whether its messages were sent, whatever other groups send", async () => {
   const streams = new Streams();
   const outbox = outboxOf(streams, new HandClock(), () => undefined);
   const sending = () => [1, 2].filter((group) => outbox.isSending(group));
@@ -144,7 +144,7 @@ it("knows for each group whether its messages have left, whatever other groups s
   outbox.close();
 });
 
-it("pauses longer after each break, and briefly again after a stream that lived long", async () => {
+it("backs off after each break, and resets the backoff after a long-lived stream", async () => {
   const clock = new HandClock();
   const streams = new Streams();
   const outbox = outboxOf(streams, clock, () => undefined);
@@ -171,7 +171,7 @@ it("pauses longer after each break, and briefly again after a stream that lived 
   outbox.close();
 });
 
-it("waits longer and longer for a peer that is gone, and ends the wait when the peer is heard of", async () => {
+it("backs off from a peer that is down, and ends the wait when the peer calls", async () => {
   const clock = new HandClock();
   const streams = new Streams();
   const outbox = outboxOf(streams, clock, () => undefined);

@@ -21,7 +21,7 @@ function acknowledgement(index: number): Uint8Array {
   return encodeMessage(RaftBatch, { messages: [toWire(message)] });
 }
 
-it("ignores acknowledgements of a process that was replaced by a newer one", async () => {
+it("ignores acknowledgments from a process that was replaced by a newer one", async () => {
   const heard: number[] = [];
   const metrics = createMetrics();
   const transport = new Transport({
@@ -83,7 +83,7 @@ it("ignores acknowledgements of a process that was replaced by a newer one", asy
   }
 });
 
-it("lets entries wait only for a follower of a data group that is known to be behind the commit", () => {
+it("delays entries only for a follower of a data group that is known to be behind the commit", () => {
   const entries = [{ index: 10, term: 3, kind: EntryKind.EMPTY_CONTENT, session: 0, sequence: 0, payload: EMPTY }];
   const append = { type: "append", group: GROUP, from: 1, to: PEER, term: 3, prevIndex: 9, prevTerm: 2 } as const;
   const behind = { ...append, entries, commit: 9, acknowledged: 8 };
