@@ -31,7 +31,7 @@ interface ReplicaFilesParts {
   readonly diskWatch: DiskWatch;
 }
 
-const UPKEEP_INTERVAL_MS = 1000;
+const MAINTENANCE_INTERVAL_MS = 1000;
 
 /** Creates, starts, ticks and closes the parts of a node that transfer, repair or hard-link the files of replicas. */
 export class ReplicaFiles {
@@ -45,7 +45,7 @@ export class ReplicaFiles {
   readonly source: DataFileSource;
   readonly #parts: ReplicaFilesParts;
   readonly #closed = new AbortController();
-  #nextUpkeepMs = 0;
+  #nextMaintenanceMs = 0;
 
   constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving }: StateGuard) {
     this.#parts = parts;
@@ -101,8 +101,8 @@ export class ReplicaFiles {
 
   tick(): void {
     const nowMs = this.#parts.options.ports.clock.monotonicMs();
-    if (nowMs < this.#nextUpkeepMs) return;
-    this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
+    if (nowMs < this.#nextMaintenanceMs) return;
+    this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
     for (const part of [this.fileRepair, this.snapshots, this.rangeLinks, this.backupLinks, this.aside]) part.tick();
   }
 

@@ -40,7 +40,7 @@ export interface LostFilesParts extends BlockRepairOptions {
   /** Free space that new files may use. */
   readonly roomBytes: () => number;
   /** Makes another node fetch the salvaged file from this one. */
-  readonly give: (to: NodeId, spare: SalvagedFile) => Promise<void>;
+  readonly give: (to: NodeId, file: SalvagedFile) => Promise<void>;
 }
 
 /** An operator's request to salvage a damaged file. */
@@ -202,17 +202,17 @@ export class LostFiles {
     if (votersOutgoing.length > 0)
       throw new RingtideError("CONFIG_CHANGE_PENDING", `the members of ${groupName(group)} are changing: try again`);
     const { sizeBytes, digest } = file;
-    const spare = { group, name: identity.name, from: self, sizeBytes, digest };
+    const salvaged = { group, name: identity.name, from: self, sizeBytes, digest };
     const given = voters.map(async (voter) => {
       if (voter === self) return true;
       try {
-        await give(voter, spare);
+        await give(voter, salvaged);
         return true;
       } catch (error) {
         const { code, message } = asRingtideError(error);
         logger.warn("failed to send the salvaged file to a node", {
           code,
-          file: spare.name,
+          file: salvaged.name,
           to: voter,
           reason: message,
         });
@@ -223,7 +223,7 @@ export class LostFiles {
     if (count <= voters.length / 2)
       throw new RingtideError(
         "LOSS_REFUSED",
-        `only ${count} of ${voters.length} replicas of ${groupName(group)} have the salvaged ${spare.name}: nothing has changed. Try again when a majority answers`,
+        `only ${count} of ${voters.length} replicas of ${groupName(group)} have the salvaged ${salvaged.name}: nothing has changed. Try again when a majority answers`,
       );
   }
 
@@ -246,12 +246,12 @@ export class LostFiles {
     const { disk, directory, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
     const { storage, identity } = this.#find(group, name);
     this.#requireRoom({ ...identity, sizeBytes });
-    const spare = salvagedName(name, digest);
-    const path = `${directory}/${spare}`;
+    const newName = salvagedName(name, digest);
+    const path = `${directory}/${newName}`;
     const { signal } = this.#abort;
     const part = (offset: number) => {
-      const request = encodeMessage(FilePartRequest, { group, snapshotIndex: 0, name: spare, offset });
-      return fromPeer({ peer: from, connectionTo, method: "FilePart", request, name: spare, clock, waitMs, signal });
+      const request = encodeMessage(FilePartRequest, { group, snapshotIndex: 0, name: newName, offset });
+      return fromPeer({ peer: from, connectionTo, method: "FilePart", request, name: newName, clock, waitMs, signal });
     };
     try {
       await receiveFile(disk, path, sizeBytes, part);

@@ -42,7 +42,7 @@ export class SetAside {
   #marks: ReadonlyMap<GroupNumber, Mark> = new Map();
   #count = 0;
   #nextLookMs = 0;
-  #tidying: Promise<void> | undefined;
+  #pruning: Promise<void> | undefined;
 
   constructor(parts: SetAsideParts) {
     this.#parts = parts;
@@ -147,16 +147,16 @@ export class SetAside {
 
   tick(): void {
     const { clock, logger } = this.#parts;
-    if (this.#tidying !== undefined || clock.monotonicMs() < this.#nextLookMs) return;
+    if (this.#pruning !== undefined || clock.monotonicMs() < this.#nextLookMs) return;
     this.#nextLookMs = clock.monotonicMs() + LOOK_EVERY_MS;
-    this.#tidying = this.#tidy()
+    this.#pruning = this.#prune()
       .catch((error: unknown) => logger.warn("failed to remove former states of replicas", { reason: String(error) }))
       .finally(() => {
-        this.#tidying = undefined;
+        this.#pruning = undefined;
       });
   }
 
-  async #tidy(): Promise<void> {
+  async #prune(): Promise<void> {
     const { disk, clock, directory, diskLevel, logger } = this.#parts;
     const names = (await disk.stat(directory)) === undefined ? [] : await disk.list(directory);
     this.#count = names.filter((name) => name !== MARKS).length;
@@ -172,6 +172,6 @@ export class SetAside {
   }
 
   async close(): Promise<void> {
-    await this.#tidying;
+    await this.#pruning;
   }
 }

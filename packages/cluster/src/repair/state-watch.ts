@@ -49,7 +49,7 @@ interface Compared {
   /** `alone`: no majority is running. `late`: a majority is running but has not reached the checkpoint. */
   readonly is: "agrees" | "alone" | "late";
   /** The number of other voters that are not known to be wrong. */
-  readonly witnesses: number;
+  readonly peerCount: number;
 }
 
 const INTERVAL_MS = 60_000;
@@ -290,9 +290,9 @@ export class StateWatch {
    */
   async beforeSnapshot(group: GroupNumber): Promise<void> {
     const { replicas, logger } = this.#parts;
-    const { is, witnesses } = await this.#untilCompared(group, CONFIRM_MS);
+    const { is, peerCount } = await this.#untilCompared(group, CONFIRM_MS);
     // If the receiver is the only other voter, there is no third replica that the two could wrongly outvote.
-    if (is === "agrees" || witnesses < 2) return;
+    if (is === "agrees" || peerCount < 2) return;
     logger.warn("sending a snapshot that no majority could verify", { group: groupName(group) });
     this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#suspects.save();
@@ -303,7 +303,7 @@ export class StateWatch {
     const { self, replicas, reports, peers, clock, fitness } = this.#parts;
     const newest = replicas.require(group).storage?.stateDigests.at(-1)?.index;
     // The meta group and the states of older clusters have no digests.
-    if (newest === undefined) return { is: "agrees", witnesses: 0 };
+    if (newest === undefined) return { is: "agrees", peerCount: 0 };
     const beganMs = clock.monotonicMs();
     for (let stepMs = CONFIRM_STEPS_MS.first; ; stepMs = Math.min(stepMs * 2, CONFIRM_STEPS_MS.last)) {
       const { voters } = replicas.require(group).raft.status().configuration;
@@ -316,14 +316,14 @@ export class StateWatch {
       await this.#suspects.save();
       if (this.#suspects.since(group) !== undefined)
         throw new RingtideError("DISK_CORRUPT", `${groupName(group)} on node ${self} differs from another replica`);
-      const witnesses = this.#comparablePeers(states, group, voters).length;
+      const peerCount = this.#comparablePeers(states, group, voters).length;
       // Each digest covers the earlier ones, so agreement at a later checkpoint is sufficient.
       if (standingOf(self, ownFrom(newest, self, states), group, voters).is === "agrees")
-        return { is: "agrees", witnesses };
+        return { is: "agrees", peerCount };
       const running = voters.filter((node) => (states.get(node)?.replicas.length ?? 0) > 0).length;
       const waitedMs = clock.monotonicMs() - beganMs;
-      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return { is: "alone", witnesses };
-      if (waitedMs >= timeoutMs) return { is: "late", witnesses };
+      if (running <= voters.length / 2 && waitedMs >= CONFIRM_MS) return { is: "alone", peerCount };
+      if (waitedMs >= timeoutMs) return { is: "late", peerCount };
       await sleep(clock, stepMs);
     }
   }
