@@ -1,4 +1,4 @@
-/* This entry is small, because the shell loads it at startup. CSV, TsFiles and restore have entries of their own. */
+/* This entry is small, because the shell loads it at startup. CSV, TsFiles and restore have their own entries. */
 
 export { decodeLines, isEncoding } from "./text/decode.ts";
 export { FORMULA_NOTE, withoutFormulas } from "./text/formulas.ts";

@@ -1,7 +1,7 @@
 import type { Session } from "@ringtide/client";
 import { hasCode } from "@ringtide/common";
 
-/** None for a user who may not list them. */
+/** Lists the storage groups, or none if the user may not list them. */
 export async function storageGroupsOf(session: Session): Promise<readonly string[]> {
   try {
     return (await (await session.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => String(values[0]));

@@ -5,10 +5,10 @@ import type { Points } from "./csv-files.ts";
 export interface Case {
   readonly file: string;
   readonly flags?: string;
-  /** The import stops once for each of these, and its message has these flags, which are then added. */
+  /** The import stops once per entry and must suggest these flags, which the next attempt adds. */
   readonly advice?: readonly string[];
   readonly points: Points;
-  /** Parts of what the last import says. */
+  /** Substrings of the last import's output. */
   readonly says?: readonly string[];
 }
 
@@ -26,7 +26,7 @@ const hourly = (count: number, row: (time: string, i: number) => string) =>
 
 export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
   "year, month, day and hour": timed("Year,Month,Day,Hour", "2026,3,13,8", "2026,3,13,9", {
-    says: ["joined from the columns 'Year', 'Month', 'Day', 'Hour'"],
+    says: ["joined from columns 'Year', 'Month', 'Day', 'Hour'"],
   }),
   "parts down to seconds": timed("YEAR,MO,DY,HR,MIN,SEC", "2026,03,13,08,0,0", "2026,03,13,09,00,0.0"),
   "a date beside its parts": {
@@ -214,7 +214,7 @@ export const REPEATED_TIMES: Readonly<Record<string, Case>> = {
     file: `Time,v\n${T0},5\n${T1},2\n${T0},1\n`,
     advice: ["--duplicates last"],
     points: V,
-    says: ["1 row replaced values", "imported 2 rows of FILE; repeated times: 1 row"],
+    says: ["1 row overwrote values", "imported 2 rows of FILE; repeated times: 1 row"],
   },
   "one correction, with another wind": {
     file: `Time,wind,v\n${hourly(20, (time, i) => `${time},N,${i}\n`).join("")}${T0},SW,8\n`,
@@ -229,17 +229,17 @@ export const REPEATED_TIMES: Readonly<Record<string, Case>> = {
     points: { ...V, w: [`${T1}=3`] },
     says: ["imported 2 rows of FILE; repeated times: 2 rows"],
   },
-  "the doubled hour of October": {
+  "the repeated hour of October": {
     file: `Zeit;v\n${OCTOBER.join("\n")}`,
     advice: ["--zone Europe/Berlin"],
     points: OCTOBER_POINTS,
   },
-  "the doubled hour with the newest row first": {
+  "the repeated hour with the newest row first": {
     file: `Zeit;v\n${OCTOBER.toReversed().join("\n")}`,
     flags: "-tz Europe/Berlin",
     points: OCTOBER_POINTS,
   },
-  "the doubled hour of two stations": {
+  "the repeated hour of two stations": {
     file: `Time,Device,v\n${["a,1", "b,2", "a,3", "b,4"].map((rest) => `2026-11-01 01:00,${rest}\n`).join("")}`,
     flags: "-tz America/New_York",
     points: {
@@ -268,14 +268,14 @@ export const VALUES: Readonly<Record<string, Case>> = {
   "limits of detection": valued(["1.5", "<0.5", "2.5"], ["'1.5'", "'<0.5'", "'2.5'"], { advice: ["--type v=TEXT"] }),
   NaN: valued(["12.5", "NaN", "9.5"], [12.5, null, 9.5], { advice: ["--null NaN"] }),
   "NaN that is meant": valued(["12.5", "NAN"], [12.5, Number.NaN], { advice: ["--type v=DOUBLE"] }),
-  "a unit in each field": valued(["21,5 °C", "-3 °C"], [21.5, -3], { says: ["without the unit", "v (°C)"] }),
+  "a unit in each field": valued(["21,5 °C", "-3 °C"], [21.5, -3], { says: ["without their unit", "v (°C)"] }),
   "a unit without a space, and a word": valued(["45%", "ERR", "50%"], [45, null, 50], { advice: ["--null ERR"] }),
   "a unit in some fields": valued(["903", "1.2 kW"], ["'903'", "'1.2 kW'"], { advice: ["--type v=TEXT"] }),
   "a unit after some whole numbers": valued(["903", "1 kW"], ["'903'", "'1 kW'"], { advice: ["--type v=TEXT"] }),
   "a unit in each field but NaN": valued(["1.5 kW", "NaN"], [1.5, null], { advice: ["--null NaN"] }),
   "two units": valued(["1.5 kW", "800 W"], ["'1.5 kW'", "'800 W'"], { advice: ["--type v=TEXT"] }),
-  "a number for no value": valued(["1,5", "-200,0", "-200"], [1.5, null, null], { flags: "--null -200" }),
-  "a doubtful decimal comma": valued(["1.200", "1.300"], [1200, 1300], { advice: ["--decimal comma"] }),
+  "a number as a null marker": valued(["1,5", "-200,0", "-200"], [1.5, null, null], { flags: "--null -200" }),
+  "an ambiguous decimal comma": valued(["1.200", "1.300"], [1200, 1300], { advice: ["--decimal comma"] }),
 };
 
 export const FORMS: Readonly<Record<string, Case>> = {
@@ -309,7 +309,7 @@ export const FORMS: Readonly<Record<string, Case>> = {
     points: { ...V, tz_cd: [`${T0}='EST'`, `${T1}='EDT'`] },
   },
   "digits below the precision": timed("Time", `${T0}:00.0004567`, `${T1}:00.000000`, {
-    says: ["digits below ms", "from 1 time"],
+    says: ["digits below ms", "from 1 timestamp"],
   }),
   "a logger's rows of units": {
     file: `"TOA5","mast","CR1000"\n"TIMESTAMP","v"\n"TS","Volts"\n"","Avg"\n"${T0}",1\n"${T1}",2\n`,
@@ -353,7 +353,7 @@ export const FORMS: Readonly<Record<string, Case>> = {
   }),
 };
 
-/** What 0.3.0 imported rightly, and looks like one of the cases above. */
+/** Files that resemble the cases above, and that 0.3.0 already imported correctly. */
 export const UNCHANGED: Readonly<Record<string, Case>> = {
   "small ticks in an export": {
     file: "Time,DEVICE.v\n1,NaN\n",

@@ -19,7 +19,7 @@ class Recorded extends Progress {
 }
 
 export interface Outcome {
-  /** The error's code, or whether all rows were taken. */
+  /** The error code, or whether all rows were imported. */
   readonly end: string;
   /** Notices, and then the summary or the error. */
   readonly said: string;
@@ -27,7 +27,7 @@ export interface Outcome {
 
 let files = 0;
 
-/** A CSV file with a device of its own, which is imported within this process. */
+/** A CSV file with its own device, imported in this process. */
 export class CsvFile {
   readonly #session: Session;
   readonly path: string;

@@ -50,7 +50,7 @@ it.each([
     "--measurement-column Tag",
     { a: [`${T0}=1`, `${T1}=3`], b: [`${T0}:30=2`] },
   ],
-])("says after importing %j that the rows have to go before %s helps", async (content, flags, points) => {
+])("advises after importing %j to delete the rows before using %s", async (content, flags, points) => {
   const csv = fileOf(content);
   expect((await csv.import()).said).toContain(`delete the imported rows and import again with ${flags}`);
   await node.session.execute(`DELETE TIMESERIES ${csv.device}.**`);
@@ -65,20 +65,20 @@ it.each([
   [`Time,Tag,Value\n${T0},a,1\n${T0},b,2\n`, "", /^(?!.*--duplicates)/s],
   [`Time,v\n${T0},1.5\n${T1},<0.5\n`, "", /^(?!.*--null)/s],
   [`Time,v\n${T0},1.5\n${T1},２．５\n`, "", /^(?!.*--null)/s],
-  [`Time,Tag,Value\n${T0},,1\n`, "--measurement-column Tag", /no row can be stored/],
+  [`Time,Tag,Value\n${T0},,1\n`, "--measurement-column Tag", /no row can be imported/],
   ["Time,v\n23:59:00,1\n00:01:00,2\n", "--start 2026-01-31", /line 3: .* another day/],
   ["Month,Day,v\n12,31,1\n1,1,2\n", "--year 2026", /line 3: .* another year/],
   [`Time,v\n${T0},1\n`, "--device-column Station", /there is no column 'Station'/],
-  [`Time,v\n${T0},1\n`, "--type w=TEXT", /there is no column of values 'w'/],
+  [`Time,v\n${T0},1\n`, "--type w=TEXT", /there is no value column 'w'/],
   [`Time,v\n${T0},1,2\n`, "", /no row matches the header/],
   ["Date,SettlementPeriod,v\n2026-03-13,47,1\n2026-03-13,48,2\n", "", /^(?!.*--\w+-column).*part of the time/s],
   ["Date,x,v\n2026-03-13,AM,1\n2026-03-13,PM,2\n", "", /^(?!.*--\w+-column).*part of the time/s],
   [
     "Date,x,v\n2026-03-13,47,1\n2026-03-13,48,2\n2026-03-14,47,3\n2026-03-14,48,4\n",
     "",
-    /part of the time.*If it numbers .* --device-column x/,
+    /part of the time.*If it identifies .* --device-column x/,
   ],
-  ["Date,Time\n2026-03-13,08:00\n", "", /no column of values/],
+  ["Date,Time\n2026-03-13,08:00\n", "", /no value column/],
 ])("stops at %j with '%s', and names no flag that would give wrong data", async (content, flags, message) => {
   const csv = fileOf(content);
   expect(await csv.import(flags)).toEqual({
@@ -165,7 +165,7 @@ it("refuses more columns than its limit, and imports more than a block has", asy
     const numbers = Array.from({ length: columns }, (_, i) => i);
     return fileOf(`Time,s${numbers.join(",s")}\n${T0},${numbers.join(",")}\n`);
   };
-  // The second header would stop an import that has no limit, so that this test fails at once.
+  // Without the limit, the duplicate header stops the import, so that this test fails quickly.
   const tooWide = fileOf(`Time,s,s${",s".repeat(100_000)}\n`);
   expect((await tooWide.import()).said).toContain("100,003 columns, and the limit is 100,000");
   const csv = wide(5000);

@@ -52,13 +52,13 @@ it.each<[string, Content]>([
   ["as it is", CLEAN],
   ["with a byte order mark", `\ufeff${CLEAN}`],
   ["in UTF-16", Buffer.from(`\ufeff${separated("\t")}`, "utf16le")],
-  ["in UTF-16 without a mark", Buffer.from(CLEAN, "utf16le").swap16()],
+  ["in UTF-16 without a byte order mark", Buffer.from(CLEAN, "utf16le").swap16()],
   ["in a code page", Buffer.from(CLEAN.replace("€", "\x80"), "latin1")],
-  ["with the line ends of Windows", CLEAN.replaceAll(/\n(?!b)/g, "\r\n")],
+  ["with Windows line endings", CLEAN.replaceAll(/\n(?!b)/g, "\r\n")],
   ["with carriage returns alone", CLEAN.replaceAll(/\n(?!b)/g, "\r")],
-  ["without a last line end", CLEAN.trimEnd()],
+  ["without a final newline", CLEAN.trimEnd()],
   ["with semicolons and decimal commas", separated(";").replace("1234.5", "1.234,5")],
-  ["with spaces behind the commas", separated(", ")],
+  ["with spaces after the commas", separated(", ")],
   ["with bars", separated("|")],
   ["with thousands", CLEAN.replace("1234.5", '"1,234.5"')],
   ["with headings", `Meter 7,,\nDate,2026-05-01,\n\n${CLEAN}`],
@@ -74,18 +74,18 @@ it.each<[string, Content]>([
 });
 
 it.each<[Content, string, string]>([
-  ["Time,v\n03/04/2026,1\n04/04/2026,2\n", "CSV_AMBIGUOUS", "line 2: '03/04/2026' could be two days"],
+  ["Time,v\n03/04/2026,1\n04/04/2026,2\n", "CSV_AMBIGUOUS", "line 2: '03/04/2026' is an ambiguous date"],
   ["Time,v\n13/04/2026,1\n04/14/2026,2\n", "CSV_AMBIGUOUS", "different orders"],
   ['Time,v\n2026-01-01,"1,234"\n', "CSV_AMBIGUOUS", "--decimal point or --decimal comma"],
-  ["Time;a;b\n2026-01-01;1,5;1.234\n", "CSV_AMBIGUOUS", "'1.234' in the column 'b'"],
-  ["Time;a\n2026-01-01;1.200\n", "CSV_AMBIGUOUS", "'1.200' in the column 'a'"],
+  ["Time;a;b\n2026-01-01;1,5;1.234\n", "CSV_AMBIGUOUS", "'1.234' in column 'b'"],
+  ["Time;a\n2026-01-01;1.200\n", "CSV_AMBIGUOUS", "'1.200' in column 'a'"],
   ["Time,v\n1775210400,1\n", "CSV_AMBIGUOUS", "-tp s"],
   ["Time,v\n202604031000,1\n202604031010,2\n", "CSV_AMBIGUOUS", "'202604031000' could be a date"],
   ["Time,v\n46023.5,1\n", "CSV_AMBIGUOUS", "--dates spreadsheet"],
-  ["Time,v\nnoon,1\n", "CSV_UNREADABLE", "line 2: 'noon' is no time"],
-  ["Time,v,v\n1,2,3\n", "CSV_UNREADABLE", "'v' is there twice"],
+  ["Time,v\nnoon,1\n", "CSV_UNREADABLE", "line 2: 'noon' is not a valid time"],
+  ["Time,v,v\n1,2,3\n", "CSV_UNREADABLE", "'v' appears twice"],
   ["2026-01-01,1\n2026-01-02,2\n", "CSV_UNREADABLE", "no header"],
-  ["", "CSV_UNREADABLE", "it is empty"],
+  ["", "CSV_UNREADABLE", "the file is empty"],
   ["PK\x03\x04", "CSV_UNREADABLE", "a workbook"],
   [Buffer.from("Time,v\n1,\xce\xc2\xb6\xc8\n", "latin1"), "CSV_UNREADABLE", "line 2: byte 3"],
 ])("stops at %j, and names the cause", async (content, code, message) => {
@@ -114,17 +114,17 @@ it("decides dates by the whole column, also by its last row", async () => {
   expect(rows[0]).toEqual([at("2026-03-04T00:00Z"), 1]);
 });
 
-it("rejects rows instead of guessing, and goes on behind a wrong quote", async () => {
+it("rejects rows instead of guessing, and continues after an invalid quote", async () => {
   const rows = [
     [",1", "no time"],
-    ["Sum,1", "'Sum' is no time"],
+    ["Sum,1", "'Sum' is not a valid time"],
     ["46023,1", "a number among dates"],
     ["2026-02-30,1", "does not exist"],
     ["2026-10-25 02:30,1", "occurs twice"],
     ["2026-03-29 02:30,1", "is skipped"],
     ['2026-01-01,"1', "a quote is not closed"],
-    ["2026-01-01,1.5", "'1.5' is no INT32"],
-    ["2026-01-01,2147483648", "is no INT32"],
+    ["2026-01-01,1.5", "'1.5' is not a valid INT32"],
+    ["2026-01-01,2147483648", "is not a valid INT32"],
     ["2026-01-01,1,5", "has 3 fields"],
   ];
   const content = `Time,root.a.d.v(INT32)\n${rows.map(([row]) => row).join("\n")}`;
@@ -149,7 +149,7 @@ it.each([
   [String.raw`"a, C:\new"`, String.raw`a, C:\new`],
   ['"12"', "12"],
   ["null", null],
-])("tells the escapes of IoTDB's tool from backslashes in %s", async (field, value) => {
+])("distinguishes the escapes of IoTDB's tool from backslashes in %s", async (field, value) => {
   expect(await read(`Time,root.a.d.s,root.a.d.n\n1,${field},2\n`, {})).toEqual([[1n, value, 2]]);
 });
 
@@ -173,7 +173,7 @@ it.each([
   ]);
 });
 
-it("reads short decimals to the bit as JavaScript does, and leaves other fields to the full reader", () => {
+it("reads short decimals exactly as JavaScript does, and leaves other fields to the full reader", () => {
   for (let i = 0; i < 20_000; i++) {
     const digits = String(BigInt(i) ** 7n).slice(0, 1 + (i % 14));
     const text = `${i % 2 === 0 ? "-" : ""}${digits.slice(0, i % 5)}.${digits.slice(i % 5) || "0"}`;
@@ -191,10 +191,10 @@ it("reads days and timestamps in the order of the file's times, and never guesse
   ];
   expect(await read(file("31/01/2026"))).toEqual(rowsAt(at("2026-01-31")));
   expect(await read(file("1"), { into: "root.a.d", dates: "dmy" })).toEqual(rowsAt(1n));
-  expect(await read(file("1"))).toEqual(Array(2).fill(expect.stringContaining("say --dates dmy or --dates mdy")));
+  expect(await read(file("1"))).toEqual(Array(2).fill(expect.stringContaining("pass --dates dmy or --dates mdy")));
 });
 
-it("makes no texts of a column that has only words for no value", async () => {
+it("does not infer TEXT for a column of only null markers", async () => {
   const file = "Time,v\n1,NA\n2,#N/A\n";
   expect(await read(file, TICKS)).toEqual([
     [1n, null],
@@ -206,10 +206,10 @@ it("makes no texts of a column that has only words for no value", async () => {
   ]);
 });
 
-it("guesses no decimal sign for a series of numbers whose column has texts too", async () => {
+it("guesses no decimal separator for a numeric series whose column also has text", async () => {
   expect(await read("Time\tv\n1\t1,234\n2\toff\n3\t7\n", TICKS, "DOUBLE")).toEqual([
-    expect.stringContaining("say --decimal point or --decimal comma"),
-    "'off' is no DOUBLE",
+    expect.stringContaining("pass --decimal point or --decimal comma"),
+    "'off' is not a valid DOUBLE",
     [3n, 7],
   ]);
 });

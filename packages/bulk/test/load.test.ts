@@ -35,7 +35,7 @@ it.each([
   });
   for (const file of files) expect(await load.next(file)).toBe("failed");
   expect(said).toEqual([expect.stringContaining("TSFILE_UNREADABLE")]);
-  expect(said.join().includes(". --recover ")).toBe(hasHint);
+  expect(said.join().includes(". Use --recover ")).toBe(hasHint);
 });
 
 it("resumes only with the same settings, and while all storage groups exist", async () => {
@@ -46,5 +46,8 @@ it("resumes only with the same settings, and while all storage groups exist", as
   expect((await resumeLoad(parts, files, ["other"])).first.offset).toBeUndefined();
   groups.pop();
   expect((await resumeLoad(parts, files, ["same"])).first.offset).toBeUndefined();
-  expect(said).toEqual([expect.stringContaining("another cluster"), expect.stringContaining("root.a was deleted")]);
+  expect(said).toEqual([
+    expect.stringContaining("another cluster"),
+    expect.stringContaining("root.a has been deleted"),
+  ]);
 });

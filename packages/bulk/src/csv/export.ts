@@ -19,28 +19,32 @@ export interface Running {
 }
 
 export interface ExportParts {
-  /** The path of each file, from 0 on. */
+  /** Returns the path of each file, numbered from 0. */
   readonly pathOf: (number: number) => string;
   readonly rowsPerFile: number;
   readonly hasTypes: boolean;
   readonly quotes: Quotes;
-  /** Texts and names that a spreadsheet would run as formulas get an apostrophe. */
+  /** Prefix an apostrophe to text and headers that a spreadsheet would run as formulas. */
   readonly forSpreadsheets: boolean;
-  /** Called for each such text, whether it is changed or not. */
+  /** Called for each such text, whether or not it is changed. */
   readonly onFormula: () => void;
   readonly timeOf: (ticks: bigint) => string;
   readonly progress: Progress;
   readonly signal: AbortSignal;
 }
 
-/** Refuses a statement that would change something, before it is run. */
+/** Rejects a statement that would modify data, before it runs. */
 export function requireQuery(sql: string): void {
-  if (hasInto(sql)) throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: with INTO it writes series`);
+  if (hasInto(sql))
+    throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is not a read-only query: INTO writes series`);
   if (/^(?:select|show|count|list)\b/i.test(sql.slice(skipBlank(sql, 0)))) return;
-  throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is no query: an export takes SELECT, SHOW, COUNT and LIST`);
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `${shown(sql)} is not a read-only query: an export accepts only SELECT, SHOW, COUNT and LIST`,
+  );
 }
 
-/** Writes a result so that an import reads it back without loss. Each file has the titles. */
+/** Writes a result so that an import reads it back without loss. Each file starts with the header. */
 export async function exportRows(result: ResultRows, parts: ExportParts): Promise<{ rows: number; files: number }> {
   const { pathOf, rowsPerFile, progress, signal } = parts;
   const batches = result.batches();
@@ -101,7 +105,7 @@ function writerOf(type: string, parts: ExportParts): FieldWriter {
   const { quotes } = parts;
   if (type === "Device") return (value) => bare(guarded(textOf(value), parts), quotes);
   if (type === "TEXT" || type === "STRING") return (value) => inQuotes(guarded(value as string, parts), quotes);
-  // IoTDB's tool reads a TIMESTAMP as a number only.
+  // IoTDB's tool reads a TIMESTAMP only as a number.
   return type === "DATE" ? (value) => dateText(value as number) : textOf;
 }
 
@@ -119,11 +123,11 @@ function lineOf(
   }
   if (times === undefined) return `${line.slice(1)}\n`;
   const time = timeOf(timeAt(times, row));
-  // IoTDB's tool never has a time in quotes. So an import knows that these backslashes escape nothing.
+  // IoTDB's tool never quotes the time, so quoting it tells an import that the backslashes are not escapes.
   return `${quotes === "doubled" && line.includes("\\") ? inQuotes(time, quotes) : bare(time, quotes)}${line}\n`;
 }
 
-/** Texts always have quotes: so "", "null" and "12" stay texts. */
+/** Text is always quoted, so that "", "null" and "12" remain text. */
 function inQuotes(text: string, quotes: Quotes): string {
   return `"${quotes === "doubled" ? text.replaceAll('"', '""') : escaped(text)}"`;
 }

@@ -18,28 +18,28 @@ import { type Plan, planOf, REDO } from "./plan.ts";
 import { Rows } from "./rows.ts";
 
 export const BATCH_FIELDS = 100_000;
-/** With no more than this, the rows of a device are one insert, and the later of two with one time wins. */
+/** Up to this size, a device's rows fit in one insert, where the later of two rows with the same timestamp wins. */
 const BATCH_BYTES = 2 * 1024 * 1024;
 const NOTE_MS = 1000;
-/** The reasons of more rows than this are only in the file. */
+/** Further rejected rows are reported only in the rejected-rows file. */
 const MAX_SAID = 5;
 
 export interface ImportParts extends WriteParts {
   readonly options: ReadOptions;
   readonly progress: Progress;
-  /** For rejected rows and the note of progress. Default: beside the file. */
+  /** The directory for the rejected-rows and resume files. Default: that of the input file. */
   readonly directory?: string | undefined;
   readonly batchFields?: number;
 }
 
 export interface Imported {
-  /** What has happened, in one line. */
+  /** A one-line summary. */
   readonly summary: string;
-  /** False when a row was rejected, or a column left out. */
+  /** False if a row was rejected or a column could not be imported. */
   readonly isWhole: boolean;
 }
 
-/** Imports a file, or the rest of it. When this rejects, the same call goes on where it has stopped. */
+/** Imports a file. If it fails, calling it again with the same arguments resumes the import. */
 export async function importFile(path: string, parts: ImportParts): Promise<Imported> {
   const { session, options, progress, signal, directory } = parts;
   const { say } = progress;
@@ -49,7 +49,7 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const plan = await planOf(path, { options, precision, signal, say, passed });
   const rows = new Rows(plan, session);
   const repeats = await check(rows, passed);
-  for (const column of plan.foreign) say(`left out: ${column}`);
+  for (const column of plan.foreign) say(`skipped: ${column}`);
   if (directory !== undefined)
     await mkdir(directory, { recursive: true }).catch((error: unknown) => {
       throw diskError("create", directory, error);
@@ -75,7 +75,7 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   };
 }
 
-/** The checks before the first write that need the types of the cluster, or the times of all rows. */
+/** Runs the checks that need the cluster's types or all timestamps, before the first write. */
 async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
   const { plan, targets } = rows;
   const { sample } = plan.layout;
@@ -83,10 +83,10 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
   const [refusal, ...others] = sample.map((record) => targets.of(record));
   const isHopeless = refusal instanceof Refusal && others.every((one) => one instanceof Refusal);
   if (isHopeless && (sample.length >= plan.rows || refusal.reason.endsWith("--into")))
-    throw unreadable(plan.file.path, `no row can be stored; line ${sample[0]?.line}: ${refusal.reason}`);
+    throw unreadable(plan.file.path, `no row can be imported; line ${sample[0]?.line}: ${refusal.reason}`);
   await rows.findRepeatedHours(passed);
   const repeats = await repeatsOf(rows, passed);
-  // First, because a column of values looks mixed until its rows are told apart.
+  // Check duplicates first: a value column looks mixed until its rows are split into series.
   checkRepeats(plan, repeats);
   const hasKeys = plan.deviceColumns.length > 0 || plan.measurementAt !== undefined;
   if (hasKeys && plan.columns.some((column) => mayBeInDoubt(column, plan)))
@@ -98,15 +98,15 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
 function* timeNotices({ plan, precision }: Rows, { shortened, expired }: Place, repeats: Repeats): Generator<string> {
   const { rows, conflicts, firstConflict } = repeats;
   if (firstConflict !== undefined)
-    yield `${counted(conflicts, "row")} replaced values of an earlier row with the same time, first in line ${firstConflict.line}`;
+    yield `${counted(conflicts, "row")} overwrote values of an earlier row with the same timestamp, first in line ${firstConflict.line}`;
   if (rows > conflicts)
-    yield `${counted(rows - conflicts, "row")} repeated the time of an earlier row without changing any of its values`;
+    yield `${counted(rows - conflicts, "row")} repeated the timestamp of an earlier row without changing any of its values`;
   if (shortened > 0)
-    yield `the digits below ${precision}, which is the cluster's precision, were dropped from ${counted(shortened, "time")}`;
+    yield `digits below ${precision}, the cluster's precision, were dropped from ${counted(shortened, "timestamp")}`;
   if (expired > 0) yield expiredRowsNote(expired);
   if (!plan.assumesUtc) return;
   const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
-  const hint = named === undefined ? "" : `, although line ${named.line} mentions a zone`;
+  const hint = named === undefined ? "" : `, although line ${named.line} mentions a time zone`;
   yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
 }
 
@@ -114,7 +114,11 @@ async function sizeOf(path: string): Promise<number> {
   const found = await stat(path).catch((error: unknown) => {
     throw diskError("read", path, error);
   });
-  if (!found.isFile()) throw unreadable(path, "it is no ordinary file. An import reads twice: save the rows in one");
+  if (!found.isFile())
+    throw unreadable(
+      path,
+      "not a regular file. The import reads its input several times: save the rows to a file first",
+    );
   return found.size;
 }
 
@@ -127,7 +131,7 @@ interface RunParts extends ImportParts {
   readonly sizeBytes: number;
 }
 
-/** The last pass. One batch is written while the next is read, so later rows overwrite earlier ones. */
+/** The last pass. It writes one batch at a time while reading the next, so later rows overwrite earlier ones. */
 class Import {
   readonly #parts: RunParts;
   readonly #precision: Precision;
@@ -151,9 +155,7 @@ class Import {
       await this.#write(this.#batch);
     } catch (error) {
       await this.#writing.catch(() => undefined);
-      progress.say(
-        `the import of ${plan.file.path} has stopped. Start it again with the same arguments, and it goes on`,
-      );
+      progress.say(`the import of ${plan.file.path} stopped; run the same command again to resume`);
       throw error;
     }
     return this.#place;

@@ -11,7 +11,7 @@ const SHARED_NAMES = {
   "--username": "user",
 };
 
-/** Gives IoTDB's flags our names: yargs would read `-tz` as two flags, and `-05:00` behind it as more. */
+/** Translates IoTDB's flags to ours. yargs would parse `-tz` as two flags, and a following `-05:00` as more. */
 export function withOwnNames(argv: readonly string[], own: Readonly<Record<string, string>>): string[] {
   const names = new Map(Object.entries({ "--zone": "zone", ...SHARED_NAMES, ...own }));
   const given = withListsJoined(withPasswordFlag(argv));

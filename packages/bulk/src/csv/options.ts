@@ -3,55 +3,55 @@ import type { Quotes } from "./parsing/records.ts";
 
 export type DateOrder = "dmy" | "mdy" | "ymd";
 export type DecimalSign = "point" | "comma";
-/** What the values of a column look like, in the words of IoTDB's -typeInfer. */
+/** The category of a column's values, as named by IoTDB's -typeInfer. */
 export type ValueKind = "boolean" | "int" | "long" | "double";
 
-/** What a user says of a file. What is left out is found in the file. */
+/** The user's parsing options; omitted ones are detected. Keys and values are hashed into resume files: keep them. */
 export interface ReadOptions {
-  /** The device, for titles that are no paths. */
+  /** The device, for headers that are not paths. */
   readonly into?: string | undefined;
   readonly encoding?: string | undefined;
   readonly separator?: string | undefined;
   readonly quotes?: Quotes | undefined;
-  /** The names of the columns, with commas, instead of the file's header. */
+  /** Comma-separated column names that replace the file's header. */
   readonly header?: string | undefined;
-  /** Columns with an empty or repeated header get a name. */
+  /** Generate names for columns with an empty or duplicate header. */
   readonly nameColumns?: true | undefined;
   readonly skipped?: readonly string[] | undefined;
-  /** One column, or several with commas. */
+  /** One or more comma-separated columns. */
   readonly timeColumn?: string | undefined;
   readonly timeFormat?: string | undefined;
-  /** The time from which numbers count, or the day of times without a date. */
+  /** The origin of elapsed times, or the date for times of day. */
   readonly start?: string | undefined;
-  /** Of dates without one. */
+  /** The year for dates without one. */
   readonly year?: string | undefined;
-  /** One column, or several with commas. */
+  /** One or more comma-separated columns. */
   readonly deviceColumn?: string | undefined;
   readonly measurementColumn?: string | undefined;
   readonly duplicates?: "last" | undefined;
-  /** What stands for no value: `WORD` in all columns but those of texts, `COLUMN=WORD` in that column. */
+  /** Null markers: `WORD` applies to all non-text columns, and `COLUMN=WORD` to that column. */
   readonly nulls?: readonly string[] | undefined;
   readonly columnTypes?: readonly (readonly [column: string, type: SeriesTypeName])[] | undefined;
   readonly dates?: DateOrder | "spreadsheet" | undefined;
   readonly decimal?: DecimalSign | undefined;
-  /** Of times that are numbers. */
+  /** The unit of numeric times. */
   readonly unit?: "d" | "h" | "min" | "s" | "ms" | "us" | "ns" | undefined;
-  /** Of dates without an offset. */
+  /** The time zone for dates without an offset. */
   readonly zone?: string | undefined;
   readonly types?: Readonly<Partial<Record<ValueKind, DataTypeName>>> | undefined;
 }
 
-/** A value of the file, in a message. */
+/** Quotes and shortens text from the file for a message. */
 export function shown(text: string): string {
   return `'${text.length > 60 ? `${text.slice(0, 57)}...` : text}'`;
 }
 
-/** A copy of a field, to be kept. The field itself would keep its whole piece of the file in memory. */
+/** Copies a field for long-term use. The field is a slice that would keep its entire read buffer in memory. */
 export function ownText(text: string): string {
   return Buffer.from(text).toString();
 }
 
-/** Why a value cannot be taken. It is returned, not thrown: a file may have millions of them. */
+/** Why a value is rejected. It is returned instead of thrown, because a file may have millions of them. */
 export class Refusal {
   readonly reason: string;
 

@@ -23,25 +23,25 @@ import { type TimeForm, TimeReader } from "./times/time-reader.ts";
 import { TimeSurvey } from "./times/time-survey.ts";
 import { zoneInHeader } from "./times/zones.ts";
 
-/* The first pass over a file. It decides all that must be the same for all rows, before any is written. */
+/* The first pass over a file. It makes all decisions that apply to every row, before any row is written. */
 
 export interface Plan extends Titles {
   readonly file: TextFile;
   readonly layout: Layout;
-  /** The user's options, with what the header adds to them. */
+  /** The user's options, plus those implied by the header. */
   readonly options: ReadOptions;
   /** The series of all columns. With --measurement-column, those of all measurements. */
   readonly columns: readonly PlannedColumn[];
-  /** By the text in the column of measurements, or by "" without one. */
+  /** Keyed by the value in the measurement column, or by "" if there is no such column. */
   readonly columnsByMeasurement: ReadonlyMap<string, readonly PlannedColumn[]>;
   readonly times: TimeForm;
   /** The number of rows that have a time. */
   readonly rows: number;
-  /** The times of each series rise from row to row, so none is repeated. */
+  /** The timestamps of each series strictly increase, so there are no duplicates. */
   readonly isAscending: boolean;
-  /** Some dates have no zone, and none is known. */
+  /** Some dates have no offset, and no time zone is known. */
   readonly assumesUtc: boolean;
-  /** What the whole file shows, and a few of its rows may not. */
+  /** The formats detected in the entire file, which its rejected rows alone may not reveal. */
   readonly decided: Decided;
 }
 
@@ -50,19 +50,19 @@ interface PlanParts {
   readonly precision: Precision;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
-  /** Called often, with the bytes that are read. */
+  /** Reports the number of bytes read so far. */
   readonly passed: (bytes: number) => void;
 }
 
-/** Rows that are imported again with other flags do not replace those that were read wrongly. */
+/** Importing again with other flags does not replace the rows that were misread. */
 export const REDO = "delete the imported rows and import again with";
 
-/** CSV_UNREADABLE and CSV_AMBIGUOUS say what keeps the file from being read. */
+/** Rejects with CSV_UNREADABLE or CSV_AMBIGUOUS if the file cannot be imported with these options. */
 export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
   const { precision, signal, passed } = parts;
   const say = (what: string) => parts.say(`${path}: ${what}`);
   const { encoding, isGuessed } = await encodingOf(path, parts.options.encoding, signal);
-  if (isGuessed) say(`it is not UTF-8 and is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
+  if (isGuessed) say(`the file is not UTF-8, so it is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
   const file = { path, encoding, signal };
   const layout = await layoutWithQuotes(file, parts.options);
   if (layout.titles.fields.length > MAX_COLUMNS) throw tooWide(path, layout.titles);
@@ -86,13 +86,15 @@ export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
     hasTicks: titles.isExported,
     hasTypes,
     header: header.join(","),
-    column: header.length > 1 ? `the columns ${shown(header.join(","))}` : columnText(layout, layout.timeAt),
+    column: header.length > 1 ? `columns ${shown(header.join(","))}` : columnText(layout, layout.timeAt),
     order: orderIn(timeHeading(layout)),
   };
   const times = survey.times.form(path, precision, facts);
   const { hasLocalTimes, nearZero } = survey.times;
   if (nearZero !== undefined && times.refusesSmall !== true && !times.hasDates && !titles.isExported)
-    say(`times around 1970 among recent ones: ${nearZero}. If they mean no time, delete these rows after the import`);
+    say(
+      `times around 1970 among recent ones: ${nearZero}. If they mean a missing time, delete these rows after the import`,
+    );
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
   const columnsByMeasurement = survey.values.columns();
   const columns = [...columnsByMeasurement.values()].flat();
@@ -110,26 +112,26 @@ export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
   return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumesUtc, decided };
 }
 
-/** The headers and units of the time's columns. */
+/** Joins the headers and units of the time columns. */
 function timeHeading({ titles, unitRows, time }: Layout): string {
   return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
 }
 
-/** Of a header such as `Date (MM/DD/YYYY)`. */
+/** Returns the date order in a header such as `Date (MM/DD/YYYY)`. */
 function orderIn(heading: string): DateOrder | undefined {
   if (/\bdd?[-/.]mm?[-/.]yy|\btt\.mm\.jj/i.test(heading)) return "dmy";
   if (/\bmm?[-/.]dd?[-/.]yy/i.test(heading)) return "mdy";
   return /yy[-/.]mm[-/.]dd/i.test(heading) ? "ymd" : undefined;
 }
 
-/** The columns of the time, as they are in the file of rejected rows. */
+/** Returns the indexes that the time columns have in the rejected-rows file. */
 function shiftedRoles(layout: Layout): Decided["roles"] {
   const shift = hasReasons(layout) ? 0 : 1;
   const roles = Object.entries(layout.time.roles);
   return Object.fromEntries(roles.map(([role, at]) => [role, at === undefined ? at : at + shift]));
 }
 
-/** Says what was guessed about the layout, and what is skipped. */
+/** Reports what was guessed about the layout, and what is skipped. */
 function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (what: string) => void): void {
   const { dialect, preamble, unitRows, time } = layout;
   const names = layout.titles.fields.map((field) => field.trim());
@@ -143,7 +145,7 @@ function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (wh
   for (const { line, text } of unitRows) say(`skipped line ${line}, which describes the columns: ${shown(text)}`);
   if (titles.hasRowNumbers) say("skipped the first column, which has row numbers and no header");
   const timeColumns = [...positionsOf(time), ...(time.roles.zone === undefined ? [] : [time.roles.zone])];
-  if (timeColumns.length > 1) say(`the time is joined from the columns ${timeColumns.map(nameOf).join(", ")}`);
+  if (timeColumns.length > 1) say(`the time is joined from columns ${timeColumns.map(nameOf).join(", ")}`);
   else if (
     options.timeColumn === undefined &&
     !/^(?:time|timestamp|date ?time|date)$/i.test(layout.titles.fields[layout.timeAt]?.trim() ?? "")
@@ -153,14 +155,14 @@ function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (wh
   const part = options.timeColumn === undefined ? doubtfulPart({ names, rows }, time) : undefined;
   if (part !== undefined && titles.columns.some(({ at }) => at === part))
     say(
-      `${columnText(layout, part)} is read as values. If it is a part of the time, ${REDO} --time-column ${columnList(layout, [...positionsOf(time), part])}`,
+      `${columnText(layout, part)} is read as values. If it is part of the time, ${REDO} --time-column ${columnList(layout, [...positionsOf(time), part])}`,
     );
 }
 
 function requireYear(path: string, { time: { roles } }: Layout, options: ReadOptions): void {
   const lacksYear = roles.year === undefined && (roles.month ?? roles.dayOfYear) !== undefined;
   if (lacksYear && options.year === undefined)
-    throw ambiguous(path, "the times have no year: name it, as in --year 2026");
+    throw ambiguous(path, "the times have no year: specify it, as in --year 2026");
 }
 
 function checkZone(
@@ -172,14 +174,14 @@ function checkZone(
   if (given === undefined && zone === undefined)
     throw ambiguous(
       path,
-      `the header names the zone ${shown(text)}, which does not say whether the times follow daylight saving time. If they do, name the region, as in --zone Europe/Berlin; if not, name the offset${offset === undefined ? " with --zone" : `: --zone ${offset}`}`,
+      `the time zone ${shown(text)} in the header does not show whether the times follow daylight saving time. If they do, specify the region, as in --zone Europe/Berlin; if not, specify the offset${offset === undefined ? " with --zone" : `: --zone ${offset}`}`,
     );
-  if (given === undefined && zone !== "Z") say(`dates are read in the zone ${zone}, as the header says`);
+  if (given === undefined && zone !== "Z") say(`dates are read in the header's time zone, ${zone}`);
   else if (given !== undefined && zone !== undefined && given !== zone && !(zone === "Z" && /^UTC$/i.test(given)))
-    say(`the header names the zone ${shown(text)}, but dates are read in ${given}, as --zone says`);
+    say(`--zone ${given} overrides the time zone ${shown(text)} in the header`);
 }
 
-/** True for the records below the header that have anything. Files that were joined have their header again. */
+/** Whether a record is a non-empty data row. Concatenated files repeat their header. */
 export function isRow(record: CsvRecord, layout: Layout): boolean {
   return record.line > layout.lastHeaderLine && !isBlank(record) && !isHeader(record, layout);
 }
@@ -193,7 +195,7 @@ class Survey {
   readonly #layout: Layout;
   readonly #titles: Titles;
   readonly #options: ReadOptions;
-  /** The form of the times is known only at the end. With this guess, most files need no pass for repeated times. */
+  /** The time format is known only at the end. If this guess is right, sorted files need no pass for duplicates. */
   readonly #guess: TimeForm;
   readonly #reader: TimeReader;
   readonly #order: RowOrder;
@@ -216,7 +218,7 @@ class Survey {
     this.values = new ValueSurvey(path, layout, titles, options);
   }
 
-  /** Rows that will be rejected, such as sums, say nothing about the others. */
+  /** Ignores rows that will be rejected, such as totals, because they reveal nothing about the others. */
   add(record: CsvRecord): void {
     const { fields, line } = record;
     const layout = this.#layout;
@@ -240,22 +242,22 @@ class Survey {
 
   check(say: (what: string) => void): void {
     const { start, year, unit } = this.#options;
-    if (this.#headers > 0) say(`skipped ${counted(this.#headers, "row")} in which the header is repeated`);
+    if (this.#headers > 0) say(`skipped ${counted(this.#headers, "row")} repeating the header`);
     if (this.rows === 0 && this.#firstWrongWidth !== undefined && !hasReasons(this.#layout))
       throw unreadable(
         this.#path,
-        `no row matches the header; ${this.#firstWrongWidth}. If the rows are right, the header is not: ${headerAdvice(this.#layout.sample[0])}`,
+        `no row matches the header; ${this.#firstWrongWidth}. If the rows are correct, replace the header: ${headerAdvice(this.#layout.sample[0])}`,
       );
     if (this.rows > 0 && this.#titles.columns.length + this.#titles.foreign.length === 0)
       throw unreadable(
         this.#path,
-        "it has no column of values: each is a part of the time, names a series, or is skipped. If a column of values was taken for a part of the time, name the time with --time-column and --time-format",
+        "the file has no value column: each column is part of the time, names a series, or is skipped. If a value column was mistaken for part of the time, specify the time with --time-column and --time-format",
       );
     const line = this.#order.wrapLine;
     if (line !== undefined && (year !== undefined || (start !== undefined && unit === undefined)))
       throw ambiguous(
         this.#path,
-        `line ${line}: the time goes back, so the rows from here on may be of another ${year === undefined ? "day" : "year"}: split the file there`,
+        `line ${line}: the time jumps back, so the rows from here on may belong to another ${year === undefined ? "day" : "year"}: split the file there`,
       );
   }
 
@@ -264,21 +266,21 @@ class Survey {
   }
 }
 
-/** True when a local time of the file may occur twice. */
+/** Whether a local time in the file may occur twice. */
 export function mayChangeClocks({ options: { zone }, layout }: Plan): boolean {
   const namesRegions = layout.sample.some((record) => /[a-z]\/[a-z]/i.test(timeTextOf(record, layout)));
   return namesRegions || (zone !== undefined && !isFixedOffset(zone));
 }
 
-/** Why the fields of a row cannot be matched with the titles. Empty columns without a title do not count. */
+/** Explains why a row's fields do not match the header. Empty columns without a header are ignored. */
 export function wrongWidth({ fields }: CsvRecord, { titles }: Layout, { untitled }: Titles): string | undefined {
   const width = titles.fields.length;
   if (fields.length === width && untitled.length === 0) return undefined;
-  if (fields.length === 0) return "a quote is not closed or has something behind it";
+  if (fields.length === 0) return "a quote is not closed or is followed by other text";
   const isFilled = (field: string | undefined) => (field ?? "").trim() !== "";
   const lacksField = titles.fields.findLastIndex(isFilled) >= fields.length;
   if (lacksField || fields.slice(width).some(isFilled))
-    return `the row has ${counted(fields.length, "field")} and the titles have ${width}`;
+    return `the row has ${counted(fields.length, "field")} but the header has ${width}`;
   const stray = untitled.find((at) => isFilled(fields[at]));
-  return stray === undefined ? undefined : `column ${stray + 1} has a value and no title: see --name-columns`;
+  return stray === undefined ? undefined : `column ${stray + 1} has a value but no header: see --name-columns`;
 }

@@ -9,7 +9,7 @@ import { type CsvRecord, recordsOf } from "./parsing/records.ts";
 import { isRow, mayChangeClocks, type Plan, wrongWidth } from "./plan.ts";
 import { RepeatedHour, TimeReader } from "./times/time-reader.ts";
 
-/** The rows of a file with their times and series, for all passes after the first. */
+/** Reads a file's rows and resolves their timestamps and series, for all passes after the first. */
 export class Rows {
   readonly plan: Plan;
   readonly precision: Precision;
@@ -25,14 +25,14 @@ export class Rows {
     this.#repeatedHours = new RepeatedHours(this.precision);
   }
 
-  /** Reads the file from its beginning, and yields some rows at a time. */
+  /** Reads the file from the start, and yields its rows in batches. */
   async *read(passed: (bytes: number) => void): AsyncGenerator<readonly CsvRecord[]> {
     const { file, layout } = this.plan;
     for await (const records of recordsOf(file, layout.dialect, passed))
       yield records.filter((record) => isRow(record, layout));
   }
 
-  /** Has to be awaited before `timeOf` is asked. */
+  /** Must complete before `timeOf` is called. */
   async findRepeatedHours(passed: (bytes: number) => void): Promise<void> {
     if (this.plan.isAscending || !mayChangeClocks(this.plan)) return;
     for await (const records of this.read(passed))

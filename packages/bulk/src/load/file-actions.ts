@@ -3,20 +3,20 @@ import { basename, dirname, relative, resolve } from "node:path";
 import { type Disk, makeDirectory } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
 
-/** What IoTDB's script can do with a file after it has tried to load it. */
+/** The actions of IoTDB's load script for a file that has been processed. */
 export const ACTIONS = ["none", "mv", "cp", "delete"] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** What belongs to a TsFile. */
+/** The suffixes of a TsFile's companion files, and of the file itself. */
 const ENDINGS = [".mods", ".mods2", ".resource", ""];
 
-/** The place of a file below the folder in which it was found. Files of different folders may have one name. */
+/** Returns a file's path relative to its source directory. Base names alone may collide. */
 export function shortName(path: string, sources: readonly string[]): string {
   const source = sources.map((one) => resolve(one)).find((one) => path.startsWith(`${one}/`));
   return source === undefined ? basename(path) : relative(source, path);
 }
 
-/** Copies, moves or deletes a TsFile with what belongs to it. False, and nothing is done, when one of the new names is taken. */
+/** Copies, moves or deletes a TsFile and its companion files. Returns false and does nothing if a target exists. */
 export async function dispose(
   disk: Disk,
   path: string,
@@ -33,7 +33,7 @@ export async function dispose(
     for (const ending of endings) await copy(disk, path + ending, target + ending);
     await disk.syncDir(dirname(target));
   }
-  // The TsFile first: left without its deletions, it would bring back rows.
+  // Delete the TsFile first: if it were left without its deletions, loading it would bring deleted rows back.
   if (action !== "cp") for (const ending of endings.toReversed()) await disk.unlink(path + ending);
   return true;
 }

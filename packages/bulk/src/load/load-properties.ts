@@ -5,7 +5,7 @@ import { hasProperties, upsertProperties } from "../writing/properties.ts";
 
 const AT_ONCE = 32;
 const MAX_WAITING = 4096;
-/** More than these are only counted. */
+/** Further skipped series are only counted. */
 const MAX_NAMED = 100;
 
 interface Parts {
@@ -15,11 +15,11 @@ interface Parts {
   readonly say: (line: string) => void;
 }
 
-/** Gives the series of the cluster the aliases, tags and attributes that they have in these data folders. */
+/** Applies the aliases, tags and attributes in these data directories to the cluster's series. */
 export async function loadProperties(sources: readonly string[], { disk, session, signal, say }: Parts) {
   const counts = { series: 0, leftOut: 0 };
   const leaveOut = (path: string, reason: string) => {
-    if (++counts.leftOut <= MAX_NAMED) say(`left out: aliases, tags and attributes of ${path}: ${reason}`);
+    if (++counts.leftOut <= MAX_NAMED) say(`skipped: aliases, tags and attributes of ${path}: ${reason}`);
   };
   const give = async (found: FoundProperties) => {
     signal.throwIfAborted();
@@ -27,7 +27,7 @@ export async function loadProperties(sources: readonly string[], { disk, session
       await upsertProperties(session, found.path, found);
       counts.series++;
     } catch (thrown) {
-      // A series without rows was not loaded.
+      // Series without rows were not loaded.
       if (hasCode(thrown, "PATH_NOT_FOUND")) return;
       const { code, message, spec } = asRingtideError(thrown);
       if (spec.judges === undefined && code !== "NO_PERMISSION") throw thrown;

@@ -23,41 +23,41 @@ interface LoadParts {
   readonly resumeFile: ResumeFile<Place>;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
-  /** Where an earlier run has ended. */
+  /** The position to resume from. */
   readonly first: Place;
-  /** Called often, with the bytes of the present file that are read. */
+  /** Reports how many bytes of the current file have been read. */
   readonly passed: (bytes: number) => void;
 }
 
-/** `partly`: what was left out of it cannot be loaded. `failed`: it may be, once the cause is mended. */
+/** `partly`: the skipped data can never be loaded. `failed`: it can be loaded once the cause is fixed. */
 export type Outcome = "loaded" | "partly" | "failed";
 
-/** Each note waits until all rows are acknowledged. */
+/** The interval for saving the position. Each save waits until all rows are acknowledged. */
 const NOTE_MS = 2000;
-/** What was said once is not said again, up to so many things. */
+/** The number of messages that are remembered to suppress duplicates. */
 const MAX_SAID = 100_000;
 
-/** Loads files into a cluster, one after the other. */
+/** Loads TsFiles into a cluster, one at a time. */
 export class Load {
   readonly #parts: LoadParts;
   readonly #writer: Writer;
   readonly #said = new Set<string>();
   readonly #storageGroups = new Set<string>();
   readonly #partly: Set<number>;
-  /** The number of the present file. */
+  /** The index of the current file. */
   #number = 0;
   #hasFailed = false;
-  /** After a file that has failed, the next run has to begin with it. */
+  /** Set after a file fails: the saved position stops advancing, so that the next run starts with that file. */
   #isHeld = false;
   #nextNoteMs = performance.now() + NOTE_MS;
 
   constructor(parts: LoadParts) {
     this.#parts = parts;
     this.#partly = new Set(parts.first.partly);
-    this.#writer = new Writer(parts.session, (path, reason) => this.#miss("failed", `left out: ${path}: ${reason}`));
+    this.#writer = new Writer(parts.session, (path, reason) => this.#miss("failed", `skipped: ${path}: ${reason}`));
   }
 
-  /** Acknowledged so far. */
+  /** The points acknowledged so far. */
   get points(): number {
     return this.#writer.points;
   }
@@ -77,13 +77,13 @@ export class Load {
     this.#parts.say(line);
   }
 
-  /** Loads what is not loaded yet of the next file. Rejects when the cluster cannot take rows, and when the signal aborts. */
+  /** Loads the next file, or what remains of it. Rejects if the cluster cannot accept rows or the signal aborts. */
   async next(file: FoundFile): Promise<Outcome> {
     const { first, resumeFile } = this.#parts;
     const wasHeld = this.#isHeld;
     this.#hasFailed = false;
     if (this.#number >= first.files) await this.#load(file, this.#number === first.files ? first.offset : undefined);
-    // The next run begins with this file.
+    // The next run starts with this file.
     if (this.#isHeld && !wasHeld)
       await resumeFile.save({ files: this.#number, partly: [...this.#partly].filter((one) => one < this.#number) });
     const isPartly = this.#partly.has(this.#number++);
@@ -96,8 +96,9 @@ export class Load {
     for await (const found of this.#read(file, from)) {
       signal.throwIfAborted();
       if (found.is === "points") await this.#write(file, gathering.add(found));
-      else if (found.is === "foreign") this.#miss("partly", `left out: ${found.path}: there is no type ${found.type}`);
-      else if (found.is === "damage") this.#miss("partly", `passed over: ${file.path}: ${found.error.message}`);
+      else if (found.is === "foreign")
+        this.#miss("partly", `skipped: ${found.path}: type ${found.type} is not supported`);
+      else if (found.is === "damage") this.#miss("partly", `partly skipped: ${file.path}: ${found.error.message}`);
       else {
         await this.#write(file, gathering.take());
         passed(found.offset);
@@ -109,7 +110,7 @@ export class Load {
     await this.#noteNowAndThen(this.#number + 1);
   }
 
-  /** Ends where the file cannot be read. */
+  /** Reads a file. If it becomes unreadable, reports the error and ends early. */
   async *#read({ path, target, database, release }: FoundFile, from: number | undefined): AsyncGenerator<Found> {
     const { disk, flags } = this.#parts;
     const options = {
@@ -127,10 +128,10 @@ export class Load {
     } catch (error) {
       if (!hasCode(error, "TSFILE_UNREADABLE", "DISK_NOT_FOUND", "DISK_DENIED", "DISK_IO")) throw error;
       const { code, message, details } = asRingtideError(error);
-      const hint = !flags.recover && details["recoverable"] === true ? ". --recover takes what can be read" : "";
+      const hint = !flags.recover && details["recoverable"] === true ? ". Use --recover to load the intact parts" : "";
       this.#miss(
         "failed",
-        `${hasPoints ? "not loaded to its end" : "not loaded"}: ${path}: ${code}: ${message}${hint}`,
+        `${hasPoints ? "not loaded completely" : "not loaded"}: ${path}: ${code}: ${message}${hint}`,
       );
     }
   }
@@ -143,7 +144,7 @@ export class Load {
       if (incomplete.length > 0)
         this.#miss(
           "failed",
-          `left out: rows of ${rows.device}: their times in ${from} do not fit a cluster that keeps ${to}`,
+          `skipped: rows of ${rows.device}: their timestamps in ${from} do not fit the cluster's precision of ${to}`,
         );
       if (converted.batch.rows === 0) continue;
       await this.#makeStorageGroup(rows.device, file.database);
@@ -151,7 +152,7 @@ export class Load {
     }
   }
 
-  /** Without a level, and outside of a data folder, the cluster chooses one. */
+  /** Without --sg-level and outside a data directory, the cluster chooses the storage group. */
   async #makeStorageGroup(device: string, database: string | undefined): Promise<void> {
     const { flags, session } = this.#parts;
     const ofFolder = nodesOf(database ?? "").map(ownNode);
@@ -160,7 +161,7 @@ export class Load {
     if (flags.sgLevel === undefined && !isInFolder) return;
     const path = nodes.slice(0, flags.sgLevel === undefined ? ofFolder.length : flags.sgLevel + 1).join(".");
     if (this.#storageGroups.has(path)) return;
-    // Another storage group may have the device. If none has, the insert says what is missing.
+    // Another storage group may already cover the device. If none does, the insert reports the problem.
     await session.execute(`SET STORAGE GROUP TO ${path}`).catch((error: unknown) => {
       if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "PATH_INVALID", "SQL_SYNTAX")) throw error;
     });

@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import type { FoundFile } from "@ringtide/iotdb-files";
 import { ResumeFile, type ResumeOptions } from "../writing/resume-file.ts";
 
-/** All before it is in the cluster: so many files, and the next one up to `offset`. */
+/** A resume position: the first `files` files are loaded, and the next one up to `offset`. */
 export interface Place {
   readonly files: number;
   readonly offset?: number | undefined;
-  /** The numbers of those of which something was left out for good. */
+  /** The indexes of the files with data that can never be loaded. */
   readonly partly: readonly number[];
 }
 
@@ -29,7 +29,9 @@ export async function resumeLoad(options: ResumeOptions, files: readonly FoundFi
   if (saved === undefined) return { resumeFile, first: START };
   const { matches, deletedGroup, position } = saved;
   if (matches && deletedGroup === undefined) return { resumeFile, first: position };
-  const reason = matches ? `${deletedGroup} was deleted since` : "it is of other files, flags or another cluster";
-  say(`${path} does not count, because ${reason}: the load begins anew`);
+  const reason = matches
+    ? `${deletedGroup} has been deleted`
+    : "it was written for other files, other flags or another cluster";
+  say(`ignoring ${path} because ${reason}: loading from scratch`);
   return { resumeFile, first: START };
 }

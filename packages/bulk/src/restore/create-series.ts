@@ -5,13 +5,13 @@ import { encodingsFor, isKnownSetting } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { pairsClause } from "../writing/properties.ts";
 
-/** A series of a backup, with the path that it gets. */
+/** A series from a backup, with its target path. */
 export type RestoredSeries = Extract<PartPiece, { readonly kind: "series" }>["series"][number] & {
   readonly path: string;
   readonly isAligned: boolean;
 };
 
-/** Creates a series. SERIES_EXISTS when it was there, or when a template of the cluster has made it now. */
+/** Creates a series. Rejects with SERIES_EXISTS if it existed, or if a template in the cluster has just created it. */
 export async function createSeries(session: Session, series: RestoredSeries): Promise<void> {
   try {
     await createAsItWas(session, series);
@@ -22,18 +22,18 @@ export async function createSeries(session: Session, series: RestoredSeries): Pr
   }
 }
 
-/** The keys of the settings that a series loses, because no statement can say them. */
+/** Returns the keys of the settings that cannot be restored, because SQL cannot express them. */
 export function lostSettings({ settings = new Map() }: RestoredSeries): readonly string[] {
   return Array.from(settings).flatMap(([key, value]) => (isKnownSetting(key, value) ? [] : [key]));
 }
 
-/** With all that the backup says of it, but for its template and its `lostSettings`. */
+/** Creates the series with everything in the backup except its template and its `lostSettings`. */
 async function createAsItWas(session: Session, series: RestoredSeries): Promise<void> {
   const { path, isAligned, encoding, compression, alias } = series;
-  // Only known keys become a part of the statement.
+  // Keys are interpolated into the statement, so only known ones are used.
   const settings = Array.from(series.settings ?? []).filter(([key, value]) => isKnownSetting(key, value));
   const type = typeName(seriesTypeOf(series));
-  // Earlier releases took any encoding for any type.
+  // Earlier releases accepted any encoding for any type.
   const fitting = encodingsFor(type).includes(encoding) ? encoding : "";
   const words = Object.entries({ DATATYPE: type, ENCODING: fitting, COMPRESSOR: compression });
   const keys = [

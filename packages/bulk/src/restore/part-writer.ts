@@ -22,10 +22,10 @@ import { createSeries, lostSettings, type RestoredSeries } from "./create-series
 
 interface PartWriterOptions {
   readonly session: Session;
-  /** What the backup has at `path` goes to `as`. */
+  /** The backup's data under `path` is written under `as`. */
   readonly path: string;
   readonly as: string;
-  /** In ticks of the backup's precision, both inclusive. */
+  /** The inclusive time range, in ticks of the backup's precision. */
   readonly from: bigint;
   readonly to: bigint;
   readonly precision: Precision;
@@ -36,15 +36,15 @@ type Of<Kind> = Extract<PartPiece, { readonly kind: Kind }>;
 
 const CREATIONS_AT_ONCE = 32;
 const MAX_WAITING_SERIES = 4096;
-/** More series than this that are left out are only counted. */
+/** Further skipped series are only counted. */
 const MAX_NAMED = 100;
 
-/** Writes a part of a backup into a running cluster, as any client would. */
+/** Writes part of a backup into a running cluster, as an ordinary client. */
 export class PartWriter {
   readonly #options: PartWriterOptions;
   readonly #writer: Writer;
   readonly #leftOut = new Set<string>();
-  /** Series that are still to be created. */
+  /** The series that have not been created yet. */
   readonly #waiting: RestoredSeries[] = [];
   #series = 0;
 
@@ -55,7 +55,7 @@ export class PartWriter {
 
   #leaveOut(path: string, reason: string): void {
     if (this.#leftOut.has(path)) return;
-    if (this.#leftOut.add(path).size <= MAX_NAMED) this.#options.say(`${path} is left out: ${reason}`);
+    if (this.#leftOut.add(path).size <= MAX_NAMED) this.#options.say(`skipped ${path}: ${reason}`);
   }
 
   #renamed(path: string): string {
@@ -88,7 +88,7 @@ export class PartWriter {
     return { points, expiredRows, series: this.#series, leftOut: this.#leftOut.size };
   }
 
-  /** It is not set: the rows that somebody has asked for might vanish at once. */
+  /** Reports a TTL without setting it, because the restored rows might expire immediately. */
   #tellOfTtl({ path, ttlMs }: Of<"ttl">): void {
     const { say, as, path: top } = this.#options;
     const target = isPrefixPath(top, ttlTopOf(path))
@@ -99,12 +99,12 @@ export class PartWriter {
     // Milliseconds, because nodes of earlier releases accept no other unit.
     const value = ttlMs === FOREVER_MS ? "INF" : ttlMs;
     const set = `SET TTL TO ${target.replace(/!$/, "")} ${value}`;
-    say(`${path} had a time to live of ${ttlText(ttlMs)}, which is not set: ${set}`);
+    say(`${path} had a TTL of ${ttlText(ttlMs)}, which is not restored. To set it, run: ${set}`);
   }
 
   async #createStorageGroup({ path }: Of<"storageGroup">): Promise<void> {
     const { session, say, as } = this.#options;
-    // A part of a storage group that gets another name goes wherever the cluster puts it.
+    // If part of a storage group is restored elsewhere, the cluster chooses its storage group.
     const target = isPrefixPath(this.#options.path, path)
       ? this.#renamed(path)
       : isPrefixPath(path, as)
@@ -112,7 +112,7 @@ export class PartWriter {
         : undefined;
     if (target !== undefined)
       await session.execute(sql`SET STORAGE GROUP TO ${sql.path(target)}`).catch((error: unknown) => {
-        if (hasCode(error, "NO_PERMISSION")) say(`the storage group ${target} is not created: ${error.message}`);
+        if (hasCode(error, "NO_PERMISSION")) say(`could not create storage group ${target}: ${error.message}`);
         else if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
       });
     await this.#warnOfTtl(target ?? as);
@@ -122,10 +122,10 @@ export class PartWriter {
     const { session, say } = this.#options;
     try {
       for (const { path, ttlMs } of ttlsFor(await ttlsOf(session), target))
-        say(`${path} has a time to live of ${ttlText(ttlMs)} in the cluster: older rows will not show`);
+        say(`${path} has a TTL of ${ttlText(ttlMs)} in the cluster: older rows will be hidden`);
     } catch (error) {
       if (!hasCode(error, "NO_PERMISSION")) throw error;
-      say(`whether ${target} has a time to live is not known: ${error.message}`);
+      say(`could not check whether ${target} has a TTL: ${error.message}`);
     }
   }
 
@@ -134,7 +134,7 @@ export class PartWriter {
     await inLanes(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
   }
 
-  /** So it has its encoding and its properties, and is there even without a row. */
+  /** Creates a series explicitly, so that it keeps its encoding and properties, and exists even without rows. */
   async #create(series: RestoredSeries): Promise<void> {
     const { session } = this.#options;
     const { path } = series;
@@ -144,13 +144,13 @@ export class PartWriter {
         () => this.#nameLostSettings(series),
         (error: unknown) => {
           if (!hasCode(error, "SERIES_EXISTS") || !hasProperties(series)) throw error;
-          // Inserts may have made it again meanwhile.
-          what = `what the backup says of ${path}`;
+          // Inserts may have recreated the series since the backup.
+          what = `the properties of ${path}`;
           return upsertProperties(session, path, series);
         },
       );
     } catch (thrown) {
-      // Some names only tablets can say. Their rows create them, as they did the first time.
+      // Some names are valid only in tablets, not in SQL. Their rows create these series, as they did originally.
       if (hasCode(thrown, "SERIES_EXISTS", "PATH_INVALID")) return;
       const { code, message, spec } = asRingtideError(thrown);
       if (spec.judges === undefined && (code !== "NO_PERMISSION" || what === path)) throw thrown;
@@ -162,14 +162,14 @@ export class PartWriter {
   #nameLostSettings(series: RestoredSeries): void {
     const keys = lostSettings(series);
     if (keys.length > 0)
-      this.#leaveOut(`a part of the properties of ${series.path}`, `SQL cannot say ${JSON.stringify(keys)}`);
+      this.#leaveOut(`some properties of ${series.path}`, `SQL cannot express ${JSON.stringify(keys)}`);
   }
 
   async #write({ device, measurements, block, meanings: meant }: Of<"rows">): Promise<void> {
     const { path, precision, session } = this.#options;
     const all = { device, measurements, batch: this.#inTime(blockBatch(block)) };
     if (all.batch.rows === 0) return;
-    // The path may be that of one series.
+    // `path` may name a single series.
     const taken = measurements.flatMap((name, i) => (isPrefixPath(path, `${device}.${name}`) ? [i] : []));
     const paths = taken.map((i) => splitSeries(this.#renamed(`${device}.${measurements[i]}`)));
     if (paths[0] === undefined) return;
@@ -179,14 +179,14 @@ export class PartWriter {
     const rows: Rows = { ...withColumns(all, names, columns), device: paths[0].device, meanings };
     const { fitting, incomplete } = inPrecision(rows, precision, session.cluster.precision as Precision);
     for (const name of incomplete)
-      this.#leaveOut(`${rows.device}.${name}`, "some of its times do not fit the cluster's precision");
+      this.#leaveOut(`${rows.device}.${name}`, "some of its timestamps do not fit the cluster's precision");
     if (fitting.batch.rows > 0) await this.#writer.add(fitting);
   }
 
-  /** The rows between the times that were asked for, with their times as the first column. */
+  /** Returns the rows in the requested time range, with their timestamps as the first column. */
   #inTime({ times, columns }: ColumnBatch): ColumnBatch {
     const { from, to } = this.#options;
-    assert(times !== undefined, "a block of a data file has times");
+    assert(times !== undefined, "a data file block has timestamps");
     const ticks = BigInt64Array.from(times.offsets, (offset) => times.base + BigInt(offset));
     const [first, end] = [ticks.findIndex((time) => time >= from), ticks.findLastIndex((time) => time <= to) + 1];
     return sliceBatch(batchOf(ticks, columns), first < 0 ? end : Math.min(first, end), end);

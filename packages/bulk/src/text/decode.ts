@@ -4,7 +4,7 @@ import { RingtideError } from "@ringtide/common";
 const LONGEST_LINE_BYTES = 64 * 1024 * 1024;
 const LINE_FEED = 0x0a;
 
-/** True for the names of the WHATWG's encodings: utf-8, gbk, latin1, shift_jis, utf-16le, … */
+/** Whether this is a WHATWG encoding name, such as utf-8, gbk, latin1, shift_jis or utf-16le. */
 export function isEncoding(name: string): boolean {
   try {
     new TextDecoder(name);
@@ -15,11 +15,8 @@ export function isEncoding(name: string): boolean {
 }
 
 /**
- * Decodes bytes into text, in whole lines and in order. The encoding comes from a byte order mark, else from
- * `encoding`, else it is UTF-8.
- *
- * Invalid bytes are not replaced. They fail with SQL_SYNTAX, which names their place, after the lines before them were
- * passed on.
+ * Decodes bytes into complete lines, using the byte order mark, otherwise `encoding`, otherwise UTF-8. Invalid bytes
+ * are not replaced: the lines before them are yielded, and then SQL_SYNTAX reports their position.
  */
 export async function* decodeLines(
   pieces: AsyncIterable<Uint8Array>,
@@ -36,7 +33,7 @@ export async function* decodeLines(
     lines ??= new LineDecoder(bytes, encoding);
     const end = lines.endIn(bytes);
     if (bytes.length - end > LONGEST_LINE_BYTES)
-      throw new RingtideError("SQL_SYNTAX", `line ${lines.line} is longer than any statement may be`);
+      throw new RingtideError("SQL_SYNTAX", `line ${lines.line} exceeds the maximum statement length`);
     yield* lines.decode(bytes.subarray(0, end));
     waiting = [bytes.subarray(end)];
     waitingBytes = bytes.length - end;
@@ -48,10 +45,10 @@ export async function* decodeLines(
 
 class LineDecoder {
   readonly #encoding: string;
-  /** Size of a line feed. */
+  /** The size of a line feed. */
   readonly #unitBytes: 1 | 2;
   readonly #isGiven: boolean;
-  /** Number of lines and bytes that were decoded. */
+  /** The lines and bytes decoded so far. */
   #lines = 0;
   #bytes = 0;
 
@@ -65,17 +62,14 @@ class LineDecoder {
     return this.#lines + 1;
   }
 
-  /** The end of the last whole line. */
+  /** Returns the offset after the last complete line. */
   endIn(bytes: Buffer): number {
     let at = bytes.lastIndexOf(LINE_FEED);
     while (at >= 0 && !this.#isLineFeed(bytes, at)) at = at === 0 ? -1 : bytes.lastIndexOf(LINE_FEED, at - 1);
     return at < 0 ? 0 : at + (this.#encoding === "utf-16le" ? 2 : 1);
   }
 
-  /**
-   * In UTF-16 the other byte of a line feed is 0. It comes after the line feed or before it, depending on the byte
-   * order.
-   */
+  /** In UTF-16, a line feed has a zero byte before or after it, depending on the byte order. */
   #isLineFeed(bytes: Buffer, at: number): boolean {
     if (this.#unitBytes === 1) return true;
     return this.#encoding === "utf-16le" ? at % 2 === 0 && bytes[at + 1] === 0 : at % 2 === 1 && bytes[at - 1] === 0;
@@ -118,15 +112,15 @@ class LineDecoder {
   #refusal(line: Uint8Array): RingtideError {
     const at = firstBadByte(line, this.#encoding);
     const byte = `0x${(line[at] ?? 0).toString(16).toUpperCase().padStart(2, "0")}`;
-    const place = `line ${this.line}: byte ${at + 1} of the line (${byte}, byte ${this.#bytes + at + 1} of all)`;
+    const place = `line ${this.line}: byte ${at + 1} of the line (${byte}, byte ${this.#bytes + at + 1} of the input)`;
     const hint = this.#isGiven
-      ? "is --encoding right?"
-      : "name the encoding with --encoding, for example --encoding gbk or --encoding latin1";
-    return new RingtideError("SQL_SYNTAX", `${place} is no ${this.#encoding.toUpperCase()}: ${hint}`);
+      ? "check --encoding"
+      : "specify the encoding with --encoding, for example --encoding gbk or --encoding latin1";
+    return new RingtideError("SQL_SYNTAX", `${place} is not valid ${this.#encoding.toUpperCase()}: ${hint}`);
   }
 }
 
-/** The encoding that a byte order mark names, if there is one. */
+/** Returns the encoding of the byte order mark, if there is one. */
 export function markedEncoding(start: Uint8Array): string | undefined {
   const [first, second, third] = start;
   if (first === 0xef && second === 0xbb && third === 0xbf) return "utf-8";
@@ -134,7 +128,7 @@ export function markedEncoding(start: Uint8Array): string | undefined {
   return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
 }
 
-/** The start of the first invalid character. Decodes byte by byte, which only a refused line needs. */
+/** Returns the offset of the first invalid character. Decodes byte by byte, so it runs only on a rejected line. */
 function firstBadByte(line: Uint8Array, encoding: string): number {
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
   let begin = 0;

@@ -5,8 +5,7 @@ import { type Column, DataType, type Value, valueAt } from "@ringtide/tsfile";
 export type ResultRows = Pick<Result, "columns" | "hasTime" | "batches">;
 
 /**
- * A value as it is shown. For a FLOAT, this is the shortest decimal that gives the same FLOAT (0.1, not
- * 0.10000000149011612).
+ * Returns a value for display. A FLOAT becomes the shortest decimal that round-trips (0.1, not 0.10000000149011612).
  */
 export function shownValue(column: Column, row: number): Value | null {
   const value = valueAt(column, row) ?? null;

@@ -2,14 +2,14 @@ import { type Session, type SqlParameter, sql } from "@ringtide/client";
 
 type Pairs = ReadonlyMap<string, string>;
 
-/** What users say of a series. */
+/** The user-defined properties of a series. */
 export interface Properties {
   readonly alias?: string | undefined;
   readonly tags?: Pairs | undefined;
   readonly attributes?: Pairs | undefined;
 }
 
-/** A part of a statement, with a `?` for each of its parameters. */
+/** A statement fragment, with a `?` for each parameter. */
 export interface Clause {
   readonly text: string;
   readonly parameters: readonly SqlParameter[];
@@ -19,7 +19,7 @@ export function hasProperties({ alias, tags, attributes }: Properties): boolean 
   return alias !== undefined || Boolean(tags?.size || attributes?.size);
 }
 
-/** `TAGS(…) ATTRIBUTES(…)`, as far as there are any. */
+/** Builds `TAGS(…) ATTRIBUTES(…)`, omitting empty lists. */
 export function pairsClause({ tags, attributes }: Properties): Clause {
   const lists = Object.entries({ TAGS: [...(tags ?? [])], ATTRIBUTES: [...(attributes ?? [])] });
   const there = lists.filter(([, pairs]) => pairs.length > 0);
@@ -29,7 +29,7 @@ export function pairsClause({ tags, attributes }: Properties): Clause {
   };
 }
 
-/** Gives a series these properties. It keeps its other tags and attributes. */
+/** Sets these properties on a series, keeping its other tags and attributes. */
 export async function upsertProperties(session: Session, path: string, properties: Properties): Promise<void> {
   const alias = properties.alias === undefined ? [] : [sql.path(properties.alias)];
   const { text, parameters } = pairsClause(properties);

@@ -55,7 +55,10 @@ export class ResumeFile<Position> {
       await disk.replaceFile(path, sealedJson({ fingerprint: this.#fingerprint, place, storageGroups }));
       this.#exists = true;
     } catch (error) {
-      if (!this.#hasWarned) say(`a stop would lose the progress; see ${this.#flag}: ${asRingtideError(error).message}`);
+      if (!this.#hasWarned)
+        say(
+          `cannot save the progress, so an interrupted run cannot resume (see ${this.#flag}): ${asRingtideError(error).message}`,
+        );
       this.#hasWarned = true;
     }
   }

@@ -16,14 +16,14 @@ import {
   setBit,
 } from "@ringtide/tsfile";
 
-/** Rows of a device. The first column of the batch has their times, which ascend: they may span several eras. */
+/** Rows of one device. Their ascending timestamps are the batch's first column, because they may span several eras. */
 export interface Rows {
   readonly device: string;
   readonly measurements: readonly string[];
   readonly batch: ColumnBatch;
-  /** For series that the rows create, by measurement. */
+  /** The type meanings for series that these rows create, by measurement. */
   readonly meanings?: ReadonlyMap<string, Meaning | undefined>;
-  /** For a device that they create. */
+  /** Applies if these rows create the device. */
   readonly isAligned?: boolean;
 }
 
@@ -36,7 +36,7 @@ export function batchOf(times: BigInt64Array, columns: readonly Column[]): Colum
   return { rows: times.length, times: undefined, columns: [first, ...columns] };
 }
 
-/** Rows with other columns. Those without any value are left out. */
+/** Replaces the columns, and drops the rows that then have no value. */
 export function withColumns(rows: Rows, measurements: readonly string[], columns: readonly Column[]): Rows {
   const batch = batchOf(timesOf(rows), columns);
   if (columns.some(({ present }) => present === undefined)) return { ...rows, measurements, batch };
@@ -49,8 +49,8 @@ export function withColumns(rows: Rows, measurements: readonly string[], columns
 const DIGITS: Readonly<Record<Precision, number>> = { ms: 3, us: 6, ns: 9 };
 
 /**
- * The rows with their times, and the values of a TIMESTAMP, in another precision. What would lose digits or become too large
- * is left out: `incomplete` has the measurements that this concerns.
+ * Converts timestamps and TIMESTAMP values to another precision. Drops those that would lose digits or overflow, and
+ * lists the affected measurements in `incomplete`.
  */
 export function inPrecision(rows: Rows, from: Precision, to: Precision) {
   if (from === to) return { fitting: rows, incomplete: [] };
@@ -87,7 +87,7 @@ function ticksIn({ values, present }: Column, from: Precision, to: Precision) {
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_COLUMNS = 256;
 
-/** Files have one series after the other. This makes rows of those with the same times, so that these are stored once. */
+/** Combines a TsFile's series that have identical timestamps into rows, so that the timestamps are stored once. */
 export class Gathering {
   #device = "";
   #isAligned = false;
@@ -95,7 +95,7 @@ export class Gathering {
   readonly #pages = new Map<string, ColumnBatch[]>();
   #sizeBytes = 0;
 
-  /** Returns what had to make room for these points. */
+  /** Adds points. Returns the buffered rows that had to be emitted first. */
   add({ device, measurement, times, column, meaning, isAligned }: Points): readonly Rows[] {
     const last = this.#pages.get(measurement)?.at(-1);
     const goesOn =
@@ -113,7 +113,7 @@ export class Gathering {
     return before;
   }
 
-  /** Each series is in one of the results. */
+  /** Empties the buffer. Each series is in exactly one of the results. */
   take(): readonly Rows[] {
     const alike = new Map<string, { batch: ColumnBatch; measurements: string[]; columns: Column[] }[]>();
     for (const [measurement, pages] of this.#pages) {

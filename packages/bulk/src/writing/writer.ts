@@ -19,10 +19,10 @@ import { type Rows, timesOf, withColumns } from "./rows.ts";
 const INSERT_BYTES = 2 * 1024 * 1024;
 const MAX_TABLETS = 500;
 const IN_FLIGHT = 4;
-/** Series of which the writer knows something. With more, the cluster has to tell it again. */
+/** The number of series that the writer tracks. Beyond it, the writer forgets them and learns them again. */
 const MAX_KNOWN = 100_000;
 
-/** Writes rows so that later ones overwrite earlier ones. What the cluster refuses of a series is left out, and named. */
+/** Inserts rows so that later ones overwrite earlier ones. Skips and reports the series that the cluster rejects. */
 export class Writer {
   readonly #session: Pick<Session, "insert" | "cluster">;
   readonly #leaveOut: (path: string, reason: string) => void;
@@ -31,11 +31,11 @@ export class Writer {
   #nextBytes = 0;
   readonly #sent = new Set<Promise<void>>();
   #failure: RingtideError | undefined;
-  /** The last time of each series that may not be acknowledged yet. Inserts that are under way have no order. */
+  /** The last timestamp of each series that may be unacknowledged. Concurrent inserts are applied in any order. */
   readonly #lastTimes = new Map<string, bigint>();
-  /** Series that have another type in the cluster than in a file. */
+  /** The cluster's type for each series whose type in the input differs. */
   readonly #types = new Map<string, DataType>();
-  /** Acknowledged so far. */
+  /** The points acknowledged so far. */
   points = 0;
   /** Acknowledged rows that were already older than their TTL. */
   expiredRows = 0;
@@ -43,11 +43,11 @@ export class Writer {
   constructor(session: Pick<Session, "insert" | "cluster">, leaveOut: (path: string, reason: string) => void) {
     this.#session = session;
     this.#leaveOut = leaveOut;
-    // Texts may take three times their size in a block.
+    // Text may take three times its size in a block.
     this.#insertBytes = Math.min(INSERT_BYTES, session.cluster.maxWriteBytes / 8);
   }
 
-  /** Resolves when there is room for more. Rejects when the cluster could not take earlier rows. */
+  /** Resolves when the writer can accept more rows. Rejects if an earlier insert failed. */
   async add(rows: Rows): Promise<void> {
     const times = timesOf(rows);
     const [first = 0n, last = 0n] = [times[0], times.at(-1)];
@@ -66,7 +66,7 @@ export class Writer {
       await this.#queue({ ...rows, batch: sliceBatch(batch, batch.rows >>> 1, batch.rows) });
       return;
     }
-    // An insert says for all its devices whether they are aligned.
+    // The aligned flag applies to all devices of an insert.
     if (this.#next[0]?.isAligned !== rows.isAligned) await this.#sendInTurn();
     this.#next.push(rows);
     this.#nextBytes += sizeBytes;
@@ -74,13 +74,13 @@ export class Writer {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Resolves when there is room for the next insert. */
+  /** Resolves when another insert may start. */
   async #sendInTurn(): Promise<void> {
     this.#send();
     while (this.#sent.size >= IN_FLIGHT) await Promise.race(this.#sent);
   }
 
-  /** Resolves when all that was added is acknowledged or left out. */
+  /** Resolves when all added rows are acknowledged or skipped. */
   async drain(): Promise<void> {
     this.#send();
     await Promise.all(this.#sent);
@@ -100,7 +100,7 @@ export class Writer {
     this.#nextBytes = 0;
   }
 
-  /** After a refusal, halves are tried until the series is found that is the reason. A repeat does no harm. */
+  /** After a rejection, bisects the insert to find the offending series. Writing rows twice is harmless. */
   async #insert(given: readonly Rows[]): Promise<void> {
     const all = given.map((rows) => this.#fitted(rows)).filter(({ batch }) => batch.rows > 0);
     const [first] = all;
@@ -111,7 +111,7 @@ export class Writer {
       this.expiredRows += expired;
     } catch (cause) {
       const error = asRingtideError(cause);
-      // Of several devices, some groups may have taken theirs.
+      // With several devices, a partial rejection appears as OUTCOME_UNKNOWN, because other groups may have succeeded.
       const isRefusal = error.spec.judges !== undefined || (all.length > 1 && hasCode(error, "OUTCOME_UNKNOWN"));
       if (!isRefusal) throw error;
       if (all.length === 1 && first.measurements.length === 1) return this.#refused(first, error);
@@ -128,7 +128,7 @@ export class Writer {
     await this.#insert([rows]);
   }
 
-  /** With the types that the series have in the cluster, and without series to which that would do harm. */
+  /** Widens columns to their types in the cluster, and skips those that cannot be converted without loss. */
   #fitted(rows: Rows): Rows {
     const kept = rows.measurements.flatMap((measurement, i) => {
       const path = `${rows.device}.${measurement}`;
@@ -136,7 +136,7 @@ export class Writer {
       const [have, want] = [typeName(column.type), typeName(this.#types.get(path) ?? column.type)];
       if (countOf(column, rows.batch.rows) === 0) return [];
       if (have === want || canWiden(have, want)) return [{ measurement, column: castColumn(column, want) ?? column }];
-      this.#leaveOut(path, `TYPE_MISMATCH: it is ${want} in the cluster, and ${have} in the file`);
+      this.#leaveOut(path, `TYPE_MISMATCH: the series is ${want} in the cluster but ${have} in the file`);
       return [];
     });
     const measurements = kept.map(({ measurement }) => measurement);
@@ -154,7 +154,7 @@ function tabletsOf(rows: Rows): readonly Tablet[] {
   const columns = batch.columns.slice(1);
   const types = columns.map(({ type }, i) => {
     const meant = seriesTypeOf({ type, meaning: meanings?.get(measurements[i] ?? "") });
-    // The values may have been widened for their series.
+    // The values may have been widened to the type of their series.
     return storedType(meant) === type ? meant : type;
   });
   return Array.from(

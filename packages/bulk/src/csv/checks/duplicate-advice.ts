@@ -9,7 +9,7 @@ import { isClock, isDate, isDay, isHalfOfDay } from "../times/dates.ts";
 import { positionsOf } from "../times/time-columns.ts";
 import type { Repeats } from "./duplicates.ts";
 
-/* Decides whether rows with the same time stop an import, and finds the columns that tell them apart. */
+/* Decides whether duplicate timestamps stop an import, and finds the columns that distinguish the rows. */
 
 const MEASUREMENT_WORD =
   /\b(?:tag|tagname|parameter|param|variable|metric|measurement|measurand|signal|pollutant|element|quantity|field|kpi)\b/;
@@ -17,7 +17,7 @@ const DEVICE_WORD =
   /\b(?:station|stations|stn|site|device|location|city|room|machine|node|mote|host|meter|turbine|inverter|plant|asset|building|vehicle|origin|country|region|ort|standort|serial|mac)\b/;
 const OTHER_WORD =
   /\b(?:sensor|channel|name|id|key|source|symbol|series|item|point)\b|(?:station|sensor|device|mote|site|node|meter)id\b/;
-/** Words that may stand beside those above in the header of a name, unlike `temperature` in `room temperature`. */
+/** Words that may accompany those above in an identifier's header, unlike `temperature` in `room temperature`. */
 const FILLER = /\b(?:id|name|code|no|nr|num|number|key|type|entity)\b/g;
 const TIME_WORD =
   /\b(?:time(?! series)|timestamp|date|zeit|uhrzeit|years?|months?|weeks?|days?|hrs?|hh|he|hhmm(?:ss)?|mins?|mm|secs?|seconds?|ms|millis\w*|quarter|slot|am ?pm)\b|(?:hour|minute|period|interval)s?\b/;
@@ -43,29 +43,29 @@ function namesSource(header: string): boolean {
 
 type Groups = readonly (readonly (readonly string[])[])[];
 
-/** The number of different rows in all groups, if only these columns count. */
+/** Counts the distinct rows in all groups, comparing only these columns. */
 function distinctBy(groups: Groups, columns: readonly number[]): number {
   const keysIn = (group: Groups[number]) => new Set(group.map((row) => columns.map((at) => row[at]).join("\0")));
   return groups.reduce((sum, group) => sum + keysIn(group).size, 0);
 }
 
-/** Throws CSV_AMBIGUOUS when rows would replace each other, unless they are few and nothing tells them apart. */
+/** Throws CSV_AMBIGUOUS if rows would overwrite each other, unless they are few and no column distinguishes them. */
 export function checkRepeats(plan: Plan, repeats: Repeats): void {
   const { conflicts, firstConflict } = repeats;
   if (firstConflict === undefined || plan.options.duplicates === "last") return;
   const first = `line ${firstConflict.line}: ${shown(timeTextOf(firstConflict, plan.layout))}`;
-  const what = `${counted(conflicts, "row")} of ${plan.rows.toLocaleString("en-US")} would replace the values of an earlier row with the same time (first in ${first})`;
+  const what = `${counted(conflicts, "row")} of ${plan.rows.toLocaleString("en-US")} would overwrite the values of an earlier row with the same timestamp (first in ${first})`;
   const isMany = conflicts * 10 >= plan.rows;
   const advice =
     labelAdvice(plan, repeats, isMany) ??
     (plan.assumesUtc && repeats.atClockChanges * 2 > conflicts
-      ? "They lie in the night in which clocks go back: name the zone of the times, as in --zone Europe/Berlin"
+      ? "They fall in the night when daylight saving time ends: specify the time zone, as in --zone Europe/Berlin"
       : undefined);
   if (advice !== undefined) throw ambiguous(plan.file.path, `${what}. ${advice}`);
   if (isMany)
     throw ambiguous(
       plan.file.path,
-      `${what}. No column was found that tells them apart. If the last row of each time is the valid one, say --duplicates last, which drops the earlier values`,
+      `${what}. No column distinguishes them. If the last row for each timestamp is correct, pass --duplicates last, which drops the earlier values`,
     );
 }
 
@@ -85,7 +85,7 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
   const finer = searched.find((at) => hasDays && isLike(at, (text) => isClock(text) || isDate(text)) && isEnough([at]));
   if (finer !== undefined && isMany) {
     const columns = isLike(finer, isClock) ? [...positionsOf(plan.layout.time), finer] : [finer];
-    return `There are finer times in ${columnText(plan.layout, finer)}: say --time-column ${flagged(columns)}`;
+    return `There are more precise times in ${columnText(plan.layout, finer)}: pass --time-column ${flagged(columns)}`;
   }
   const labels: number[] = [];
   const isTime = (at: number) =>
@@ -110,11 +110,11 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
   const which = labels.map((at) => shown(names[at] ?? "")).join(" and ");
   const number = labels.find((at) => !namesSource(names[at] ?? "") && isLike(at, (text) => /^\d{1,5}$/.test(text)));
   if (number !== undefined)
-    return `${partAdvice(plan, number, all)}. If it numbers devices or measurements, say ${flags.join(" ")}`;
-  return `They differ in ${which}, so they belong to different series: say ${flags.join(" ")}`;
+    return `${partAdvice(plan, number, all)}. If it identifies devices or measurements, pass ${flags.join(" ")}`;
+  return `They differ in ${which}, so they belong to different series: pass ${flags.join(" ")}`;
 }
 
-/** Names --time-column only if the column's values fit the next finer part of the time. */
+/** Suggests --time-column only if the column's values fit the next smaller time unit. */
 function partAdvice({ layout }: Plan, at: number, rows: Groups[number]): string {
   const { roles, joined } = layout.time;
   const hasDays = isDay(layout.joinTime(rows[0] ?? [])) && (roles.date ?? roles.day) !== undefined;
@@ -122,20 +122,21 @@ function partAdvice({ layout }: Plan, at: number, rows: Groups[number]): string 
   const hasRoom = joined === undefined && (hasDays || (roles.hour !== undefined && roles.second === undefined));
   const fits = hasRoom && rows.every((row) => /^\d+$/.test(row[at] ?? "") && Number(row[at]) <= most);
   const flag = `--time-column ${columnList(layout, [...positionsOf(layout.time), at])}`;
-  const advice = fits ? `If it is the ${part}, say ${flag}. If it is another part` : "If it is";
-  return `They differ in ${columnText(layout, at)}, which may be a part of the time. ${advice}, rewrite the file with the whole time in one column`;
+  const advice = fits ? `If it is the ${part}, pass ${flag}. If it is another part` : "If it is";
+  return `They differ in ${columnText(layout, at)}, which may be part of the time. ${advice}, rewrite the file with the complete time in one column`;
 }
 
 interface TierFacts {
   readonly isMany: boolean;
   readonly isMost: boolean;
-  /** The header or the values of the column suggest a part of the time. */
+  /** Whether the column's header or values suggest that it is part of the time. */
   readonly isTime: (at: number) => boolean;
 }
 
 /**
- * The columns that may name a device, a measurement or a part of the time, the most likely first. Any column of
- * readings tells a few rows apart by chance, so the fewer rows repeat, the more a column has to look like one of names.
+ * Ranks the columns that may hold a device, a measurement or part of the time, most likely first. Any column of
+ * readings distinguishes a few rows by chance, so the fewer duplicates there are, the more a column must look like an
+ * identifier.
  */
 function tiersOf(
   groups: Groups,
@@ -149,7 +150,7 @@ function tiersOf(
   const isText = (at: number) =>
     all.some((row) => /^[^\d+.-]|\p{L}{2}/u.test(row[at] ?? "") && !/^(?:na|nan|null)$/i.test(row[at] ?? ""));
   const filled = columns.filter((at) => !VALUE_NAME.test(names[at] ?? "") && all.every((row) => row[at] !== ""));
-  // A number that is different in each row, as that of a record is, names no device.
+  // A number that is unique per row, such as a record id, does not identify a device.
   const recurs = (at: number) => sizeOf(at) * 2 <= all.length;
   const isRecordId = (at: number) =>
     /^(?:(?:row|record|event|obs\w*|sample|reading) )?(?:id|key)\s*$/.test(wordsOf(names[at] ?? ""));
@@ -171,7 +172,7 @@ function measurementAmong(labels: readonly number[], names: readonly string[], h
   return labels.find((at) => has(at, MEASUREMENT_WORD)) ?? labels.findLast((at) => hasValues && !has(at, DEVICE_WORD));
 }
 
-/** A notice for a file whose rows are of several sources, and never have the same time. */
+/** Returns the flag to suggest if the rows seem to come from several sources, although no timestamp repeats. */
 export function mixedSourcesIn({ columns, measurementAt, deviceColumns, layout }: Plan): string | undefined {
   if (measurementAt !== undefined || deviceColumns.length > 0) return undefined;
   const label = columns.find(({ name, values }) => values.names > 1 && !name.startsWith("root.") && namesSource(name));

@@ -7,8 +7,8 @@ import type { CsvRecord } from "../parsing/records.ts";
 import type { Rows } from "../rows.ts";
 
 /*
- * Finds the rows that have the time and the series of an earlier row. One pass collects an id of each row, and a
- * second compares the values of the rows whose ids repeat. A large file is searched in parts, which bounds the memory.
+ * Finds rows with the same timestamp and series as an earlier row. One pass collects an id per row, and a second
+ * compares the values of rows whose ids repeat. A large file is searched in partitions to bound memory.
  */
 
 const MAX_IDS = 8_000_000;
@@ -17,14 +17,14 @@ const SAMPLE_GROUPS = 2000;
 const SAMPLE_FIELDS = 500_000;
 
 export interface Repeats {
-  /** Rows that have the time of an earlier row of their series. */
+  /** The rows with the same timestamp and series as an earlier row. */
   rows: number;
-  /** Those of them that replace a value by another. */
+  /** Those that overwrite a value with a different one. */
   conflicts: number;
-  /** Those of the conflicts that lie where clocks usually go back. */
+  /** The conflicts in a night when daylight saving time usually ends. */
   atClockChanges: number;
   firstConflict: CsvRecord | undefined;
-  /** The fields of some rows that share their time. */
+  /** A sample of groups of rows that share a timestamp. */
   readonly sample: string[][][];
 }
 
@@ -37,7 +37,7 @@ function hashOf(text: string, seed: number): number {
   return hash >>> 0;
 }
 
-/** Exact for the rows of one key. Rows of different keys get the same id with a chance of 2^-64. */
+/** Rows with the same key never collide. Rows with different keys collide with a probability of 2^-64. */
 function idOf(key: string, ticks: bigint): bigint {
   const offset = key === "" ? 0n : (BigInt(hashOf(key, 0x811c9dc5)) << 32n) | BigInt(hashOf(key, 0x9e3779b9));
   return BigInt.asUintN(64, ticks + offset);
@@ -57,7 +57,7 @@ export async function repeatsOf(rows: Rows, passed: (bytes: number) => void): Pr
   return repeats;
 }
 
-/** In ascending order. */
+/** Returns the ids in this partition that occur more than once, in ascending order. */
 async function repeatedIds(rows: Rows, part: number, parts: number, passed: (bytes: number) => void) {
   let ids = new BigUint64Array(1024);
   let count = 0;
@@ -66,7 +66,7 @@ async function repeatedIds(rows: Rows, part: number, parts: number, passed: (byt
       const time = rows.timeOf(record);
       if (time instanceof Refusal) continue;
       const id = idOf(keyOf(record.fields, rows.plan), time);
-      // Times are multiples of round numbers, so their remainders by a prime spread better.
+      // Timestamps are multiples of round numbers, so reduce them modulo a prime first.
       if (parts > 1 && Number(id % 1_000_003n) % parts !== part) continue;
       if (count === ids.length) {
         const larger = new BigUint64Array(2 * count);
@@ -94,7 +94,7 @@ class Comparison {
   readonly #ids: BigUint64Array;
   readonly #repeats: Repeats;
   readonly #width: number;
-  /** For each id and column, the hash of the latest value. 0: there is none. */
+  /** The hash of the latest value for each id and column, or 0 if there is none. */
   readonly #cells: Uint32Array;
   readonly #isSeen: Uint8Array;
   readonly #sampled = new Map<number, string[][]>();
@@ -145,7 +145,7 @@ class Comparison {
 
   #sample({ fields }: CsvRecord, index: number): void {
     const room = SAMPLE_FIELDS - this.#sampledFields;
-    // Most of the room is kept for the later rows of the groups that were begun.
+    // Reserve most of the sample for later rows of the groups already in it.
     if (!this.#sampled.has(index) && this.#sampled.size < SAMPLE_GROUPS && room > 0.9 * SAMPLE_FIELDS)
       this.#sampled.set(index, []);
     const group = this.#sampled.get(index);
@@ -155,7 +155,7 @@ class Comparison {
   }
 }
 
-/** The values that a row stores, with their columns. None when the row is rejected. */
+/** Returns the column and value of each point that a row writes, or none if the row is rejected. */
 function valuesOf({ fields, quoted }: CsvRecord, targets: readonly Target[] | Refusal): readonly [number, Value][] {
   const values: [number, Value][] = [];
   for (const { columns } of targets instanceof Refusal ? [] : targets)
@@ -167,7 +167,7 @@ function valuesOf({ fields, quoted }: CsvRecord, targets: readonly Target[] | Re
   return values;
 }
 
-/** For a local time that was read as UTC: the nights in which Europe, North America and Oceania end summer time. */
+/** Whether a local time, read as UTC, is in a night when Europe, North America or Oceania ends daylight saving time. */
 function isClockChange(date: Date): boolean {
   const [month, day, hour] = [date.getUTCMonth() + 1, date.getUTCDate(), date.getUTCHours()];
   const isWeek = (month === 10 && day >= 25) || ((month === 11 || month === 4) && day <= 7);

@@ -3,17 +3,17 @@ import { ownText } from "../options.ts";
 import { DAY_MS } from "../times/dates.ts";
 import { RepeatedHour } from "../times/time-reader.ts";
 
-/* What the order of the rows says about their times. A key stands for the device and measurement of a row. */
+/* Draws conclusions from the order of the rows. A key identifies a row's device and measurement. */
 
 const MAX_KEYS = 100_000;
 
-/** Finds out whether the times of each key rise strictly. */
+/** Checks whether the timestamps of each key strictly increase. */
 export class RowOrder {
   readonly #last = new Map<string, bigint>();
   readonly #halfDay: bigint;
-  /** False also when that is not known. */
+  /** Also false if the order is unknown. */
   isAscending = true;
-  /** The first line at which a time goes back by more than half a day. */
+  /** The first line at which the time jumps back by more than 12 hours. */
   wrapLine: number | undefined;
 
   constructor(precision: Precision) {
@@ -37,27 +37,27 @@ export class RowOrder {
 /** The rows of one key in one repeated hour. */
 interface Hour {
   last: bigint;
-  /** The lines at which the local time does not rise, and does not fall. Two of each are enough to know. */
+  /** The first two lines at which the local time does not increase, and does not decrease. Two are enough to decide. */
   readonly notRising: number[];
   readonly notFalling: number[];
 }
 
 /**
- * Decides the hour that is repeated when the clocks go back. In a file that is sorted by time, the local time jumps
- * back exactly once in it. Without that jump, or with several, its rows stay undecided.
+ * Resolves the hour that repeats when daylight saving time ends. In a file sorted by time, the local time jumps back
+ * exactly once in that hour. With no jump or several, its rows stay ambiguous.
  */
 export class RepeatedHours {
   readonly #hours = new Map<string, Hour>();
   readonly #precision: Precision;
   #previous: bigint | undefined;
-  /** Rising steps between rows, minus falling ones. Some files have the newest row first. */
+  /** Increasing minus decreasing steps between rows. Some files start with the newest row. */
   #trend = 0;
 
   constructor(precision: Precision) {
     this.#precision = precision;
   }
 
-  /** The clocks of a zone go back once a year, and never near the new year. */
+  /** The year identifies a repeated hour: clocks go back once per year, and never around New Year. */
   #nameOf(key: string, { earlier }: RepeatedHour): string {
     return `${new Date(Number(earlier / TICKS_PER_MS[this.#precision])).getUTCFullYear()} ${key}`;
   }
@@ -78,7 +78,7 @@ export class RepeatedHours {
     hour.last = ticks;
   }
 
-  /** The time of a row, after all rows were added. */
+  /** Resolves a row's time if possible. Call it after all rows have been added. */
   decide(key: string, time: RepeatedHour, line: number): bigint | RepeatedHour {
     const isRising = this.#trend >= 0;
     const [jump, second] = this.#hours.get(this.#nameOf(key, time))?.[isRising ? "notRising" : "notFalling"] ?? [];

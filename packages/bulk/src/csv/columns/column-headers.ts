@@ -8,15 +8,15 @@ import { positionsOf } from "../times/time-columns.ts";
 
 const TYPED = /^(.*?)\s?[(\uff08](BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|BLOB|OBJECT)[)\uff09]$/s;
 const DEVICE = /^device(?:\((?:TEXT|STRING)\))?$/i;
-/** The header of the values in a file with one row for each measurement. */
+/** The header of the value column in a file with one row per measurement. */
 export const VALUE_NAME = /^_?(?:value|val|wert|messwert|valeur|valor|reading|result|data_?value|tag_?value)$/i;
 
-/** A column of values. */
+/** A value column, as its header describes it. */
 export interface Title {
   readonly at: number;
-  /** As in the file, without the type. */
+  /** The header without its type. */
   readonly name: string;
-  /** Undefined: each row names it. */
+  /** Undefined if each row names its device. */
   readonly device: string | undefined;
   readonly measurement: string;
   readonly type: SeriesTypeName | undefined;
@@ -24,27 +24,27 @@ export interface Title {
 
 export interface Titles {
   readonly columns: readonly Title[];
-  /** The columns that name the device of a row, one level each. */
+  /** The columns that name a row's device, one path level each. */
   readonly deviceColumns: readonly number[];
-  /** The column that names the measurement of a row. */
+  /** The column that names a row's measurement. */
   readonly measurementAt: number | undefined;
-  /** The columns of types that the cluster cannot keep. */
+  /** A message for each column of an unsupported type. */
   readonly foreign: readonly string[];
-  /** The places of the columns without a title. */
+  /** The indexes of the columns without a header. */
   readonly untitled: readonly number[];
-  /** The first column has no header and numbers the rows, as R and pandas write it. It is not imported. */
+  /** The first column holds row numbers and has no header, as R and pandas write it. It is not imported. */
   readonly hasRowNumbers: boolean;
-  /** True for the two forms that IoTDB's tool and export-csv.sh write. */
+  /** Whether the header has one of the two forms that IoTDB's tool and export-csv.sh write. */
   readonly isExported: boolean;
 }
 
-/** The node of a path for any name. */
+/** Turns any name into a path node. */
 export function nodeOf(name: string): string {
   const own = /^`.+`$/s.test(name) ? ownPath(name) : name;
   return isNode(own) ? own : quotedNode(name);
 }
 
-/** Says which series each column is. */
+/** Maps the columns to series. */
 export function titlesOf(path: string, layout: Layout, options: ReadOptions): Titles {
   const { titles, timeAt, sample } = layout;
   const { into } = options;
@@ -65,7 +65,7 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
     taken.set(header, times);
     const name = options.nameColumns === true ? uniqueName(header, at - first, times) : header;
     if (name === "") untitled.push(at);
-    else if (type === "OBJECT") foreign.push(`${name}: there is no type OBJECT`);
+    else if (type === "OBJECT") foreign.push(`${name}: type OBJECT is not supported`);
     else {
       const series = seriesOf(name, deviceColumns.length > 0, into);
       if (typeof series === "string") throw refuse(series);
@@ -75,12 +75,12 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
   const twice = repeatedIn(columns);
   if (twice !== undefined)
     throw refuse(
-      `the title ${shown(twice.name)} is there twice: ${options.nameColumns === true ? "rename one column" : `--name-columns stores the second as ${shown(`${twice.name}_2`)}`}`,
+      `the column header ${shown(twice.name)} appears twice: ${options.nameColumns === true ? "rename one column" : `--name-columns stores the second as ${shown(`${twice.name}_2`)}`}`,
     );
   const filled = untitled.find((at) => sample.length > 0 && valuesAt(at).length * 2 > sample.length);
   if (filled !== undefined)
     throw refuse(
-      `column ${filled - first + 1} has values and no header: --name-columns stores it as column_${filled - first + 1}`,
+      `column ${filled - first + 1} has values but no header: --name-columns stores it as column_${filled - first + 1}`,
     );
   if (measurementAt !== undefined && columns.some(({ name }) => name.startsWith("root.")))
     throw refuse("the headers are paths, so --measurement-column cannot name the series");
@@ -94,7 +94,7 @@ function uniqueName(header: string, at: number, times: number): string {
   return times === 1 ? header : `${header}_${times}`;
 }
 
-/** The first column that goes to the same series as an earlier one. */
+/** Returns the first column that maps to the same series as an earlier one. */
 export function repeatedIn<T extends Title>(columns: Iterable<T>): T | undefined {
   const seen = new Set<string>();
   for (const column of columns)
@@ -102,13 +102,14 @@ export function repeatedIn<T extends Title>(columns: Iterable<T>): T | undefined
   return undefined;
 }
 
-/** The columns that say where a row goes. `used` has all that are no series. */
+/** Finds the device and measurement columns. `used` holds all columns that are not stored as series. */
 function keyColumns(names: readonly string[], layout: Layout, options: ReadOptions, refuse: (what: string) => Error) {
   const used = new Set(positionsOf(layout.time));
   const take = (flag: string, given: string, found: readonly number[] | undefined): readonly number[] => {
     if (found === undefined || found.includes(-1))
       throw refuse(`${flag}: there is no column ${shown(given)}; the header is ${shown(names.join(","))}`);
-    if (found.some((at) => used.has(at))) throw refuse(`${flag}: the column ${shown(given)} has another use already`);
+    if (found.some((at) => used.has(at)))
+      throw refuse(`${flag}: column ${shown(given)} is already used for something else`);
     for (const at of found) used.add(at);
     return found;
   };
@@ -126,7 +127,7 @@ function keyColumns(names: readonly string[], layout: Layout, options: ReadOptio
   return { deviceColumns, measurementAt, used };
 }
 
-/** The series of one measurement of --measurement-column: its value, and `NAME_Quality` for a column Quality. */
+/** Returns the series of one --measurement-column value: `NAME`, and `NAME_Quality` for an extra column Quality. */
 export function titlesFor(measurement: string, columns: readonly Title[]): readonly Title[] {
   const main = columns.length === 1 ? columns[0] : columns.find(({ name }) => VALUE_NAME.test(name));
   return columns.map((column) => {
@@ -135,21 +136,21 @@ export function titlesFor(measurement: string, columns: readonly Title[]): reado
   });
 }
 
-/** Says which device and measurement a row is of. Rows of a file without such columns all have "". */
+/** Identifies a row's device and measurement. The key is "" in a file without such columns. */
 export function keyOf(fields: readonly string[], { deviceColumns, measurementAt }: Titles): string {
   let key = measurementAt === undefined ? "" : (fields[measurementAt]?.trim() ?? "");
   for (const at of deviceColumns) key += `\0${fields[at]?.trim() ?? ""}`;
   return key;
 }
 
-/** A text says why there is none. */
+/** Returns the series for a header, or an error message. */
 function seriesOf(name: string, hasDevices: boolean, into: string | undefined) {
   const isPath = name.startsWith("root.");
   if (isPath && (hasDevices || into !== undefined))
-    return `the title ${shown(name)} has its device, so ${hasDevices ? "the column Device" : "--into"} cannot name one`;
+    return `the column header ${shown(name)} is a full path, so it cannot be combined with ${hasDevices ? "a device column" : "--into"}`;
   if (hasDevices) return { device: undefined, measurement: nodeOf(name) };
   if (!isPath && into === undefined)
-    return `the title ${shown(name)} is no path: name the device, as in --into root.plant.d1 (INTO in the shell)`;
+    return `the column header ${shown(name)} is not a path: specify the device, as in --into root.plant.d1 (INTO in the shell)`;
   try {
     return splitSeries(isPath ? ownPath(name) : `${into}.${nodeOf(name)}`);
   } catch (error) {

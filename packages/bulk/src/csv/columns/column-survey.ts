@@ -5,11 +5,11 @@ import { isMissing, plainNumber, shortDecimal, splitUnit } from "./numbers.ts";
 
 const WHOLE = /^[+-]?\d+$/;
 const BOOLEAN = /^(?:true|false)$/i;
-/** Such as 007: a number would lose the zeros. */
+/** A code such as 007, whose leading zeros a number would lose. */
 const CODE = /^0\d+$/;
-/** Such as A7 or 12-B. */
+/** An identifier such as A7 or 12-B. */
 const IDENTIFIER = /^(?=.*\d)[\w-]+$/;
-/** What loggers and historians write for a failed reading. */
+/** The markers that data loggers and historians write for a failed reading. */
 const FAILURE = /^(?:[-?*._/]+|bad|err(?:or)?|none|nil|missing|invalid|no ?data|n\.?[ad]\.?|mm?|#.+|fault|offline)$/i;
 /** Numbers that often stand for a missing value. */
 const SENTINELS = new Set([
@@ -19,7 +19,7 @@ const SENTINELS = new Set([
 const MAX_INT32 = 2 ** 31 - 1;
 const MAX_WORDS = 8;
 
-/** Counts the first different keys only. */
+/** Counts occurrences, but only of the first few distinct keys. */
 function count<T>(counts: Map<T, number> | undefined, key: T): Map<T, number> {
   const map = counts ?? new Map<T, number>();
   const before = map.get(key);
@@ -27,25 +27,25 @@ function count<T>(counts: Map<T, number> | undefined, key: T): Map<T, number> {
   return map;
 }
 
-/** Why a column that looks like one of measurements cannot be stored as it is. */
+/** Why a column that looks numeric cannot be stored as is. */
 export interface ValueDoubt {
   readonly kind: "words" | "notFinite" | "forms";
-  /** Says what and where. */
+  /** The problem and its location. */
   readonly what: string;
-  /** The texts that --null would remove. Empty when there are too many. */
+  /** The words to suggest for --null. Empty if there are too many. */
   readonly words: readonly string[];
 }
 
-/** Looks at all values of a column, and then says what they are. */
+/** Collects statistics on all values of a column to infer its type. */
 export class ColumnSurvey {
-  /** Numbers that can be read with one decimal sign only. */
+  /** Counts the numbers that are valid with only one decimal separator. */
   readonly only = { point: 0, comma: 0 };
-  /** The first number with a point, and with a comma, that both signs read, and differently: `1.234`, `1,234`. */
+  /** The first numbers such as `1.234` and `1,234`, whose value depends on the decimal separator. */
   readonly twofold: Partial<Record<DecimalSign, string>> = {};
-  /** True for the words of --null. */
+  /** Matches the words of --null. */
   readonly #isNull: ((text: string) => boolean) | undefined;
   hasBareTexts = false;
-  /** The words that were taken for no value. */
+  /** Counts the words that were read as null. */
   missing: Map<string, number> | undefined;
   #numbers = 0;
   #notFiniteCells = 0;
@@ -68,7 +68,7 @@ export class ColumnSurvey {
     this.#isNull = isNull;
   }
 
-  /** `isText`: its quotes say so. */
+  /** `isText` means that the field's quotes mark it as text. */
   add(field: string, isQuoted: boolean, isText: boolean, line: number): void {
     const text = field.trim();
     if (text === "" && !isText) return;
@@ -93,7 +93,7 @@ export class ColumnSurvey {
   #addValue(text: string, line: number): boolean {
     const short = shortDecimal(text);
     const pointAt = short === undefined ? -1 : text.indexOf(".");
-    // Most values are such. They need no second reading, because the point cannot separate thousands.
+    // Fast path for most values: the point cannot be a thousands separator, so there is only one reading.
     if (short !== undefined && pointAt >= 0 && text.length - pointAt !== 4) {
       this.only.point++;
       this.#numbers++;
@@ -136,7 +136,7 @@ export class ColumnSurvey {
     else if (isOutside) [this.#least, this.#most] = [Math.min(this.#least, value), Math.max(this.#most, value)];
   }
 
-  /** The numbers such as -9999 that lie far from all other values, with their counts. */
+  /** The numbers such as -9999 that are far from all other values, with their counts. */
   get sentinels(): readonly (readonly [number, number])[] {
     const [least, most] = [this.#least, this.#most];
     const isFar = (value: number) =>
@@ -144,35 +144,35 @@ export class ColumnSurvey {
     return [...(this.#sentinels ?? [])].filter(([value]) => isFar(value));
   }
 
-  /** The unit that follows all numbers. Beside `1.2 kW`, a plain `903` may be in another unit. */
+  /** The unit, if all numbers have the same one. Next to `1.2 kW`, a bare `903` may be in another unit. */
   get unit(): string | undefined {
     const [unit, cells] = this.#units?.entries().next().value ?? [];
     return this.#units?.size === 1 && (cells ?? 0) >= this.#numbers - this.#notFiniteCells ? unit : undefined;
   }
 
-  /** The number of different texts, as far as they are counted, if the texts repeat like names. Else 0. */
+  /** The number of distinct strings (capped) if they repeat like identifiers, otherwise 0. */
   get names(): number {
     const size = this.#words?.size ?? 0;
     return this.#numbers === 0 && this.#words?.values().some((times) => times > 1) === true ? size : 0;
   }
 
   get #whyMixedForms(): string | undefined {
-    if (this.#booleans > 0) return "it has true or false beside numbers";
-    if (this.only.point > 0 && this.only.comma > 0) return "it has decimal points and decimal commas";
+    if (this.#booleans > 0) return "it mixes booleans and numbers";
+    if (this.only.point > 0 && this.only.comma > 0) return "it mixes decimal points and decimal commas";
     if (this.#units === undefined || this.unit !== undefined) return undefined;
     const units = [...this.#units.keys()].join(", ");
     return this.#units.size === 1
       ? `only some numbers have the unit ${units}`
-      : `its numbers differ in their units (${units})`;
+      : `its numbers have different units (${units})`;
   }
 
-  /** Why a column that has numbers is one of texts. */
+  /** Why a column that contains numbers is inferred as text. */
   get whyText(): string | undefined {
     if (this.#numbers === 0) return undefined;
     return this.#texts > this.#numbers ? this.#firstText : (this.#whyMixedForms ?? this.#firstText);
   }
 
-  /** Undefined for a column of plain numbers, and for one of notes or codes in which some are numbers. */
+  /** Undefined for a plain numeric column, and for a column of notes or codes that has some numbers. */
   get doubt(): ValueDoubt | undefined {
     const notFinite = [...(this.#notFinite?.keys() ?? [])];
     if (this.whyText === undefined)
@@ -187,16 +187,16 @@ export class ColumnSurvey {
     const forms = this.#whyMixedForms;
     const areMeasured = this.#hasFractions || this.#units !== undefined;
     if (forms !== undefined) return areMeasured ? { kind: "forms", what: forms, words: [] } : undefined;
-    // Texts with digits, such as <0.5, are values: --null would lose them.
+    // Text with digits, such as <0.5, is a value that --null would lose.
     const areMarkers = hasFewWords && words.every((word) => word !== "" && !/\p{Nd}/u.test(word.replace(/^#.*/, "")));
     return { kind: "words", what: this.#firstText ?? "", words: areMarkers ? [...words, ...notFinite] : [] };
   }
 
-  /** What all values allow. As in SQL, numbers are DOUBLE, unless that would change a whole one. */
+  /** Infers a type that fits all values. As in SQL, numbers are DOUBLE, unless that would change an integer. */
   type(wanted: ReadOptions["types"] = {}): DataTypeName {
     if (this.whyText !== undefined || this.#firstText !== undefined) return "TEXT";
     if (this.#booleans > 0) return wanted.boolean ?? "BOOLEAN";
-    // As texts, a column of `NA` would create a series that makes texts of the numbers in later files.
+    // As TEXT, a column of only `NA` would create a series that stores the numbers of later files as text.
     if (this.#numbers === 0) return this.missing === undefined ? "TEXT" : "DOUBLE";
     const kind: ValueKind = this.#hasFractions ? "double" : this.#largestWhole > MAX_INT32 ? "long" : "int";
     return wanted[kind] ?? (kind === "long" && !Number.isSafeInteger(this.#largestWhole) ? "INT64" : "DOUBLE");

@@ -1,6 +1,6 @@
 import type { DecimalSign } from "../options.ts";
 
-/* The ways in which people write numbers. */
+/* Parses numbers in regional formats and with units. */
 
 const PLAIN = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const WORDS = /^([+-]?)(?:(nan)|inf|infinity)$/i;
@@ -10,12 +10,12 @@ const GROUPED: Readonly<Record<DecimalSign, RegExp>> = {
 };
 const MISSING = /^(?:|null|na|#?n\/a)$/i;
 
-/** True for what stands for no value in a column that has no texts. */
+/** Whether the text means null in a non-text column. */
 export function isMissing(text: string): boolean {
   return text.length <= 4 && MISSING.test(text);
 }
 
-/** The number as `Number` reads it. Undefined when the text is none with that decimal sign. */
+/** Normalizes a number for `Number`. Returns undefined if it is invalid with this decimal separator. */
 export function plainNumber(given: string, sign: DecimalSign): string | undefined {
   if (sign === "point" && PLAIN.test(given)) return given;
   const text = given.replace("\u2212", "-");
@@ -42,7 +42,7 @@ export function isUnit(text: string): boolean {
   return text.length <= 16 && UNIT.test(text);
 }
 
-/** The number and the unit of `21.5 °C`. Undefined for other texts, and for labels such as `4A`. */
+/** Splits `21.5 °C` into number and unit. Returns undefined for other text, and for labels such as `4A`. */
 export function splitUnit(text: string): readonly [number: string, unit: string] | undefined {
   const [, number = "", space, unit = ""] = (text.length <= 48 && NUMBER_AND_REST.exec(text)) || [];
   const mayBeLabel = space === "" && /^[ABCFJKLNSd]$/.test(unit) && /^\d+$/.test(number);
@@ -50,10 +50,10 @@ export function splitUnit(text: string): readonly [number: string, unit: string]
 }
 
 const [ZERO, NINE, POINT, MINUS] = [48, 57, 46, 45];
-/** Numbers of so many digits are exact in a double, and so are these powers. Their quotient is then rounded once. */
+/** Up to 15 digits and these powers are exact in a double, so their quotient is rounded only once. */
 const POWERS_OF_TEN = Array.from({ length: 16 }, (_, digits) => Number(`1e${digits}`));
 
-/** What `Number` makes of most fields, such as `-21.5`, several times as fast. Undefined for all others. */
+/** Parses simple decimals such as `-21.5` several times faster than `Number`. Returns undefined for other fields. */
 export function shortDecimal(field: string): number | undefined {
   const first = field.charCodeAt(0) === MINUS ? 1 : 0;
   if (field.length === first || field.length - first >= POWERS_OF_TEN.length) return undefined;

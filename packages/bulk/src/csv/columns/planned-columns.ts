@@ -8,7 +8,7 @@ import { ColumnSurvey } from "./column-survey.ts";
 import type { ValueForm } from "./value-reader.ts";
 
 export interface PlannedColumn extends Title, ValueForm {
-  /** What all its values allow, for a series that neither the title nor the cluster knows. */
+  /** The type inferred from the values. It applies if neither the header nor the cluster has one. */
   readonly inferred: DataTypeName;
   readonly values: ColumnSurvey;
 }
@@ -30,7 +30,7 @@ function matcherOf(words: readonly string[]): ((text: string) => boolean) | unde
   return (text) => texts.has(text) || (numbers.size > 0 && numbers.has(numberOf(text)));
 }
 
-/** Looks at the values of all series of a file, and then says how each is written. */
+/** Examines the values of all series in a file, and decides the format of each. */
 export class ValueSurvey {
   readonly #path: string;
   readonly #layout: Layout;
@@ -52,7 +52,7 @@ export class ValueSurvey {
   #surveyed(titles: readonly Title[]): readonly Surveyed[] {
     const { nulls = [], columnTypes = [] } = this.#options;
     return titles.map((title, i) => {
-      // Flags name a series, or with --measurement-column also the column of all measurements.
+      // A flag names a series or, with --measurement-column, the column that all measurements share.
       const names = [title.name, this.#titles.columns[i]?.name ?? ""];
       const [name, type = title.type] =
         names.map((one) => columnTypes.findLast(([of]) => of === one)).find(Boolean) ?? [];
@@ -73,7 +73,7 @@ export class ValueSurvey {
     if ((this.#byMeasurement.size + 1) * columns.length > MAX_COLUMNS)
       throw unreadable(
         this.#path,
-        `--measurement-column gives more than ${MAX_COLUMNS.toLocaleString("en-US")} series a device, which is the limit: split the file`,
+        `--measurement-column exceeds the limit of ${MAX_COLUMNS.toLocaleString("en-US")} series per device: split the file`,
       );
     const name = ownText(key);
     const made = this.#surveyed(titlesFor(name, columns));
@@ -83,7 +83,7 @@ export class ValueSurvey {
 
   add({ fields, quoted, line }: CsvRecord): void {
     const { timeAt, dialect } = this.#layout;
-    // Where all fields have quotes, or a field needs them, they do not tell texts from numbers.
+    // Quotes do not mark text if all fields are quoted, or if the field needs them anyway.
     const marksTexts = this.#titles.isExported && quoted !== undefined && quoted[timeAt] !== true;
     for (const { at, values } of this.#columnsOf(fields)) {
       const field = fields[at] ?? "";
@@ -97,7 +97,7 @@ export class ValueSurvey {
     return [...this.#byMeasurement.values()].flat();
   }
 
-  /** True when a column of numbers has one that only this decimal sign reads. */
+  /** Whether any numeric column has a number that is valid only with this decimal separator. */
   has(sign: DecimalSign): boolean {
     return this.#all.some((column) => column.values.only[sign] > 0 && isNumeric(column));
   }
@@ -114,7 +114,7 @@ export class ValueSurvey {
       if (decimal === undefined && isNumeric(column))
         throw ambiguous(
           path,
-          `${values.twofold.comma ?? values.twofold.point} in the column ${shown(name)} could be a fraction or thousands: say --decimal point or --decimal comma`,
+          `${values.twofold.comma ?? values.twofold.point} in column ${shown(name)} could have a decimal or a thousands separator: pass --decimal point or --decimal comma`,
         );
       const hasNullWord = this.#titles.isExported && !values.hasBareTexts;
       const form = { decimal, hasNullWord, isPadded: isPadded && at > 0, unit: values.unit };
@@ -128,13 +128,15 @@ export class ValueSurvey {
     const twice = isLong ? repeatedIn(this.#all) : undefined;
     if (twice !== undefined)
       throw unreadable(this.#path, `two columns would be stored as the series ${shown(twice.name)}: rename one`);
-    // A file with one row for each measurement need not have all of them.
+    // A file with one row per measurement need not contain every measurement.
     const [unused] = this.#options.columnTypes?.find(([name]) => !isLong && !this.#usedTypes.has(name)) ?? [];
-    if (unused !== undefined) throw unreadable(this.#path, `--type: there is no column of values ${shown(unused)}`);
+    if (unused !== undefined) throw unreadable(this.#path, `--type: there is no value column ${shown(unused)}`);
   }
 }
 
-/** A sign separates thousands only where the column allows no other reading. Undefined: the user has to say. */
+/**
+ * Chooses the decimal separator, or undefined if ambiguous. Assumes a thousands separator only if nothing else fits.
+ */
 function decimalOf(
   { only, twofold }: ColumnSurvey,
   file: Readonly<Record<DecimalSign | "hasSemicolons", boolean>>,

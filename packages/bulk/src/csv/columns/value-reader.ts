@@ -4,20 +4,20 @@ import { type DecimalSign, Refusal, shown } from "../options.ts";
 import type { TimeReader } from "../times/time-reader.ts";
 import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
 
-/** Null: the row has no value in this column. */
+/** Parses a field. Returns null if the row has no value in this column. */
 export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
 
-/** How the values of a column are written. */
+/** The format of a column's values. */
 export interface ValueForm {
-  /** Undefined: the column does not show it. */
+  /** Undefined if the values do not show it. */
   readonly decimal: DecimalSign | undefined;
-  /** All its texts stand in quotes, so a `null` without them is none. */
+  /** All text in the column is quoted, so an unquoted `null` means null. */
   readonly hasNullWord: boolean;
-  /** The file has a space behind each separator, which is no part of a text. */
+  /** A space follows each separator and is not part of the text. */
   readonly isPadded: boolean;
-  /** What follows each number. */
+  /** The unit that follows each number. */
   readonly unit?: string | undefined;
-  /** True for the words of --null, in a column of texts and in another. */
+  /** Match the words of --null: `isNullText` in a text column, `isNull` in any other. */
   readonly isNullText?: ((text: string) => boolean) | undefined;
   readonly isNull?: ((text: string) => boolean) | undefined;
 }
@@ -47,7 +47,7 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
     const text = field.trim();
     if (isMissing(text) || isNull?.(text) === true) return null;
     const number = unit !== undefined && text.endsWith(unit) ? text.slice(0, -unit.length).trimEnd() : text;
-    return read(number) ?? new Refusal(`${shown(text)} is no ${type}`);
+    return read(number) ?? new Refusal(`${shown(text)} is not a valid ${type}`);
   };
   const isPlain = type === "DOUBLE" && decimal === "point" && isNull === undefined;
   return isPlain ? (field) => shortDecimal(field) ?? readField(field) : readField;
@@ -55,12 +55,14 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
 
 type TextReader = (text: string) => Value | Refusal | undefined;
 
-/** Takes what is the same with both decimal signs. */
+/** Accepts only values that are the same with both decimal separators. */
 function eitherReader(withPoint: TextReader, withComma: TextReader): TextReader {
   return (text) => {
     const value = withPoint(text);
     if (value instanceof Refusal || Object.is(value, withComma(text))) return value;
-    return new Refusal(`${shown(text)} could be a fraction or thousands: say --decimal point or --decimal comma`);
+    return new Refusal(
+      `${shown(text)} could have a decimal or a thousands separator: pass --decimal point or --decimal comma`,
+    );
   };
 }
 
@@ -106,7 +108,7 @@ function doubleOf(plain: string | undefined): number | undefined {
   return Number.isFinite(value) || !/\d/.test(plain) ? value : undefined;
 }
 
-/** A FLOAT may round fractions. A whole number must come back as it was written. */
+/** A FLOAT may round fractions, but an integer must read back as it was written. */
 function floatOf(plain: string | undefined): number | undefined {
   const value = doubleOf(plain);
   if (value === undefined || !Number.isFinite(value)) return value;
@@ -115,7 +117,7 @@ function floatOf(plain: string | undefined): number | undefined {
   return FLOAT_DIGITS.some((digits) => Number(rounded.toPrecision(digits)) === value) ? rounded : undefined;
 }
 
-/** 2026-01-31 is 20260131. Spreadsheets add midnight to a day. */
+/** Converts 2026-01-31 to 20260131. Ignores a time of midnight, which spreadsheets add to dates. */
 function dayOf(iso: string | Refusal | undefined): number | Refusal | undefined {
   return typeof iso === "string" ? parseDate(iso.replace(/T00:00:00$/, "")) : iso;
 }

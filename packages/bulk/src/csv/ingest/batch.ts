@@ -17,7 +17,7 @@ export interface Rejected {
 export interface WriteParts {
   readonly session: Session;
   readonly signal: AbortSignal;
-  /** Devices that the import creates are aligned. */
+  /** Create new devices as aligned. */
   readonly isAligned?: boolean;
 }
 
@@ -29,26 +29,25 @@ interface Gathered {
   readonly columns: (Value | null)[][];
 }
 
-/** Rows that follow each other in the file, and are written together. */
+/** Consecutive rows of the file that are written together. */
 export class Batch {
   readonly #devices = new Map<Target, Gathered>();
-  /** Rows beyond the year 9999. Most clusters refuse them, and would refuse the rows beside them too. */
+  /** Rows after the year 9999. Most clusters reject them, which would fail the other rows of the insert too. */
   readonly #lateDevices = new Map<Target, Gathered>();
   readonly #lateFrom: bigint;
   readonly #rejected: Rejected[] = [];
   /** The values of the row that is being added. */
   readonly #values: (Value | null)[] = [];
   rows = 0;
-  /** The number of fields. */
   fields = 0;
-  /** No less than the rows take as tablets. */
+  /** An upper bound on the rows' size as tablets. */
   sizeBytes = 0;
   lastLine = 0;
   /** Rows without any value. */
   empty = 0;
-  /** Rows whose time has lost digits. */
+  /** Rows whose timestamp lost digits. */
   shortened = 0;
-  /** After the write: the rows of devices that were already older than their TTL. */
+  /** Set by `write`: the rows already older than their TTL, counted once per device. */
   expired = 0;
 
   constructor(precision: Precision) {
@@ -59,7 +58,7 @@ export class Batch {
     return 16 * fields.length + 3 * text.length;
   }
 
-  /** Takes all values of a row, or none. */
+  /** Adds all values of a row, or rejects the row. */
   add(record: CsvRecord, time: bigint, targets: readonly Target[]): void {
     const { fields, quoted } = record;
     const values = this.#values;
@@ -112,7 +111,7 @@ export class Batch {
     this.lastLine = record.line;
   }
 
-  /** Returns the rejected rows in their order. Rejects when the cluster cannot take rows. */
+  /** Returns the rejected rows in file order. Rejects if the cluster cannot accept rows. */
   async write(how: WriteParts): Promise<readonly Rejected[]> {
     const usual = await writeAll([...this.#devices.values()], how);
     const late = await writeAll([...this.#lateDevices.values()], how);
@@ -121,7 +120,7 @@ export class Batch {
   }
 }
 
-/** Returns the rows that have a value of a series that the cluster has refused. */
+/** Writes the rows, and returns those with a value in a series that the cluster rejected. */
 async function writeAll(all: readonly Gathered[], how: WriteParts): Promise<{ rejected: Rejected[]; expired: number }> {
   const { session, signal, isAligned = false } = how;
   const refused = new Map<string, string>();

@@ -8,8 +8,8 @@ import type { Rejected } from "./batch.ts";
 export const REJECTS_SUFFIX = ".failed.csv";
 
 /**
- * Adds rows to the file of rejected rows, and returns its new size. What it has beyond `sizeBytes` is of an earlier
- * import, or of a batch that is being repeated. Rows stay as they were, so that the mended file reads like the first.
+ * Appends to the rejected-rows file and returns its new size. Content beyond `sizeBytes` is from an earlier import or a
+ * repeated batch, and is discarded. Rows are copied verbatim, so that the corrected file parses like the original.
  */
 export async function addRejects(
   path: string,
@@ -20,11 +20,11 @@ export async function addRejects(
   const { separator } = layout.dialect;
   const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
   const lines = rows.map(({ record, reason }) => {
-    // Without these signs it is one field, however the file quotes.
+    // Without these characters, the reason is one field in any dialect.
     const plain = reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
     return `${field(`line ${record.line}: ${plain}`)}${separator}${withoutReason(record.text, layout)}\n`;
   });
-  // The mark tells spreadsheets that it is UTF-8, and an import too, whatever --encoding says.
+  // The byte order mark identifies UTF-8 to spreadsheets, and to an import regardless of --encoding.
   if (sizeBytes === 0)
     lines.unshift(`\ufeff${field(reasonTitle(decided))}${separator}${withoutReason(layout.titles.text, layout)}\n`);
   const bytes = Buffer.from(lines.join(""));
@@ -37,7 +37,7 @@ export async function addRejects(
   return sizeBytes + bytes.length;
 }
 
-/** A row that is rejected again gets its new reason only. */
+/** A row that is rejected again keeps only its new reason. */
 function withoutReason(text: string, layout: Layout): string {
   if (!hasReasons(layout)) return text;
   const from = text.startsWith('"') ? text.indexOf('"', 1) : 0;

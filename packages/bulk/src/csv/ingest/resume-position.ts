@@ -4,7 +4,7 @@ import { ResumeFile, type ResumeOptions } from "../../writing/resume-file.ts";
 import type { ReadOptions } from "../options.ts";
 import { firstBytesOf, type TextFile } from "../parsing/text-file.ts";
 
-/** All rows up to the one that begins in `line` are in the cluster, or in the file of rejected rows. */
+/** A resume position: all rows up to the one that starts at `line` are in the cluster or in the rejected-rows file. */
 export interface Place {
   readonly line: number;
   readonly rows: number;
@@ -12,9 +12,9 @@ export interface Place {
   readonly rejectedBytes: number;
   /** Rows without any value. */
   readonly empty: number;
-  /** Rows whose time has lost digits. */
+  /** Rows whose timestamp lost digits. */
   readonly shortened: number;
-  /** Rows of devices that were already older than their TTL. */
+  /** Rows already older than their TTL, counted once per device. */
   readonly expired: number;
 }
 
@@ -32,14 +32,14 @@ export async function resumeImport(parts: ResumeOptions, file: TextFile, options
   const resumeFile = new ResumeFile<Place>(parts, fingerprint, "-fd");
   const saved = await resumeFile.read();
   if (saved === undefined) return { resumeFile, first: START };
-  // The files of 0.3.0 have fewer counts.
+  // Resume files of release 0.3.0 have fewer counters.
   const place = { ...START, ...saved.position };
   let reason: string | undefined;
-  if (!saved.matches) reason = "the file, the flags or the cluster are others";
-  else if (saved.deletedGroup !== undefined) reason = `${saved.deletedGroup} was deleted since`;
+  if (!saved.matches) reason = "the file, the flags or the cluster changed";
+  else if (saved.deletedGroup !== undefined) reason = `${saved.deletedGroup} has been deleted`;
   else if (((await disk.stat(rejectsPath))?.sizeBytes ?? 0) < place.rejectedBytes)
-    reason = `${rejectsPath} has lost rows`;
-  if (reason === undefined) say(`going on after line ${place.line}, as ${path} says: remove it to begin anew`);
-  else say(`${path} does not count, because ${reason}: the import begins anew`);
+    reason = `${rejectsPath} is missing rows`;
+  if (reason === undefined) say(`resuming after line ${place.line}; to start from scratch, remove ${path}`);
+  else say(`ignoring ${path} because ${reason}: importing from scratch`);
   return { resumeFile, first: reason === undefined ? place : START };
 }

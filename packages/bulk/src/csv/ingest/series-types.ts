@@ -4,7 +4,7 @@ import type { SeriesTypeName } from "@ringtide/tsfile";
 
 type Types = ReadonlyMap<string, SeriesTypeName>;
 
-/** Asks the cluster which types the series of a device have, or will get from a template. */
+/** Looks up the types that a device's series have in the cluster, or will get from a template. */
 export class SeriesTypes {
   readonly #session: Session;
   readonly #signal: AbortSignal;
@@ -16,7 +16,7 @@ export class SeriesTypes {
     this.#signal = signal;
   }
 
-  /** Returns what gives the type of a measurement or an alias, if there is one. */
+  /** Returns a lookup from measurement or alias to type. */
   async of(device: string): Promise<(measurement: string) => SeriesTypeName | undefined> {
     const own = new Map<string, SeriesTypeName>();
     for await (const [path, alias, type] of this.#rows(
@@ -52,8 +52,8 @@ export class SeriesTypes {
   }
 
   /**
-   * The first column and the named ones. There are no rows for a user who may write and not look, for a name that only
-   * tablets can say, and for templates in a cluster that has none yet.
+   * Yields the first column and the wanted ones. Yields nothing if the user may write but not read, if the name is
+   * valid only in tablets, or if the cluster does not support templates yet.
    */
   async *#rows(statement: () => Parameters<Session["execute"]>[0], ...wanted: readonly string[]) {
     try {
@@ -82,7 +82,7 @@ function backQuoted(name: string): string {
   return `\`${name.replaceAll("`", "``")}\``;
 }
 
-/** `GPS.` for `root.cars.c1.GPS` when the template has `GPS.lat`. Empty for a device that gets the whole template. */
+/** Returns `GPS.` for `root.cars.c1.GPS` if the template has `GPS.lat`, and "" for a device with the whole template. */
 function nestedPrefix(device: string, setOn: string, types: Types | undefined): string {
   for (let dot = device.indexOf(".", setOn.length); dot >= 0; dot = device.indexOf(".", dot + 1)) {
     const prefix = `${device.slice(dot + 1)}.`;

@@ -11,17 +11,17 @@ import type { Plan } from "../plan.ts";
 import type { TimeReader } from "../times/time-reader.ts";
 import { SeriesTypes } from "./series-types.ts";
 
-/** A device, and the columns of the file that go to it. */
+/** A device and the columns that are written to it. */
 export interface Target {
   readonly device: string;
   readonly columns: readonly TargetColumn[];
 }
 
-/** A column of the file, and a type as which it is stored. */
+/** A column and one type that it is stored as. */
 export interface ColumnUse {
   readonly column: PlannedColumn;
   readonly type: SeriesTypeName;
-  /** Only the values say which type a series gets. */
+  /** Whether some series gets this type only by inference from the values. */
   isInferred: boolean;
 }
 
@@ -39,17 +39,16 @@ interface TargetParts {
 }
 
 const QUERIES_AT_ONCE = 8;
-/** With more keys than this, the cluster is asked for their types again. */
+/** Beyond this many keys, the cache is cleared and types are looked up again. */
 const MAX_KNOWN_KEYS = 50_000;
 
 /**
- * Knows where the values of a row go, and as which type: that of the title, of the series, of its template, or of all
- * values.
+ * Maps rows to series. A type comes from the header, the existing series, its template or the values, in that order.
  */
 export class Targets {
   readonly #parts: TargetParts;
   readonly #types: SeriesTypes;
-  /** By the key of a row. */
+  /** Keyed by `keyOf`. */
   readonly #known = new Map<string, readonly Target[] | Refusal>();
   /** With --measurement-column, many keys have the same device. */
   readonly #typesByDevice = new Map<string, ReturnType<SeriesTypes["of"]>>();
@@ -61,12 +60,12 @@ export class Targets {
     this.#types = new SeriesTypes(parts.session, parts.plan.file.signal);
   }
 
-  /** The columns of the records that were learnt. */
+  /** The columns of the records passed to `learn`. */
   get uses(): readonly ColumnUse[] {
     return [...this.#columns.values()].flat();
   }
 
-  /** Has to be awaited before `of` is asked for these records. */
+  /** Must complete before `of` is called for these records. */
   async learn(records: readonly CsvRecord[]): Promise<void> {
     const { plan } = this.#parts;
     if (this.#known.size > MAX_KNOWN_KEYS) {
@@ -130,13 +129,14 @@ export class Targets {
   }
 }
 
-/** `levels`: the fields of the device's columns. The first may be a whole path. */
+/** `levels` holds the fields of the device columns. The first may be a full path. */
 function deviceOf(levels: readonly string[], into: string | undefined): string | Refusal {
   const [text = "", ...below] = levels;
   if (levels.includes("")) return new Refusal("the row has no device");
   const isPath = text.startsWith("root.");
   if (isPath === (into !== undefined))
-    return new Refusal(`the device ${shown(text)} ${isPath ? "is a path: leave out" : "is no path: it needs"} --into`);
+    // `check` in import.ts recognizes this reason by its ending.
+    return new Refusal(`the device ${shown(text)} ${isPath ? "is a full path: omit" : "is not a path: pass"} --into`);
   const device = [isPath ? ownPath(text) : `${into}.${nodeOf(text)}`, ...below.map(nodeOf)].join(".");
   try {
     splitPath(device);

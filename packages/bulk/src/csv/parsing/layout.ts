@@ -8,12 +8,12 @@ import { decidedIn } from "./reason-header.ts";
 import { type CsvRecord, type Dialect, isBlank, recordsOf } from "./records.ts";
 import { type TextFile, textOf, unreadable } from "./text-file.ts";
 
-/* Finds the separator, the header and the columns of the time, from the beginning of a file. */
+/* Detects the separator, the header and the time columns from the start of a file. */
 
 const SEPARATORS = [",", ";", "\t", "|"];
 const SAMPLE_RECORDS = 1000;
 const SAMPLE_CHARACTERS = 1024 * 1024;
-/** Enough for a header with its rows of units, however long the lines are. */
+/** Enough for a header and its units rows, however long the lines are. */
 const MIN_SAMPLE_RECORDS = 8;
 const MAX_UNIT_ROWS = 4;
 const MAX_CANDIDATES = 8;
@@ -21,55 +21,55 @@ export const MAX_COLUMNS = 100_000;
 
 export interface Layout {
   readonly dialect: Dialect;
-  /** The header. Its line is 0 when it comes from --header. */
+  /** The header. Its line is 0 if it comes from --header. */
   readonly titles: CsvRecord;
-  /** The rows above the header that are not empty. */
+  /** The non-empty rows above the header. */
   readonly preamble: readonly CsvRecord[];
   /** The rows between the header and the data, such as units. */
   readonly unitRows: readonly CsvRecord[];
   /** The data begins after this line. */
   readonly lastHeaderLine: number;
   readonly time: TimeColumns;
-  /** The first column of the time. */
+  /** The index of the first time column. */
   readonly timeAt: number;
   readonly joinTime: (fields: readonly string[]) => string;
-  /** The first rows of data. */
+  /** The first data rows. */
   readonly sample: readonly CsvRecord[];
 }
 
-/** The time of a row as one text. */
+/** Joins a row's time columns into one string. */
 export function timeTextOf({ fields }: CsvRecord, { joinTime }: Layout): string {
   return joinTime(fields);
 }
 
-/** True for a file of rejected rows. */
+/** Whether this is a rejected-rows file. */
 export function hasReasons({ titles, timeAt }: Layout): boolean {
   return timeAt > 0 && decidedIn(titles.fields) !== undefined;
 }
 
-/** The position of the column that a flag names by its header, or by its number from 1. -1 when there is none. */
+/** Returns the index of the column that a flag names by header or by number (starting at 1), or -1. */
 export function columnNamed(names: readonly string[], name: string): number {
   const at = names.findIndex((one) => one === name || one.replace(/\([A-Z]+\d*\)$/, "") === name);
   if (at >= 0 || !/^[1-9]\d*$/.test(name)) return at;
-  // The same flags must work for the file of rejected rows, which has one more column.
+  // The same flags must work for the rejected-rows file, which has an extra first column.
   const position = Number(name) - (decidedIn(names) === undefined ? 1 : 0);
   return position < names.length ? position : -1;
 }
 
-/** Like `columnNamed`, for one column or a list with commas. Undefined when one is missing. */
+/** Like `columnNamed`, but also accepts a comma-separated list. Returns undefined if any column is missing. */
 export function columnsNamed(names: readonly string[], list: string): readonly number[] | undefined {
   const whole = columnNamed(names, list);
   const all = whole >= 0 ? [whole] : list.split(",").map((name) => columnNamed(names, name.trim()));
   return all.includes(-1) ? undefined : all;
 }
 
-/** For messages: `the column 'Read at'`, or `column 1` without a header. */
+/** Names a column in a message: `column 'Read at'`, or `column 1` if it has no header. */
 export function columnText({ titles }: Layout, at: number): string {
   const name = titles.fields[at]?.trim() ?? "";
-  return name === "" ? `column ${at + 1}` : `the column ${shown(name)}`;
+  return name === "" ? `column ${at + 1}` : `column ${shown(name)}`;
 }
 
-/** The value of a flag that names these columns. */
+/** Formats these columns as a flag value. */
 export function columnList({ titles }: Layout, columns: readonly number[]): string {
   const nameOf = (at: number) => titles.fields[at]?.trim() ?? "";
   return quotedWord(columns.map((at) => (/^$|,/.test(nameOf(at)) ? at + 1 : nameOf(at))).join(","));
@@ -77,13 +77,13 @@ export function columnList({ titles }: Layout, columns: readonly number[]): stri
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyz";
 
-/** How to name the columns of this row of data, with an example that fits it. */
+/** Suggests a --header value that fits this data row. */
 export function headerAdvice(row: CsvRecord | undefined): string {
   const fields = row === undefined ? [] : trimmed(row);
   const dateAt = fields.slice(0, LETTERS.length).findIndex(isDate);
   const timeAt = dateAt >= 0 ? dateAt : fields.findIndex((text) => /^\d{9}/.test(text) || isClock(text));
   if (timeAt < 0 || fields.length < 2 || fields.length > LETTERS.length)
-    return "name all its columns with --header, separated by commas, and call that of the times Time";
+    return "name all its columns with --header, separated by commas, and call the time column Time";
   const time = isDay(fields[timeAt] ?? "") && isClock(fields[timeAt + 1] ?? "") ? ["Date", "Time"] : ["Time"];
   const others = Array.from({ length: fields.length - time.length }, (_, i) => LETTERS.charAt(i));
   return `name its ${fields.length} columns, as in --header '${others.toSpliced(timeAt, 0, ...time).join(",")}'`;
@@ -100,7 +100,7 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
   let first: CsvRecord | undefined;
   let data: CsvRecord | undefined;
   for (const separator of options.separator === undefined ? [...SEPARATORS, " "] : [options.separator]) {
-    // Most files have spaces somewhere, so these separate columns only where nothing else does.
+    // Most files contain spaces, so try them as the separator only if nothing else works.
     if (separator === " " && (best?.score ?? 0) >= 1) break;
     const dialect: Dialect = { separator, newline, quotes: options.quotes ?? "doubled" };
     const sample = await sampleOf(file, dialect);
@@ -111,16 +111,16 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
       if (best === undefined || candidate.score > best.score) best = candidate;
   }
   if (best !== undefined) return best.layout;
-  if (first === undefined) throw unreadable(file.path, "it is empty");
+  if (first === undefined) throw unreadable(file.path, "the file is empty");
   const wanted =
     options.timeFormat !== undefined && options.timeColumn === undefined
-      ? "a column of times that match --time-format"
+      ? "a time column that matches --time-format"
       : options.timeColumn === undefined
-        ? "a column of times"
+        ? "a time column"
         : shown(options.timeColumn);
   throw unreadable(
     file.path,
-    `it has no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise name the column of times with --time-column, and the character between columns with --separator`,
+    `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify the time column with --time-column, and the column separator with --separator`,
   );
 }
 
@@ -137,7 +137,7 @@ async function sampleOf(file: TextFile, dialect: Dialect): Promise<readonly CsvR
   let characters = 0;
   for await (const records of recordsOf(file, dialect))
     for (const record of records.filter((one) => !isBlank(one))) {
-      // Further down, such a line is a text that contains this separator.
+      // Check only the first line: a later one may just be text that contains this candidate separator.
       if (sample.length === 0 && record.fields.length > MAX_COLUMNS) throw tooWide(file.path, record);
       sample.push(record);
       characters += record.text.length;
@@ -182,7 +182,7 @@ function* candidatesIn(sample: readonly CsvRecord[], dialect: Dialect, options: 
   for (const row of aboveData(sample)) if (row !== named) yield* candidate(row, false);
 }
 
-/** A row of a preamble may have the word "Date" too, but it has a date beside it, or fewer words than the header. */
+/** Finds the header by its time column's name. A preamble row may have "Date" too, but with a date or fewer fields. */
 function byName(sample: readonly CsvRecord[], timeIn: (names: readonly string[]) => number | undefined) {
   let best: { readonly row: number; readonly timeAt: number } | undefined;
   let most = 1;
@@ -196,13 +196,13 @@ function byName(sample: readonly CsvRecord[], timeIn: (names: readonly string[])
   return best?.row;
 }
 
-/** True for a row with a date, or with numbers in half of its fields. */
+/** Whether a row has a date, or numbers in at least half of its non-empty fields. */
 function hasData(record: CsvRecord): boolean {
   const values = trimmed(record).filter((text) => isNumber(text) || isClock(text));
   return (values.length > 0 && values.length * 2 >= filledIn(record)) || hasDate(record);
 }
 
-/** The rows that may be the header because data follows them, directly or after rows of units. */
+/** Returns the rows that may be the header because data follows them, directly or after units rows. */
 function aboveData(sample: readonly CsvRecord[]): readonly number[] {
   const rows: number[] = [];
   const isData = sample.map(hasData);
@@ -210,7 +210,7 @@ function aboveData(sample: readonly CsvRecord[]): readonly number[] {
     const next = sample[row + 1];
     if (next === undefined || record.fields.length < 2 || hasDate(record)) continue;
     const isNamed = record.fields.slice(0, 1000).some((name) => suggestsTime(name.trim()));
-    // Headers may be numbers, such as depths, and rows of data may have few numbers.
+    // Headers may be numbers, such as depths, and data rows may have few numbers.
     const isAbove = isData[row] === true ? isNamed || hasDate(next) : isData[row + 1] === true || isNamed;
     if (!isAbove || next.fields.length < 2) continue;
     let top = row;
@@ -224,13 +224,13 @@ function aboveData(sample: readonly CsvRecord[]): readonly number[] {
       top--;
     if (!rows.includes(top)) rows.push(top);
   }
-  // A long preamble has many such rows, and the header is the last of them.
+  // A long preamble yields many candidates, and the header is the last of them.
   return rows.length > MAX_CANDIDATES
     ? [...rows.slice(0, MAX_CANDIDATES / 2), ...rows.slice(-MAX_CANDIDATES / 2)]
     : rows;
 }
 
-/** True for a row such as `,°C,[hPa]`. A header such as `Read at,kWh` names its time, and is none. */
+/** True for a units row such as `,°C,[hPa]`, but not for a header such as `Read at,kWh`. */
 function hasUnits(record: CsvRecord): boolean {
   const filled = trimmed(record).filter((text) => text !== "");
   const units = filled.filter((text) => isUnit(text) || /^[[(].*[\])]$|^-$|yy|hh:mm|^(?:UTC|GMT)\b/i.test(text));
@@ -240,7 +240,7 @@ function hasUnits(record: CsvRecord): boolean {
 interface CandidateParts {
   readonly dialect: Dialect;
   readonly options: ReadOptions;
-  /** The header has the name of a time. It counts even when its values are none, so that the error can show them. */
+  /** The header names a time column. It is used even if its values are not times, so that the error can show them. */
   readonly isNamed: boolean;
 }
 
@@ -274,7 +274,7 @@ function* candidateOf(
   yield { layout, score: weight * (whole.length + 1 - 1 / width) };
 }
 
-/** The rows at the top that have words where the data has numbers, and no time. */
+/** Returns the leading rows that have words where the data has numbers, and no time. */
 function unitRowsIn(below: readonly CsvRecord[]): readonly CsvRecord[] {
   const count = below.slice(0, MAX_UNIT_ROWS + 1).findIndex(hasData);
   if (count <= 0) return [];
@@ -293,7 +293,7 @@ function unitRowsIn(below: readonly CsvRecord[]): readonly CsvRecord[] {
   return rows.every(describesData) ? rows : [];
 }
 
-/** R's write.table gives the column of row names no field in the header. */
+/** R's write.table omits the header field for its column of row names. */
 function withRowNames(header: CsvRecord, rows: readonly CsvRecord[], { separator }: Dialect): CsvRecord {
   const width = header.fields.length + 1;
   const firsts = rows.filter(({ fields }) => fields.length === width).map(({ fields }) => fields[0]?.trim() ?? "");
@@ -301,7 +301,7 @@ function withRowNames(header: CsvRecord, rows: readonly CsvRecord[], { separator
     firsts.length * 2 > rows.length &&
     firsts.every((text) => /^\d{1,9}$/.test(text)) &&
     new Set(firsts).size === firsts.length;
-  // A separator at the end of each row also makes one field more.
+  // A trailing separator on each row also adds a field.
   const hasLast = rows.some(({ fields }) => (fields[width - 1]?.trim() ?? "") !== "");
   const timeAt = namedTimes(trimmed(header))[0];
   const isShifted =

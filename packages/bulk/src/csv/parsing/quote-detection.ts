@@ -4,29 +4,29 @@ import { type Layout, layoutOf } from "./layout.ts";
 import { type CsvRecord, isBlank, type Quotes, recordsOf } from "./records.ts";
 import { type TextFile, textOf } from "./text-file.ts";
 
-/* Tells the files of IoTDB's tool, in which a backslash escapes, from those in which it is a character like others. */
+/* Distinguishes the files of IoTDB's tool, in which a backslash escapes, from those in which it is literal. */
 
 interface Signs {
-  /** Rows with wrong quotes, or with another number of fields than the titles. */
+  /** The rows with invalid quoting, or whose field count differs from the header's. */
   wrong: number;
   hasEscapes: boolean;
-  /** Something that only the other way of quoting writes. */
+  /** Whether the file has something that only the other quoting style writes. */
   hasOthers: boolean;
 }
 
-/** The layout of a file, with the quotes that it has. Only files with IoTDB's titles can have its escapes. */
+/** Detects a file's layout and quoting style. Only files with IoTDB's header can use its escapes. */
 export async function layoutWithQuotes(file: TextFile, options: ReadOptions): Promise<Layout> {
   if (options.quotes !== undefined || options.into !== undefined) return layoutOf(file, options);
   const escaped = () => layoutOf(file, { ...options, quotes: "backslash" });
   const layout = await layoutOf(file, options).catch((error: unknown) => {
     if (!hasCode(error, "CSV_UNREADABLE")) throw error;
-    return escaped(); // the titles themselves may have escapes
+    return escaped(); // the header itself may have escapes
   });
   const mayEscape = layout.dialect.quotes === "doubled" && layout.titles.fields[layout.timeAt] === "Time";
   return mayEscape && (await quotesOf(file, layout)) === "backslash" ? escaped() : layout;
 }
 
-/** Escapes have to explain the whole file, and at least as well as RFC 4180. */
+/** Chooses backslash escapes only if they explain the entire file at least as well as RFC 4180. */
 async function quotesOf(file: TextFile, layout: Layout): Promise<Quotes> {
   if (layout.dialect.separator !== "," || !(await hasQuotes(file))) return "doubled";
   const doubled = await signsOf(file, layout, "doubled");
@@ -56,12 +56,12 @@ async function signsOf(file: TextFile, layout: Layout, quotes: Quotes): Promise<
   return signs;
 }
 
-/** A text has a sign that IoTDB's tool would have escaped, or written differently. */
+/** Whether a quoted field has a character that IoTDB's tool would have escaped or written differently. */
 function needsNoEscapes({ fields, quoted }: CsvRecord): boolean {
   return fields.some((field, at) => quoted?.[at] === true && /(?<!\\)[",\r\n]/.test(field));
 }
 
-/** That tool puts no time into quotes, and has escapes in texts and paths only, and of a few signs. */
+/** IoTDB's tool never quotes the time, and escapes only a few characters, only in text and paths. */
 function isNotOfIotdb({ text, fields, quoted }: CsvRecord, { timeAt }: Layout): boolean {
   if (quoted?.[timeAt] === true) return true;
   if (!text.includes("\\")) return false;

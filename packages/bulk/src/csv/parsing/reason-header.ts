@@ -2,14 +2,17 @@ import type { DateOrder } from "../options.ts";
 import { DATE_ORDERS } from "../times/dates.ts";
 import type { Roles } from "../times/time-columns.ts";
 
-/* The first title of a file of rejected rows. It keeps how their whole file was read: `reason (dates dmy)`. */
+/*
+ * The first column header of a rejected-rows file, such as `reason (dates dmy)`, records the formats detected in the
+ * original file. Do not change its syntax: an import reads the files that any release wrote.
+ */
 
 export interface Decided {
   readonly dates: DateOrder | undefined;
   readonly decimal: "comma" | undefined;
-  /** The zone that the file has named above its rows. */
+  /** The time zone named in the original header. */
   readonly zone: string | undefined;
-  /** The columns of the time, counted from the column of reasons. */
+  /** The indexes of the time columns, where the reason column is 0. */
   readonly roles: Roles | undefined;
 }
 
@@ -21,7 +24,7 @@ export function reasonTitle({ dates, decimal, zone, roles = {} }: Decided): stri
   return `reason${facts.map(([name, value]) => (value === undefined ? "" : ` (${name} ${value})`)).join("")}`;
 }
 
-/** Undefined unless these are the headers of a file of rejected rows. */
+/** Returns undefined unless this is the header of a rejected-rows file. */
 export function decidedIn(names: readonly string[]): Decided | undefined {
   const match = TITLE.exec(names[0]?.trim() ?? "");
   if (match === null) return undefined;

@@ -1,40 +1,46 @@
 import { type TextFile, textOf, unreadable } from "./text-file.ts";
 
-/** `doubled`: RFC 4180. `backslash`: IoTDB's tool, which writes `\,` `\"` `\n` `\\`, and leaves other quotes as they are. */
+/**
+ * `doubled` is RFC 4180. `backslash` is IoTDB's tool, which writes `\,` `\"` `
+ * ` `\\` and may leave quotes bare.
+ */
 export type Quotes = "doubled" | "backslash";
 
 export interface Dialect {
   /** A space stands for any number of spaces and tabs. */
   readonly separator: string;
-  /** A carriage return before a line feed belongs to it. */
+  /**
+   * "
+   * " includes a preceding carriage return.
+   */
   readonly newline: "\n" | "\r";
   readonly quotes: Quotes;
 }
 
-/** A row of the file, which may have several lines. */
+/** A row of the file, which may span several lines. */
 export interface CsvRecord {
-  /** Its first line, from 1. */
+  /** The number of its first line, starting at 1. */
   readonly line: number;
-  /** As it stands in the file. */
+  /** The raw text. */
   readonly text: string;
-  /** None when its quotes are wrong. */
+  /** Empty if the quoting is invalid. */
   readonly fields: readonly string[];
-  /** For each field. Undefined when no field has quotes. */
+  /** Whether each field is quoted. Undefined if none is. */
   readonly quoted: readonly boolean[] | undefined;
 }
 
-/** In characters. More than any cluster takes in one write. */
+/** In characters. Larger than any write that a cluster accepts. */
 const LONGEST_RECORD = 32 * 1024 * 1024;
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r" };
 
 interface Split {
   readonly fields: readonly string[];
   readonly quoted: readonly boolean[] | undefined;
-  /** Where its last line ends. */
+  /** The offset at which the record's last line ends. */
   readonly end: number;
 }
 
-/** The records of a file, some at a time. Wrong quotes spoil one line, and the next line is a record again. */
+/** Yields a file's records in batches. Invalid quoting affects one line, and parsing resumes on the next. */
 export async function* recordsOf(
   file: TextFile,
   dialect: Dialect,
@@ -45,12 +51,13 @@ export async function* recordsOf(
   let triedLength = 0;
   for await (const piece of textOf(file, passed)) {
     rest += piece;
-    // A long record is not split again with each piece.
+    // Wait until a long record has doubled in size, instead of reparsing it for every piece.
     if (rest.length < 2 * triedLength) continue;
     const { records, end } = splitter.split(rest, false);
     rest = rest.slice(end);
     triedLength = rest.length;
-    if (rest.length > LONGEST_RECORD) throw unreadable(file.path, `line ${splitter.line} has no end: is it CSV?`);
+    if (rest.length > LONGEST_RECORD)
+      throw unreadable(file.path, `line ${splitter.line} is too long: check that this is a CSV file`);
     yield records;
   }
   yield splitter.split(`${rest}${dialect.newline}`, true).records;
@@ -68,7 +75,7 @@ class Splitter {
     this.#dialect = dialect;
   }
 
-  /** The whole records of the text, and where they end. */
+  /** Returns the complete records in the text, and the offset after them. */
   split(text: string, isLast: boolean): { readonly records: readonly CsvRecord[]; readonly end: number } {
     const { separator, newline, quotes } = this.#dialect;
     const records: CsvRecord[] = [];
@@ -114,7 +121,7 @@ function afterSpaces(text: string, from: number): number {
   return at;
 }
 
-/** `open`: the text ends before the record. `wrong`: something follows a closing quote. */
+/** Returns `open` if the text ends inside the record, and `wrong` if a closing quote is followed by other text. */
 function splitQuoted(text: string, from: number, lineEnd: number, dialect: Dialect): Split | "open" | "wrong" {
   const { separator, newline } = dialect;
   const fields: string[] = [];
@@ -141,7 +148,7 @@ function splitQuoted(text: string, from: number, lineEnd: number, dialect: Diale
   return { fields, quoted, end };
 }
 
-/** A text ends at the quote before a separator. Undefined when there is none. */
+/** A quoted field ends at a quote before a separator. Returns undefined if that quote is missing. */
 function splitEscaped(line: string, separator: string): Omit<Split, "end"> | undefined {
   const fields: string[] = [];
   const quoted: boolean[] = [];

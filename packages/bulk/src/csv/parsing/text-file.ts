@@ -5,7 +5,7 @@ import { diskError } from "@ringtide/common/node";
 import { decodeLines, markedEncoding } from "../../text/decode.ts";
 
 const PIECE_BYTES = 64 * 1024;
-/** What people take for CSV files, by the first bytes. */
+/** File types that are often mistaken for CSV, by their magic bytes. */
 const OTHER_KINDS: readonly (readonly [string, string])[] = [
   ["504b0304", "a workbook or a ZIP archive: save or unpack it as CSV"],
   ["d0cf11e0", "a workbook: save it as CSV"],
@@ -25,7 +25,7 @@ export function unreadable(path: string, what: string): RingtideError {
 }
 
 export function ambiguous(path: string, what: string): RingtideError {
-  return new RingtideError("CSV_AMBIGUOUS", `${path}: ${what}. Nothing of this file was written`);
+  return new RingtideError("CSV_AMBIGUOUS", `${path}: ${what}. Nothing from this file was written`);
 }
 
 export async function* piecesOf(path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
@@ -42,11 +42,11 @@ export async function firstBytesOf(path: string, signal: AbortSignal): Promise<B
   return Buffer.alloc(0);
 }
 
-/** Finds the encoding. A byte order mark counts before `given`. `isGuessed`: nothing in the file proves it. */
+/** Detects the encoding. A byte order mark overrides `given`. `isGuessed` means that the file does not prove it. */
 export async function encodingOf(path: string, given: string | undefined, signal: AbortSignal) {
   const start = await firstBytesOf(path, signal);
   const other = OTHER_KINDS.find(([hex]) => start.toString("hex", 0, 4).startsWith(hex));
-  if (other !== undefined) throw unreadable(path, `it is ${other[1]}`);
+  if (other !== undefined) throw unreadable(path, `the file is ${other[1]}`);
   const known = markedEncoding(start) ?? given ?? unmarkedUtf16(start);
   if (known !== undefined) return { encoding: known, isGuessed: false };
   if (await isAllUtf8(path, signal)) return { encoding: "utf-8", isGuessed: false };
@@ -65,7 +65,7 @@ async function isAllUtf8(path: string, signal: AbortSignal): Promise<boolean> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const piece of piecesOf(path, signal)) {
     const bytes = Buffer.concat([rest, piece]);
-    // The last character may go on in the next piece.
+    // The last character may continue in the next piece.
     let end = bytes.length - 1;
     while (end > 0 && end > bytes.length - 4 && ((bytes[end] as number) & 0xc0) === 0x80) end--;
     if (!isUtf8(bytes.subarray(0, end))) return false;
@@ -74,7 +74,9 @@ async function isAllUtf8(path: string, signal: AbortSignal): Promise<boolean> {
   return isUtf8(rest);
 }
 
-/** Any bytes fit windows-1252. But its letters beyond ASCII mostly stand alone, and those of other scripts in runs. */
+/**
+ * Any bytes are valid windows-1252, but Western non-ASCII letters are mostly isolated, while other scripts form runs.
+ */
 async function looksWestern(path: string, signal: AbortSignal): Promise<boolean> {
   let [alone, inRuns, run] = [0, 0, 0];
   for await (const piece of piecesOf(path, signal))
@@ -89,7 +91,7 @@ async function looksWestern(path: string, signal: AbortSignal): Promise<boolean>
   return alone * 2 >= inRuns + run;
 }
 
-/** Reads the file again, slowly, to name the place. */
+/** Rereads the file with a slower decoder that reports the position of the invalid bytes. */
 async function badBytes(path: string, encoding: string | undefined, signal: AbortSignal): Promise<RingtideError> {
   try {
     for await (const _ of decodeLines(piecesOf(path, signal), encoding)) signal.throwIfAborted();
@@ -97,10 +99,10 @@ async function badBytes(path: string, encoding: string | undefined, signal: Abor
     if (!hasCode(error, "SQL_SYNTAX")) throw error;
     return unreadable(path, error.message);
   }
-  return unreadable(path, "its bytes are no text: name the encoding with --encoding");
+  return unreadable(path, "the file is not valid text: specify the encoding with --encoding");
 }
 
-/** The text in pieces. `passed` is told the bytes that were read so far. */
+/** Yields the decoded text in pieces. `passed` receives the number of bytes read so far. */
 export async function* textOf(file: TextFile, passed?: (bytes: number) => void): AsyncGenerator<string> {
   const { path, encoding, signal } = file;
   const decoder = new TextDecoder(encoding, { fatal: true });

@@ -1,7 +1,7 @@
 import type { DateOrder } from "../options.ts";
 import { ZONE, zoneSuffix } from "./zones.ts";
 
-/* The ways in which people write dates, brought into the one that SQL reads. */
+/* Normalizes common date formats to the ISO form that SQL accepts. */
 
 const MONTHS = "january february march april may june july august september october november december".split(" ");
 /** Hour, minute, second, fraction, and a or p. */
@@ -19,7 +19,7 @@ const WEEKDAY = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,?\s+/i;
 const DAY_FIRST = /^(\d{1,2})\.?[-\s/]?([a-z]{3,9})\.?,?[-\s/]?(\d{4}|\d\d)$/i;
 const MONTH_FIRST = /^([a-z]{3,9})\.?[-\s/](\d{1,2}),?[-\s/](\d{4})$/i;
 const YEAR_FIRST = /^(\d{4})[-\s/]([a-z]{3,9})[-\s/](\d{1,2})$/i;
-/** Years of two digits from this one on are of the 20th century, as in POSIX. */
+/** Two-digit years from this one on are in the 20th century, as in POSIX. */
 const FIRST_SHORT_YEAR = 69;
 const LONGEST_DATE = 80;
 export const DAY_MS = 86_400_000;
@@ -36,7 +36,7 @@ export function isDay(text: string): boolean {
   return isDate(text) && matchOf(text)?.[2] === undefined;
 }
 
-/** True for a time of day without a date. `10.30` is not one by itself, because it is also a number. */
+/** True for a time of day without a date. `10.30` alone does not qualify, because it is also a number. */
 export function isClock(text: string): boolean {
   return text.length <= LONGEST_DATE && /:|\.\d\d\.|\dh\d|m\.?$/i.test(text) && ONLY_CLOCK.test(text);
 }
@@ -55,8 +55,8 @@ function matchOf(text: string): RegExpExecArray | null {
 }
 
 /**
- * The text as `2026-04-03T10:00:00`, with its fraction and zone. `order` counts only where the text does not show
- * it. Undefined when it is no date in that order.
+ * Converts a date to `2026-04-03T10:00:00`, with its fraction and zone. `order` applies only if the text is ambiguous.
+ * Returns undefined if the text is not a date in that order.
  */
 export function isoOf(text: string, order: DateOrder): string | undefined {
   const match = matchOf(text);
@@ -70,7 +70,7 @@ export function isoOf(text: string, order: DateOrder): string | undefined {
 
 export type DatePart = "year" | "month" | "day" | "hour" | "minute" | "second" | "fraction" | "half" | "zone";
 
-/** The month may be a name. `half` is "a" or "p". Undefined when the parts make no date. */
+/** The month may be a name, and `half` is "a" or "p". Returns undefined if the parts do not form a date. */
 export function isoOfParts(parts: { readonly [part in DatePart]?: string | undefined }): string | undefined {
   const { year = "", day = "1", hour = "0", minute = "0", second = "0", fraction, half, zone } = parts;
   const month = monthOf(parts.month ?? "1");
@@ -91,14 +91,14 @@ export function fullYear(year: string): string {
   return year.length > 2 ? year : `${Number(year) < FIRST_SHORT_YEAR ? "20" : "19"}${two(year)}`;
 }
 
-/** Day 32 of 2026 is `2026-02-01`. Undefined when the year has no such day. */
+/** Converts day 32 of 2026 to `2026-02-01`. Returns undefined if the year has no such day. */
 export function dateOfDayOfYear(year: string, day: number): string | undefined {
   const date = new Date(Date.parse(`${fullYear(year)}-01-01`) + (day - 1) * DAY_MS);
   const isValid = Number.isInteger(day) && date.getUTCFullYear() === Number(fullYear(year));
   return isValid ? date.toISOString().slice(0, 10) : undefined;
 }
 
-/** Year, month and day. */
+/** Returns year, month and day. */
 function partsOf(date: string, order: DateOrder): readonly (string | undefined)[] | undefined {
   const [, first, , second, third = ""] = NUMBERS.exec(date) ?? [];
   if (first !== undefined) {
@@ -113,7 +113,7 @@ function partsOf(date: string, order: DateOrder): readonly (string | undefined)[
   return (YEAR_FIRST.exec(date) ?? IDEOGRAPHS.exec(date))?.slice(1);
 }
 
-/** Of a number or an English name. 0 for other text. */
+/** Parses a month number or English name. Returns 0 for other text. */
 export function monthOf(text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
   return text.length < 3 ? 0 : MONTHS.findIndex((month) => month.startsWith(text.toLowerCase())) + 1;

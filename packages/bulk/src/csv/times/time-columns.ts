@@ -3,7 +3,7 @@ import { isClock, isDate, isDay, isHalfOfDay, isoOf, monthOf } from "./dates.ts"
 import { timePattern } from "./time-pattern.ts";
 import { zoneInHeader, zoneSuffix } from "./zones.ts";
 
-/* Finds the columns that make the time of a row. A header suggests a column, and its values have to confirm it. */
+/* Finds the columns that form a row's time. A header suggests a column, and its values must confirm it. */
 
 const PART_NAMES = {
   year: /^(?:years?|yr|yy|yyyy|jahr|ann[ée]e|a[ñn]o|anno|年)$/,
@@ -17,22 +17,22 @@ const PART_NAMES = {
   second: /^(?:seconds?|secs?|ss|sekunde|秒)$/,
   millisecond: /^(?:milliseconds?|msec|millitm)$/,
 } as const;
-/** Names of parts that measurements have too: rain in mm, a minimum, hours of sunshine. */
+/** Headers that may also name measurements: rain in mm, a minimum, hours of sunshine. */
 const AMBIGUOUS_PART = /^(?:days|hours|hrs|he|minutes|mins?|mm|seconds|secs|ss|time|(?:uhr)?zeit)$/;
 const CLOCK_NAME =
   /^(?:(?:local|utc|gmt|start|log|sample|reading) ?)?(?:time(?: ?stamp| of day)?|hour|(?:uhr)?zeit|heure|h?ora|tij?d|klo|czas|clock|hh.?mm.*|时间|時刻|時間)?$/;
 /** `half` is AM or PM. */
 export type Role = keyof typeof PART_NAMES | "date" | "clock" | "half" | "zone";
-/** The position of each part of a time. `date` may also hold a whole time, or a number. */
+/** The column index of each part of a time. `date` may also hold a complete time or a number. */
 export type Roles = { readonly [role in Role]?: number | undefined };
 
 export interface TimeColumns {
   readonly roles: Roles;
-  /** Columns that are joined with spaces instead, for --time-format. */
+  /** With --time-format, the columns that are joined with spaces instead. */
   readonly joined?: readonly number[];
 }
 
-/** The better names come first. */
+/** In order of preference. */
 const TIME_NAMES = [
   /^time$/i,
   /^(?:time_?stamp|date[ _/]?time|ts|zeit|zeitstempel|时间)$/i,
@@ -43,7 +43,7 @@ const TYPED = /\((?:BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|
 const ZONE_NAME = /^(?:tz|tz cd|time ?zone|utc ?offset)$/;
 const PACKED_DAY = /^(?:1[89]|2[01])\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
 const NUMBER = /^[+-]?\d+(?:[.,]\d+)?$/;
-/** The content of columns beyond these is not searched for dates. */
+/** Only this many columns are searched for dates. */
 const MAX_SEARCHED = 1000;
 const ROWS_TESTED = 30;
 
@@ -53,7 +53,7 @@ export interface Table {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Lower case, without a unit in brackets or a zone. */
+/** Lowercases a header and strips a bracketed unit or a time zone. */
 function bare(name: string): string {
   return name
     .slice(0, 100)
@@ -63,7 +63,7 @@ function bare(name: string): string {
     .replace(/\s*[([].*$| (?:utc|gmt|lst|local)$/, "");
 }
 
-/** The columns with one of the usual names of a time, the better names first. */
+/** Returns the columns with a common time header, in order of preference. */
 export function namedTimes(names: readonly string[]): readonly number[] {
   const plain = names.map((name) => name.replace(/\((?:INT64|TIMESTAMP)\)$/, ""));
   return TIME_NAMES.map((form) => plain.findIndex((name) => form.test(name))).filter((at) => at >= 0);
@@ -78,7 +78,7 @@ export function suggestsTime(name: string): boolean {
 /** True for `Time`, and false for `Sunrise`. */
 export const namesClock = (name: string): boolean => CLOCK_NAME.test(bare(name));
 
-/** The column after the time, if it was left out of the time only because its header is ambiguous. */
+/** Returns the column after the time columns if only its ambiguous header kept it from being one of them. */
 export function doubtfulPart({ names, rows }: Table, { roles }: TimeColumns): number | undefined {
   const at = Math.max(...positionsOf({ roles })) + 1;
   const [row = []] = rows;
@@ -89,12 +89,12 @@ export function doubtfulPart({ names, rows }: Table, { roles }: TimeColumns): nu
   return hasDays && isClock(text) ? at : undefined;
 }
 
-/** The positions of the columns that are no series. A column of zones remains one. */
+/** Returns the indexes of the time columns. A time zone column is excluded, because it is also stored as a series. */
 export function positionsOf({ roles: { zone: _, ...roles }, joined }: TimeColumns): readonly number[] {
   return joined ?? Object.values(roles).filter((at) => at !== undefined);
 }
 
-/** pandas writes the day 13 as 13.0 in a column that has gaps. */
+/** pandas writes day 13 as 13.0 in a column with missing values. */
 export const withoutZeros = (text: string) => text.replace(/^(\d+)[.,]0+$/, "$1");
 export const numberOf = (text: string) => (NUMBER.test(text) ? Number(text.replace(",", ".")) : Number.NaN);
 const within = (least: number, most: number) => (text: string) => numberOf(text) >= least && numberOf(text) <= most;
@@ -102,10 +102,10 @@ const within = (least: number, most: number) => (text: string) => numberOf(text)
 class Finder {
   readonly #table: Table;
   readonly #options: ReadOptions;
-  /** The columns that may be used. */
+  /** The candidate columns. */
   readonly #open: readonly number[];
   readonly #words: ReadonlyMap<number, string>;
-  /** The user has listed the columns. */
+  /** The user listed the columns with --time-column. */
   readonly #isListed: boolean;
 
   constructor(table: Table, options: ReadOptions, listed?: readonly number[]) {
@@ -121,7 +121,7 @@ class Finder {
     return rows.map((row) => row[at] ?? "").filter((text) => text !== "");
   }
 
-  /** True when most of the first values of a column pass. */
+  /** Whether most of a column's first values pass the test. */
   #holds(at: number, test: (text: string) => boolean): boolean {
     const values = this.#values(at, this.#table.rows.slice(0, ROWS_TESTED));
     return values.filter((text) => test(text)).length * 2 > values.length;
@@ -138,7 +138,7 @@ class Finder {
     const isPart = (at: number) => Object.values(parts ?? {}).includes(at);
     const { unit, start, dates } = this.#options;
     const { names } = this.#table;
-    // Types in the header, or a column Device, show that the file was written for this import.
+    // Types in the header or a Device column show that the file was written for this importer.
     const isOurs = names.includes("Time") && (names[1] === "Device" || names.some((name) => TYPED.test(name)));
     const takesNumbers = isOurs || unit !== undefined || start !== undefined || dates === "spreadsheet";
     for (const at of named.filter((one) => !isPart(one))) {
@@ -158,7 +158,7 @@ class Finder {
     return joined ?? ((date ?? year) === undefined ? undefined : { date: date ?? year });
   }
 
-  /** The time to which a column of dates, or of times of day, belongs. */
+  /** Finds all parts of the time, given a column of dates or times of day. */
   from(at: number): Roles | undefined {
     if (this.#holds(at, isClock) || (!this.#holds(at, isDate) && this.#hasDottedClocks(at))) {
       const days = this.#open.filter((one) => this.#holds(one, (text) => isDay(text)));
@@ -182,7 +182,7 @@ class Finder {
     return this.#holds(at, (text) => PACKED_DAY.test(text));
   }
 
-  /** `18.30`. Half hours that are written as 18.50 are decimal hours. */
+  /** Detects times of day such as `18.30`. Half hours written as 18.50 are decimal hours instead. */
   #hasDottedClocks(at: number): boolean {
     const values = this.#values(at);
     const isNamed = /^(?:time|zeit|uhrzeit|ora|heure|hora|tid|klo)$/.test(this.#words.get(at) ?? "");
@@ -196,8 +196,8 @@ class Finder {
   }
 
   /**
-   * True when the times in the columns `coarse` repeat from row to row, and this column counts up or down within
-   * them. A measurement does not, and neither does it count when a column of names tells the same rows apart.
+   * Whether the times in the `coarse` columns repeat, and this column counts up or down within each repeat, which a
+   * measurement would not. False if an identifier column already distinguishes the same rows.
    */
   #refines(coarse: readonly number[], at: number): boolean {
     const { rows } = this.#table;
@@ -218,7 +218,7 @@ class Finder {
     return steps.length > 0 && steps.length * 2 >= times && isOrdered && !isLabelled;
   }
 
-  /** False for a column with the name of a part that is more likely a measurement. */
+  /** False for a column that is named like a part of the time but is more likely a measurement. */
   #isPart(coarse: readonly number[], at: number): boolean {
     const [word = "", before = ""] = [this.#words.get(at), this.#words.get(at - 1)];
     if (this.#isListed || !AMBIGUOUS_PART.test(word)) return true;
@@ -226,7 +226,7 @@ class Finder {
     return continuesPattern || this.#values(at).some((text) => /^0\d/.test(text)) || this.#refines(coarse, at);
   }
 
-  /** The time of day that belongs to a date: in the next column or, with `anywhere`, in one whose name says so. */
+  /** Finds a date's time of day: in the next column or, with `anywhere`, in any column with a matching header. */
   #timeOfDay(date: readonly number[], anywhere: boolean): Roles | undefined {
     const nextAt = (date.at(-1) ?? 0) + 1;
     const others = this.#open.filter((at) => !date.includes(at));
@@ -255,7 +255,7 @@ class Finder {
     return packed.every(isValid) && packed.some((text) => text.length > digits - 2) ? at : undefined;
   }
 
-  /** Hour, minute and second in columns of their own. */
+  /** Finds separate columns for hour, minute and second. */
   #clockParts(date: readonly number[], among: readonly number[]): Roles | undefined {
     const found: number[] = [];
     const isSixtieth = (text: string) => /^[0-5]?\d$/.test(text);
@@ -264,7 +264,7 @@ class Finder {
       const last = found.at(-1);
       const free = among.filter((at) => !found.includes(at));
       const open = last === undefined || this.#isListed ? free : [last + 1];
-      // The columns of --time-column count in their order, whatever their headers are.
+      // The columns of --time-column are assigned in order, whatever their headers.
       const fits = (at: number) => this.#isListed && this.#values(at).map(withoutZeros).every(tests[role]);
       const at = this.#part(role, tests[role], open) ?? free.slice(0, 1).find(fits);
       if (at === undefined) break;
@@ -275,10 +275,10 @@ class Finder {
     return hour === undefined ? undefined : { hour, minute, second, millisecond };
   }
 
-  /** Year, month and day, or year and day of the year, in columns of their own. */
+  /** Finds separate columns for year, month and day, or for year and day of the year. */
   #parts(): Roles | undefined {
     const year = this.#part("year", (text) => /^(?:\d{4}|\d\d?)$/.test(text));
-    // No order of a date has the month last, so mm after year and day is rain or a minute.
+    // No date order puts the month last, so `mm` after year and day is rainfall or a minute.
     const dayAt = this.#part("day", within(1, 367)) ?? Infinity;
     const open = this.#open.filter((at) => this.#words.get(at) !== "mm" || at < Math.max(year ?? Infinity, dayAt));
     const month = this.#part("month", (text) => monthOf(text) >= 1 && monthOf(text) <= 12, open);
@@ -296,7 +296,7 @@ class Finder {
     return this.#withSuffixes({ ...date, ...this.#timeOfDay(used, true) }, undefined);
   }
 
-  /** The column of AM and PM, if the times have twelve hours and do not say it themselves. */
+  /** Finds the AM/PM column, if the times use a 12-hour clock without their own suffix. */
   #halfOf({ date, clock, hhmm, hhmmss, hour }: Roles): number | undefined {
     const [packed, scale] = hhmmss === undefined ? [hhmm, 100] : [hhmmss, 10_000];
     const hourOf = (text: string) =>
@@ -309,7 +309,7 @@ class Finder {
     return [at + 1, ...this.#open].find((one) => this.#open.includes(one) && this.#holds(one, isHalfOfDay));
   }
 
-  /** Adds AM or PM, and the zone. A column of zones counts when it follows the time, and nothing else names a zone. */
+  /** Adds the AM/PM and time zone columns. The latter must follow the time, and no other zone may be given. */
   #withSuffixes(time: Roles, clockAt: number | undefined): Roles {
     const roles = { ...time, half: this.#halfOf(time) };
     if (clockAt === undefined || this.#options.zone !== undefined) return roles;
@@ -325,7 +325,7 @@ class Finder {
 
 const MAX_JOINED = 7;
 
-/** `listed`: the columns of --time-column. Undefined when no columns hold times. */
+/** `listed` holds the columns of --time-column. Returns undefined if no column holds times. */
 export function timeColumnsOf(table: Table, options: ReadOptions, listed?: readonly number[]): TimeColumns | undefined {
   if (options.timeFormat !== undefined) {
     const joined = listed ?? matching(table, options.timeFormat, options.year);
@@ -341,7 +341,7 @@ export function timeColumnsOf(table: Table, options: ReadOptions, listed?: reado
   return positionsOf({ roles }).length === listed.length ? { roles } : { roles: {}, joined: listed };
 }
 
-/** The adjacent columns whose values match the pattern. Columns with the name of a time are tried first. */
+/** Finds adjacent columns whose values match the pattern, starting with those that have a time header. */
 function matching({ names, rows }: Table, format: string, year: string | undefined): readonly number[] | undefined {
   const pattern = timePattern(format, year);
   const tested = rows.slice(0, ROWS_TESTED);

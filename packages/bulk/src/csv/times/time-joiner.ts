@@ -1,7 +1,7 @@
 import { dateOfDayOfYear, fullYear, monthOf, two } from "./dates.ts";
 import { numberOf, type Role, type TimeColumns, withoutZeros } from "./time-columns.ts";
 
-/** Returns what gives the time of a row as one text. Parts that make no time give a text that is none. */
+/** Returns a function that joins a row's time columns into one string. Invalid parts give an invalid time. */
 export function timeJoiner({ roles, joined }: TimeColumns, year = ""): (fields: readonly string[]) => string {
   if (joined !== undefined) return (fields) => joined.map((at) => fields[at]?.trim() ?? "").join(" ");
   const used = Object.values(roles).filter((at) => at !== undefined);
@@ -45,7 +45,7 @@ function clockOf(part: Parts): string | undefined {
   if (hhmmss !== undefined) return hhmmss.padStart(6, "0").replace(/(..)(..)$/, ":$1:$2");
   if (minute !== undefined)
     return `${two(hour ?? "")}:${two(minute)}:${(second ?? "00").replace(/^\d(?!\d)/, "0$&")}${fraction}`;
-  // Hours and days of the year may have a fraction, which is seldom exact.
+  // Hours and days of the year may have a fraction, which is rarely exact.
   const hours = hour === undefined ? (numberOf(part("dayOfYear") ?? "") % 1) * 24 : numberOf(hour);
   if (Number.isNaN(hours)) return hour;
   const seconds = Math.round(hours * 3600);

@@ -2,9 +2,9 @@ import { RingtideError } from "@ringtide/common";
 import { type DatePart, dateOfDayOfYear, isoOfParts } from "./dates.ts";
 import { ZONE } from "./zones.ts";
 
-/* Reads times by the pattern of --time-format: Java's letters, as in the export's -tf, or those of strftime. */
+/* Parses times with a --time-format pattern, in Java's letters (like the export's -tf) or those of strftime. */
 
-/** The time as ISO text. Undefined when it does not match. */
+/** Returns the time in ISO form, or undefined if it does not match. */
 export type TimePattern = (text: string) => string | undefined;
 
 type Field = readonly [part: DatePart | "dayOfYear" | undefined, source: string];
@@ -24,7 +24,7 @@ const TWO_DIGITS: Readonly<Record<string, DatePart>> = {
 };
 const LONGEST_TIME = 100;
 
-/** `isPacked`: digits follow or precede without a separator, so only the width says where the field ends. */
+/** `isPacked` means that other digits are adjacent, so only the width delimits the field. */
 function fieldOf(word: string, isPacked: boolean): Field | undefined {
   const [letter = "", width] = [word[0], word.length];
   if (letter === "y" || letter === "Y") return ["year", width === 2 ? "\\d\\d" : "\\d{4}"];
@@ -51,20 +51,20 @@ function invalid(what: string): RingtideError {
   );
 }
 
-/** `year` stands in when the pattern has none. CONFIG_INVALID_VALUE for a pattern that cannot give a time. */
+/** `year` applies if the pattern has none. Throws CONFIG_INVALID_VALUE if the pattern cannot produce a time. */
 export function timePattern(format: string, year?: string): TimePattern {
   const words = wordsOf(format);
   const isDigits = (word = "") => /^(?:[yYdDHhmsS]+|MM?)$/.test(word);
   const parts: Field[0][] = [];
   const sources = words.map((word, i) => {
-    // A shell has often removed the quotes of 'T'.
+    // The user's shell often strips the quotes from 'T'.
     if (word === "T" || !/^[a-z]/i.test(word))
       return word
         .replace(/^'(.*)'$/s, "$1")
         .replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&")
         .replaceAll(" ", " +");
     const field = fieldOf(word, isDigits(words[i - 1]) || isDigits(words[i + 1]));
-    if (field === undefined) throw invalid(`'${word}' is not known`);
+    if (field === undefined) throw invalid(`unknown field '${word}'`);
     if (field[0] !== undefined && parts.includes(field[0])) throw invalid(`the pattern has the ${field[0]} twice`);
     parts.push(field[0]);
     return `(${field[1]})${field[0] === "half" ? "\\.?m\\.?" : ""}`;
@@ -82,15 +82,15 @@ export function timePattern(format: string, year?: string): TimePattern {
   };
 }
 
-/** Refuses the mistakes that would give wrong times without a mismatch. */
+/** Rejects patterns that would match but produce wrong times. */
 function checkParts(parts: readonly Field[0][], words: readonly string[], year: string | undefined): void {
   const has = (part: Field[0]) => parts.includes(part);
-  if (!has("year") && year === undefined) throw invalid("the pattern has no year: add it, or give --year");
+  if (!has("year") && year === undefined) throw invalid("the pattern has no year: add it, or pass --year");
   if (has("dayOfYear") && has("month")) throw invalid("D is the day of the year; write dd for the day of the month");
-  if (has("day") && !has("month")) throw invalid("the pattern has a day and no month; write MM for the month");
-  if (has("hour") && !has("day") && !has("dayOfYear")) throw invalid("the pattern has an hour and no day");
-  if (has("minute") && !has("hour")) throw invalid("the pattern has minutes and no hour; write MM for the month");
+  if (has("day") && !has("month")) throw invalid("the pattern has a day but no month; write MM for the month");
+  if (has("hour") && !has("day") && !has("dayOfYear")) throw invalid("the pattern has an hour but no day");
+  if (has("minute") && !has("hour")) throw invalid("the pattern has minutes but no hour; write MM for the month");
   if (has("fraction") && !has("second")) throw invalid("S is the fraction of a second; write ss for seconds");
   if (words.some((word) => word.startsWith("h")) && !has("half"))
-    throw invalid("hh counts to 12 and needs a for AM or PM; write HH for 0 to 24");
+    throw invalid("hh is a 12-hour clock and needs 'a' for AM or PM; write HH for 0 to 24");
 }

@@ -4,13 +4,13 @@ import { type DateOrder, type ReadOptions, Refusal, shown } from "../options.ts"
 import { DATE_ORDERS, DAY_MS, isoOf } from "./dates.ts";
 import { type TimePattern, timePattern } from "./time-pattern.ts";
 
-/* Makes ticks of the times of a file. */
+/* Converts a file's times to ticks. */
 
 export const NUMBER = /^([+-]?\d{1,20})(?:[.,](\d{1,20}))?$/;
 /** Hours, minutes, seconds and their fraction. */
 export const DURATION = /^(\d{1,6}):([0-5]\d):([0-5]\d)(?:[.,](\d{1,20}))?$/;
 const WHOLE = /^-?\d{1,18}$/;
-/** The minute, the seconds, their fraction, and an offset or the name of a zone in brackets. */
+/** Captures the time up to the minute, the seconds, their fraction, and an offset or bracketed zone name. */
 export const ISO =
   /^(-?\d{4}-\d\d-\d\d[T ]\d\d:\d\d):([0-5]\d)(?:\.(\d+))?(Z|[+\u2212-]\d\d[\d:]{0,6}|\[(?:[A-Z]{2,4}T|\w+\/[\w/+-]+)\])?$/;
 export const NANOS = {
@@ -23,23 +23,23 @@ export const NANOS = {
   ns: 1n,
 } as const;
 const DIGITS = { ms: 3, us: 6, ns: 9 } as const;
-/** The number that spreadsheets have for 1970-01-01. */
+/** The spreadsheet day number of 1970-01-01. */
 const DAY_OF_1970 = 25_569;
-/** An export writes times beyond the year 9999 as numbers, also among dates. */
+/** An export writes times after the year 9999 as numbers, even among dates. */
 const BEYOND_DATES_MS = 2.5e14;
-/** Until April 1970. A logger whose clock is not set yet writes such times. */
+/** Times up to April 1970, which a data logger writes before its clock is set. */
 const SMALL_MS = 10_000_000_000n;
 
 export interface TimeForm {
   readonly order: DateOrder;
-  /** False when other orders fit all times too. */
+  /** False if other orders also fit all dates. */
   readonly isOrderKnown: boolean;
   readonly hasDates: boolean;
-  /** The times are recent, so a small number among them is not one. */
+  /** The times are recent, so a small number among them is rejected. */
   readonly refusesSmall?: boolean;
 }
 
-/** A local time in the hour that is repeated when the clocks go back. Only the order of the rows can decide it. */
+/** A local time in the hour that repeats when daylight saving time ends. Only the row order can resolve it. */
 export class RepeatedHour extends Refusal {
   readonly earlier: bigint;
   readonly later: bigint;
@@ -60,13 +60,13 @@ export class TimeReader {
   readonly #options: ReadOptions;
   readonly #precision: Precision;
   readonly #pattern: TimePattern | undefined;
-  /** The time from which numbers count. */
+  /** The origin of numeric times. */
   readonly #start: bigint;
   readonly #smallest: bigint | undefined;
-  /** Rows follow each other closely, and the rules of a zone are slow to ask. */
+  /** Caches the last minute: consecutive rows are close in time, and time zone lookups are slow. */
   #minute = "";
   #minuteTicks: bigint | Refusal = 0n;
-  /** The number of times whose digits below the precision were dropped. */
+  /** Counts the timestamps that lost digits below the cluster's precision. */
   shortened = 0;
 
   constructor(form: TimeForm, options: ReadOptions, precision: Precision) {
@@ -101,22 +101,24 @@ export class TimeReader {
     return this.#ofNumber(BigInt(whole + fraction) * NANOS[unit], fraction.length, text);
   }
 
-  /** A time of day, if --start is a day. Otherwise the time since the start. */
+  /** Parses a time of day if --start is a date, and otherwise the time elapsed since --start. */
   #ofClock(start: string, text: string): bigint | Refusal {
     const [, hours, minutes, seconds, fraction = ""] = DURATION.exec(text) ?? [];
     if (!start.includes(":") && !(Number(hours) > 23))
       return this.#ofDate(ISO.exec(isoOf(`${start} ${text}`, "ymd") ?? ""), text);
-    if (hours === undefined) return new Refusal(`${shown(text)} is no elapsed time of the form H:mm:ss`);
+    if (hours === undefined) return new Refusal(`${shown(text)} is not an elapsed time of the form H:mm:ss`);
     const whole = Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds);
     return this.#ofNumber(BigInt(`${whole}${fraction}`) * NANOS.s, fraction.length, text);
   }
 
-  /** A value of a DATE or TIMESTAMP as `isoOf` gives it. It has the order of the file's times, and decides none. */
+  /**
+   * Converts a DATE or TIMESTAMP value with `isoOf`. Values use the time column's date order and never determine it.
+   */
   isoOfValue(text: string): string | Refusal | undefined {
     const { order, isOrderKnown } = this.#form;
     const iso = isoOf(text, order);
     if (isOrderKnown || DATE_ORDERS.every((other) => isoOf(text, other) === iso)) return iso;
-    return new Refusal(`the order of day and month in ${shown(text)} is not known: say --dates dmy or --dates mdy`);
+    return new Refusal(`the order of day and month in ${shown(text)} is ambiguous: pass --dates dmy or --dates mdy`);
   }
 
   ticksOfValue(text: string): bigint | Refusal {
@@ -125,7 +127,7 @@ export class TimeReader {
   }
 
   #ofDate(date: RegExpExecArray | null, text: string): bigint | Refusal {
-    if (date === null) return new Refusal(`${shown(text)} is no time`);
+    if (date === null) return new Refusal(`${shown(text)} is not a valid time`);
     const [, minute = "", seconds = "", fraction = "", zone = ""] = date;
     if (minute + zone !== this.#minute) {
       this.#minute = minute + zone;
@@ -136,7 +138,7 @@ export class TimeReader {
     const digits = DIGITS[this.#precision];
     const kept = fraction.length > digits ? fraction.slice(0, digits) : fraction;
     if (kept !== fraction && /[1-9]/.test(fraction.slice(digits))) this.shortened++;
-    // The ticks of a minute are exact in a number, which is faster than a bigint.
+    // The ticks within a minute are exact in a number, which is faster than a bigint.
     const ticks = BigInt(Number(seconds + kept) * 10 ** (digits - kept.length));
     if (base instanceof RepeatedHour) return new RepeatedHour(base.reason, base.earlier + ticks, base.later + ticks);
     return inRange(base + ticks, text);
@@ -149,7 +151,7 @@ export class TimeReader {
     const ticksPerMs = TICKS_PER_MS[this.#precision];
     try {
       const minute = given.endsWith("24:00") ? nextMidnight(given) : given;
-      // In ms, because the first minute of the range of ns begins before it.
+      // Parse in ms, because the minute that contains the smallest ns timestamp starts out of range.
       const ms = parseTimestamp(`${minute}:00${offset}`, { precision: "ms", zone });
       if (offset !== "" || isFixedOffset(zone)) return ms * ticksPerMs;
       const offsetAt = offsetsOf(zone);
@@ -166,7 +168,7 @@ export class TimeReader {
     }
   }
 
-  /** Of nanoseconds that have `decimals` digits too many. Rounded, because 0.3 s is often written 0.29999999. */
+  /** Converts nanoseconds scaled by 10^decimals to ticks. Rounds, because 0.3 s is often written as 0.29999999. */
   #ofNumber(scaledNanos: bigint, decimals: number, text: string): bigint | Refusal {
     const divisor = NANOS[this.#precision] * 10n ** BigInt(decimals);
     if (scaledNanos % divisor !== 0n) this.shortened++;
@@ -175,17 +177,17 @@ export class TimeReader {
   }
 }
 
-/** 24:00 ends its day. */
+/** 24:00 is midnight of the next day. */
 function nextMidnight(minute: string): string {
   const ms = parseTimestamp(minute.slice(0, -6), { precision: "ms", zone: "UTC" });
   return new Date(Number(ms) + DAY_MS).toISOString().slice(0, 16);
 }
 
 function inRange(ticks: bigint, text: string): bigint | Refusal {
-  return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is beyond the range of times`);
+  return BigInt.asIntN(64, ticks) === ticks ? ticks : new Refusal(`${shown(text)} is outside the timestamp range`);
 }
 
-/** A fraction of a day is seldom exact. It is rounded to the finest unit that spreadsheets show. */
+/** Converts a spreadsheet day number. Its fraction is rarely exact, so it is rounded to ms, as spreadsheets show it. */
 export function isoOfDays(days: number): string {
   const date = new Date(Math.round((days - DAY_OF_1970) * DAY_MS));
   return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, -1);

@@ -5,13 +5,13 @@ import { DATE_ORDERS, isClock, isoOf } from "./dates.ts";
 import { type TimePattern, timePattern } from "./time-pattern.ts";
 import { DURATION, ISO, isoOfDays, NANOS, NUMBER, patternOf, type TimeForm } from "./time-reader.ts";
 
-/* Decides on one form for all times of a file, or stops and names the flag that decides. */
+/* Chooses one format for all times in a file, or fails and names the flag that resolves the ambiguity. */
 
-/** From 1973 to 2200. Other numbers are more likely in another unit, or count from another start. */
+/** 1973 to 2200. Other numbers are more likely in another unit, or have another origin. */
 const LIKELY_MS = [1e11, 7.3e12] as const;
-/** Marks for no time, such as 0, -1 and -9999, are nearer to zero than this. */
+/** Markers for a missing time, such as 0, -1 and -9999, are closer to zero than this. */
 const NEAR_ZERO = 1_000_000;
-/** From 1954 to 2064, in the days of spreadsheets. */
+/** 1954 to 2064, as spreadsheet day numbers. */
 const LIKELY_DAYS = [20_000, 60_000] as const;
 const [YEAR, MONTH, DAY] = ["(?:1[89]|20)\\d\\d", "(?:0[1-9]|1[0-2])", "(?:0[1-9]|[12]\\d|3[01])"];
 const [HOUR, MINUTE] = ["(?:[01]\\d|2[0-4])", "[0-5]\\d"];
@@ -27,7 +27,7 @@ const PACKED = new Map(
     yyyyMMddHHmmss: YEAR + MONTH + DAY + HOUR + MINUTE + MINUTE,
   }).map(([format, source]) => [format.length, { format, form: new RegExp(`^${source}$`) }]),
 );
-/** Patterns that a message suggests when they match, because they allow one reading only. */
+/** Unambiguous patterns that an error message suggests if they match. */
 const SUGGESTED = [
   ...["yyyy-MM", "yyyy/MM", "MM/yyyy", "MMM yyyy", "yyyy MMM", "MMM-yyyy", "yyyy-DDD", "yyyy-MM-dd HH"],
   ...["yyyy-MM-dd HHmm", "yyyy-MM-dd HH-mm-ss", "yyyy-MM-dd-HH", "yyyy-MM-dd-HH-mm-ss", "yyyy-MM-dd-HH:mm:ss"],
@@ -42,23 +42,23 @@ interface Example {
 const placeOf = ({ line, text }: Example) => `line ${line}: ${shown(text)}`;
 
 export interface TimeFacts {
-  /** The file has the headers of an export, whose numbers are times as they are stored. */
+  /** The file has the header of an export, so its numbers are raw timestamps. */
   readonly hasTicks: boolean;
-  /** Its headers have types, so it was written for this import, and small numbers are meant as times. */
+  /** The header has types, so the file was written for this importer and small numbers are real timestamps. */
   readonly hasTypes: boolean;
   readonly header: string;
-  /** The time's columns, as a message names them. */
+  /** The time columns, as named in messages. */
   readonly column: string;
-  /** The order that the header names. */
+  /** The date order in the header. */
   readonly order: DateOrder | undefined;
 }
 
-/** Looks at all times of a file, and then says how they are written. */
+/** Examines all times in a file to detect their format. */
 export class TimeSurvey {
   readonly #options: ReadOptions;
   readonly #pattern: TimePattern | undefined;
   readonly #fits = { dmy: 0, mdy: 0, ymd: 0 };
-  /** For each order, the first date that fits others only. */
+  /** For each order, the first date that fits only other orders. */
   readonly #mismatches: Partial<Record<DateOrder, Example>> = {};
   #twofold: Example | undefined;
   #first: Example | undefined;
@@ -70,13 +70,13 @@ export class TimeSurvey {
   #smallest = Infinity;
   #packed = 0;
   #firstEarly: number | undefined;
-  /** Different times lie before 1970, so those around 1970 are real too. One may be a mark for no time. */
+  /** Several distinct times precede 1970, so those around 1970 are real too. A single one may mark a missing time. */
   #spans1970 = false;
   #nearZero = 0;
   #firstNearZero: Example | undefined;
   /** The first time with a zone abbreviation that has several meanings. */
   #unknownZone: Example | undefined;
-  /** True when a date has no zone of its own. */
+  /** Whether any date lacks a time zone. */
   hasLocalTimes = false;
 
   constructor(options: ReadOptions) {
@@ -84,7 +84,7 @@ export class TimeSurvey {
     this.#pattern = patternOf(options);
   }
 
-  /** False when the text is no time, however it is read. */
+  /** Returns false if the text is not a time in any format. */
   add(text: string, line: number): boolean {
     this.#first ??= { line, text };
     if (this.#pattern !== undefined) return this.#addDate(this.#pattern(text), text, line);
@@ -137,10 +137,10 @@ export class TimeSurvey {
     if (this.#unknownZone !== undefined && zone === undefined)
       throw ambiguous(
         path,
-        `${placeOf(this.#unknownZone)} has a zone abbreviation with several meanings: name the zone with --zone, as in --zone America/Chicago`,
+        `${placeOf(this.#unknownZone)} has an ambiguous time zone abbreviation: specify the zone with --zone, as in --zone America/Chicago`,
       );
     if (hasDates && start !== undefined)
-      throw ambiguous(path, "the file has dates, and --start is for times that count from a start: leave it out");
+      throw ambiguous(path, "the file has dates, but --start is for elapsed times and times of day: omit it");
     const guessesUnit = !hasDates && unit === undefined && dates !== "spreadsheet";
     const doubt = guessesUnit && this.#firstNumber && this.#doubtAboutNumbers(this.#firstNumber, precision, facts);
     if (typeof doubt === "string") throw ambiguous(path, doubt);
@@ -149,7 +149,7 @@ export class TimeSurvey {
     return { ...this.#order(path, facts.order), hasDates, refusesSmall };
   }
 
-  /** The number and the place of times such as 0 or -1, if the others are recent in any unit. */
+  /** The count and first location of times such as 0 or -1, if the other times are recent in some unit. */
   get nearZero(): string | undefined {
     const isRecent = this.#largest >= LIKELY_MS[0] / 1000 && this.#options.start === undefined;
     if (this.#firstNearZero === undefined || !isRecent || this.#spans1970) return undefined;
@@ -157,13 +157,13 @@ export class TimeSurvey {
   }
 
   #whyNoTime(first: Example, column: string): string {
-    const what = `${placeOf(first)} is no time, and no other row of ${column} has one`;
+    const what = `${placeOf(first)} is not a valid time, and no other row of ${column} has one`;
     if (this.#pattern !== undefined) return `${what}: it does not match --time-format`;
     if (isClock(first.text) || DURATION.test(first.text))
-      return `${what} with a date: for times of day, name the day with --start 2026-01-31; for elapsed time, name the start with --start '2026-01-31 10:00'`;
+      return `${what} with a date: for times of day, specify the date with --start 2026-01-31; for elapsed time, specify the start with --start '2026-01-31 10:00'`;
     const format = SUGGESTED.find((one) => timePattern(one)(first.text) !== undefined);
-    if (format !== undefined) return `${what} in a known form: say --time-format '${format}'`;
-    return `${what}: describe the times with --time-format, as in --time-format 'dd.MM.yyyy HH:mm', or name their column with --time-column`;
+    if (format !== undefined) return `${what} in a known format: pass --time-format '${format}'`;
+    return `${what}: describe the times with --time-format, as in --time-format 'dd.MM.yyyy HH:mm', or specify their column with --time-column`;
   }
 
   #doubtAboutNumbers(first: Example, precision: Precision, { hasTicks, hasTypes, header, column }: TimeFacts) {
@@ -172,7 +172,7 @@ export class TimeSurvey {
     const isWhole = this.#wholeNumbers * 2 >= this.#numbers;
     if (hasTicks && isWhole) return undefined;
     if (this.#packed * 10 >= this.#numbers * 9 && (first.text.length > 4 || /y|jahr|date/i.test(header)))
-      return `${placeOf(first)} could be a date without separators: say --time-format ${PACKED.get(first.text.length)?.format}`;
+      return `${placeOf(first)} could be a date without separators: pass --time-format ${PACKED.get(first.text.length)?.format}`;
     const unit = (["s", "ms", "us", "ns"] as const).find((one) => {
       const ms = (this.#largest * Number(NANOS[one])) / 1e6;
       return ms >= LIKELY_MS[0] && ms <= LIKELY_MS[1];
@@ -184,8 +184,8 @@ export class TimeSurvey {
       return `${place} is ${date} if it counts ${unit} since 1970: confirm that with -tp ${unit}`;
     }
     if (this.#smallest >= LIKELY_DAYS[0] && this.#largest <= LIKELY_DAYS[1])
-      return `${place} is ${isoOfDays(number)} if it counts days as spreadsheets do: confirm that with --dates spreadsheet. If it counts from another start, name that and the unit, as in --start '2026-01-31 10:00' -tp s`;
-    return `${place} is hardly a time in ${precision} since 1970. If it counts from a start, name that and the unit, as in --start '2026-01-31 10:00' -tp s (or ms, min, h, d). If the time is in other columns, name them with --time-column. If times in 1970 are meant, say -tp ${precision}`;
+      return `${place} is ${isoOfDays(number)} if it is a spreadsheet day number: confirm that with --dates spreadsheet. If it is an elapsed time, specify the start and the unit, as in --start '2026-01-31 10:00' -tp s`;
+    return `${place} is unlikely to be a time in ${precision} since 1970. If it is an elapsed time, specify the start and the unit, as in --start '2026-01-31 10:00' -tp s (or ms, min, h, d). If the time is in other columns, specify them with --time-column. If times in 1970 are intended, pass -tp ${precision}`;
   }
 
   #order(path: string, named: DateOrder | undefined): Pick<TimeForm, "order" | "isOrderKnown"> {
@@ -194,22 +194,25 @@ export class TimeSurvey {
     const flags = fitting.map((order) => `--dates ${order}`).join(" or ");
     if (dates !== undefined && dates !== "spreadsheet") {
       const mismatch = this.#mismatches[dates];
-      // The rows that fit both orders would be stored on wrong days.
+      // Otherwise, the rows that fit both orders would be stored with wrong dates.
       if (mismatch !== undefined && fitting.length > 0 && this.#twofold !== undefined)
         throw ambiguous(path, `${placeOf(mismatch)} contradicts the order ${dates}; all dates fit ${flags}`);
       return { order: dates, isOrderKnown: true };
     }
     if (named !== undefined && fitting.includes(named)) return { order: named, isOrderKnown: true };
     if (fitting.length > 1 && this.#twofold !== undefined)
-      throw ambiguous(path, `${placeOf(this.#twofold)} could be two days, and no row decides: say ${flags}`);
+      throw ambiguous(
+        path,
+        `${placeOf(this.#twofold)} is an ambiguous date, and no other row shows the order: pass ${flags}`,
+      );
     if (fitting[0] !== undefined) return { order: fitting[0], isOrderKnown: fitting.length === 1 };
     const [best = "dmy", second = "mdy"] = DATE_ORDERS.toSorted((a, b) => this.#fits[b] - this.#fits[a]);
     const places = [best, second].map((order) => placeOf(this.#mismatches[order] as Example)).join(" and ");
     const others = this.#dates - this.#fits[best];
-    // Where many rows have each order, no flag can tell which one a date such as 03/04 has.
+    // If many rows use each order, no flag can resolve a date such as 03/04.
     const advice =
       others * 100 <= this.#dates
-        ? `say --dates ${best}, which rejects ${counted(others, "row")}`
+        ? `pass --dates ${best}, which rejects ${counted(others, "row")}`
         : "correct the dates, or split the file where the order changes";
     throw ambiguous(path, `${places} have day and month in different orders: ${advice}`);
   }

@@ -4,12 +4,12 @@ import { formatTimestamp } from "@ringtide/sql";
 const AS_NUMBERS = ["timestamp", "long", "number"];
 const AS_ISO = ["default", "iso8601"];
 const ISO = /^(-?\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)\.(\d+)(.+)$/;
-/** The letters of Java's patterns, and their groups in ISO. */
+/** Maps the letters of Java's patterns to the capture groups of `ISO`. */
 const GROUPS: Readonly<Record<string, number>> = { yyyy: 1, MM: 2, dd: 3, HH: 4, mm: 5, ss: 6, XXX: 8 };
 
 type Piece = (parts: readonly string[]) => string;
 
-/** Returns what writes times as IoTDB's flag -tf says. CONFIG_INVALID_VALUE for a pattern that is not known. */
+/** Returns a time formatter for IoTDB's -tf flag. Throws CONFIG_INVALID_VALUE for an unknown pattern. */
 export function timeWriter(format: string, precision: Precision, zone: string): (ticks: bigint) => string {
   if (AS_NUMBERS.includes(format.toLowerCase())) return String;
   const iso = (ticks: bigint) => formatTimestamp(ticks, precision, zone);
@@ -26,10 +26,10 @@ function pieceOf(word: string): Piece {
   if (group !== undefined) return (parts) => parts[group] ?? "";
   if (word.startsWith("S")) return (parts) => (parts[7] ?? "").padEnd(word.length, "0").slice(0, word.length);
   if (word === "Z") return (parts) => (parts[8] === "Z" ? "+0000" : (parts[8] ?? "").replaceAll(":", ""));
-  // A shell has often taken the quotes of 'T'.
+  // The user's shell often strips the quotes from 'T'.
   if (word === "T" || !/^[a-z]/i.test(word)) return () => word.replaceAll("'", "");
   throw new RingtideError(
     "CONFIG_INVALID_VALUE",
-    `-tf: '${word}' is not known: say ISO8601, timestamp, or a pattern of yyyy MM dd HH mm ss SSS XXX Z`,
+    `-tf: unknown field '${word}': use ISO8601, timestamp, or a pattern of yyyy MM dd HH mm ss SSS XXX Z`,
   );
 }

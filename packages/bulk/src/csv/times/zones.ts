@@ -1,7 +1,7 @@
 import { hasCode } from "@ringtide/common";
 import { offsetsOf } from "@ringtide/sql";
 
-/* Time zones as files write them, after a time or in the header of the time column. */
+/* Parses the time zones that follow a time or appear in a time column's header. */
 
 const OFFSET = String.raw`[+\u2212-]\d{1,2}(?::?\d\d){0,2}`;
 const REGION = String.raw`[A-Za-z]+(?:/[A-Za-z][\w+-]*){1,2}`;
@@ -35,7 +35,7 @@ const ABBREVIATIONS = new Map(
 );
 const ABBREVIATION = /^[A-Z]{2,4}T$/;
 
-/** What follows an ISO time for this zone: an offset, or a name in brackets. Undefined when the text is no zone. */
+/** Returns a zone's ISO suffix: an offset or a bracketed name. Returns undefined if the text is not a zone. */
 export function zoneSuffix(text: string): string | undefined {
   const [, sign, hours = "", minutes = "00", seconds] = WITH_OFFSET.exec(text) ?? [];
   if (sign !== undefined)
@@ -46,9 +46,9 @@ export function zoneSuffix(text: string): string | undefined {
 }
 
 export interface HeaderZone {
-  /** As the header writes it. */
+  /** The zone as spelled in the header. */
   readonly text: string;
-  /** Undefined for an abbreviation: `CET` in a header may or may not include summer time. */
+  /** Undefined for an abbreviation: `CET` in a header may or may not include daylight saving time. */
   readonly zone: string | undefined;
   /** The offset of such an abbreviation, if it is known. */
   readonly offset?: string | undefined;
