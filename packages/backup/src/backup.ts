@@ -115,10 +115,7 @@ class Run {
     return withRetries(this.#options, isPassing, () => this.#nodes.plan());
   }
 
-  /**
-   * Rejects a location that holds another cluster's backups, because pruning could not tell them apart. A restored
-   * cluster may continue the backups of its original.
-   */
+  /** Pruning cannot tell two clusters' backups apart. Only a restored cluster may share its original's location. */
   async #requireSameRows({ backups }: History, { cluster }: BackupPlan): Promise<void> {
     for (const number of backups.toReversed()) {
       const last = await this.#repository.backup(number).catch((error: unknown) => {
@@ -159,10 +156,7 @@ class Run {
     );
   }
 
-  /**
-   * Writes the manifest and returns its number. If a prune ran since the objects were listed, returns the new history
-   * instead.
-   */
+  /** Writes the manifest and returns its number, or the new history if a prune ran since the objects were listed. */
   async #commit(manifest: Manifest, plan: BackupPlan): Promise<number | History> {
     const repository = this.#repository;
     // Never write a manifest that a reader would reject.

@@ -164,9 +164,7 @@ export class Links {
     this.#giveUp(taken, new RingtideError("DISK_CORRUPT", `${name} is damaged`));
     await nodes
       .at(node, { do: "distrust", run, group, name })
-      .catch((error: unknown) =>
-        say(`could not report the damaged file to node ${node}: ${asRingtideError(error).message}`),
-      );
+      .catch((error: unknown) => say(`could not notify node ${node}: ${asRingtideError(error).message}`));
   }
 
   #giveUp(taken: Taken, error: RingtideError): LinksReleased {

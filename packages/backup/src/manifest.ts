@@ -127,10 +127,7 @@ export function checkStep(value: unknown): Step {
 }
 
 export function ofNewerRelease(why: string): RingtideError {
-  return new RingtideError(
-    "FORMAT_UNKNOWN",
-    `${why}, which is newer than this release (${VERSION}): use a newer release`,
-  );
+  return new RingtideError("FORMAT_UNKNOWN", `${why}, which is newer than this release (${VERSION}): upgrade Ringtide`);
 }
 
 /** Sorts backups by start, latest first. Clock times decide only between overlapping runs. */

@@ -49,10 +49,7 @@ export class Nodes {
   readonly #connections = new Map<string, Connection>();
   /** The advertised address of each node. */
   readonly #addresses = new Map<NodeId, string>();
-  /**
-   * The node that last responded at each address. An address given by the user takes precedence over the advertised
-   * one, which may be on another network.
-   */
+  /** The node that last responded at each address. The user's addresses win: advertised ones may be unreachable. */
   readonly #answering = new Map<string, NodeId>();
   /** The addresses to try, starting with the one that last returned a plan. */
   #asked: readonly string[];

@@ -26,10 +26,7 @@ export type PartPiece =
   | { readonly kind: "series"; readonly series: readonly Series[]; readonly isAligned: boolean }
   | (DeviceBlock & { readonly kind: "rows" });
 
-/**
- * Reads a backup's data under a path, without deleted or overwritten points. Throws BACKUP_REFUSED if the backup has no
- * storage group there.
- */
+/** Reads the live points under a path. Throws BACKUP_REFUSED if the backup has no storage group there. */
 export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece> {
   const { backup, path, disk, workDirectory, from, to } = options;
   const meta = metaOf(backup);
@@ -47,11 +44,7 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
     .filter((group) => fetching.hasState(group))
     .map((group) => ({ ...group, files: group.files.filter((file) => !fetching.isLost(file)) }));
   const sizes = groups.map((group) => bytesOf(group.files) + stateBytesOf([group]));
-  requireRoom(
-    `downloading the largest group to ${workDirectory}`,
-    Math.max(0, ...sizes),
-    await freeBytesAt(disk, workDirectory),
-  );
+  requireRoom(`the largest group in ${workDirectory}`, Math.max(0, ...sizes), await freeBytesAt(disk, workDirectory));
   fetching.totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
   for (const one of storageGroups) yield { kind: "storageGroup", path: one };
   for (const ttl of ttlsWithin(meta.ttls, path)) yield { kind: "ttl", ...ttl };

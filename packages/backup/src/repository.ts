@@ -140,9 +140,7 @@ export class Repository {
     if (backup !== undefined) return asked === undefined ? this.#latestBeside(backup, backups) : backup;
     const { url } = this.store;
     throw refused(
-      asked === undefined
-        ? `${url} has no backup yet`
-        : `${url} has no backup ${asked}: run 'backup.sh list' to see its backups`,
+      asked === undefined ? `${url} has no backup yet` : `${url} has no backup ${asked}: see 'backup.sh list'`,
     );
   }
 

@@ -69,11 +69,7 @@ export async function restoreNode(options: NodeRestoreOptions): Promise<Restored
   fetching.totalBytes = bytesOf(await missingIn(ports.disk, fetched, files)) + stateBytesOf(own);
   // State files briefly exist twice. Below the low watermark, the node would reject writes.
   const neededBytes = fetching.totalBytes + stateBytesOf(own) + config.diskLowWaterBytes;
-  requireRoom(
-    `including disk_low_water_bytes, ${dataDirectory}`,
-    neededBytes,
-    await freeBytesAt(ports.disk, dataDirectory),
-  );
+  requireRoom(`with disk_low_water_bytes, ${dataDirectory}`, neededBytes, await freeBytesAt(ports.disk, dataDirectory));
   const note = { plan, self: addressText(config.seedNodes[self] as NodeAddresses) };
   const directory = await RestoredDirectory.open({ ...options, slotStrategy: backup.cluster.slotStrategy }, note);
   try {

@@ -83,7 +83,6 @@ async function planOf(repository: Repository, history: History, keep: Keep): Pro
 
 function throwWithAdvice(error: unknown): never {
   if (!hasCode(error, "BACKUP_DAMAGED")) throw error;
-  const advice =
-    "Nothing was pruned, because the files that this manifest needs are unknown: restore or delete the manifest";
+  const advice = "Cannot prune without knowing which files this backup needs: restore or delete the manifest";
   throw new RingtideError(error.code, `${error.message}. ${advice}`, { cause: error });
 }

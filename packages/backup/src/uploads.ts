@@ -163,7 +163,7 @@ export class Uploads {
     if (digest.hex() !== file.digest)
       throw new RingtideError(
         "BACKUP_DAMAGED",
-        `${OBJECTS}/${upload.id}-* is corrupted: it does not match the digest of ${file.name}`,
+        `${OBJECTS}/${upload.id}-* is corrupted: wrong digest for ${file.name}`,
       );
   }
 }

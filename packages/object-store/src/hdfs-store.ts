@@ -46,10 +46,7 @@ export class HdfsStore implements BrowsableStore {
     this.url = `${name}${folder}`;
     // The directory is part of every URL, where `%2e%2e` would escape from it and `?` would end the path.
     if (/[%?#]/.test(folder))
-      throw new RingtideError(
-        "PATH_INVALID",
-        `${this.url} has %, ? or # in a directory name: use a path without these characters`,
-      );
+      throw new RingtideError("PATH_INVALID", `${this.url} has %, ? or # in a directory name: choose another path`);
     this.#folder = folder === "/" ? "" : folder;
     this.#nameNodes = nameNodes;
     this.#options = options;

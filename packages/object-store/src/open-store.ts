@@ -25,11 +25,9 @@ export async function openStore(place: string, ports: StorePorts): Promise<Brows
   if (!URL.canParse(place)) throw refused(place, "is not a valid URL");
   const { environment } = ports;
   const url = new URL(place);
+  // Other users of the machine could read credentials in a URL.
   if (url.username !== "" || url.password !== "")
-    throw refused(
-      `${url.protocol}//…@${url.host}${url.pathname}`,
-      "must not contain a user or password, because others could read them",
-    );
+    throw refused(`${url.protocol}//…@${url.host}${url.pathname}`, "must not contain a user or password");
   if (url.search !== "" || url.hash !== "") throw refused(place, "must not contain a query or fragment");
   const folder = decodeURIComponent(url.pathname).replaceAll(/^\/+|\/+$/g, "");
   if (url.protocol === "s3:") {

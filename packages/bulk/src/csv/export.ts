@@ -35,13 +35,9 @@ export interface ExportParts {
 
 /** Rejects a statement that would modify data, before it runs. */
 export function requireQuery(sql: string): void {
-  if (hasInto(sql))
-    throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} is not a read-only query: INTO writes series`);
+  if (hasInto(sql)) throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} cannot be exported: INTO writes series`);
   if (/^(?:select|show|count|list)\b/i.test(sql.slice(skipBlank(sql, 0)))) return;
-  throw new RingtideError(
-    "SQL_SEMANTIC",
-    `${shown(sql)} is not a read-only query: an export accepts only SELECT, SHOW, COUNT and LIST`,
-  );
+  throw new RingtideError("SQL_SEMANTIC", `${shown(sql)} cannot be exported: use SELECT, SHOW, COUNT or LIST`);
 }
 
 /** Writes a result so that an import reads it back without loss. Each file starts with the header. */

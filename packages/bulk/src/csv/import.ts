@@ -114,11 +114,7 @@ async function sizeOf(path: string): Promise<number> {
   const found = await stat(path).catch((error: unknown) => {
     throw diskError("read", path, error);
   });
-  if (!found.isFile())
-    throw unreadable(
-      path,
-      "not a regular file. The import reads its input several times: save the rows to a file first",
-    );
+  if (!found.isFile()) throw unreadable(path, "the input is read several times, so it must be a regular file");
   return found.size;
 }
 

@@ -93,7 +93,7 @@ export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
   const { hasLocalTimes, nearZero } = survey.times;
   if (nearZero !== undefined && times.refusesSmall !== true && !times.hasDates && !titles.isExported)
     say(
-      `times around 1970 among recent ones: ${nearZero}. If they mean a missing time, delete these rows after the import`,
+      `times around 1970 among recent ones: ${nearZero}. If they are placeholders, delete these rows after the import`,
     );
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
   const columnsByMeasurement = survey.values.columns();

@@ -127,9 +127,7 @@ function columnTypeOf(pair: string): readonly [string, SeriesTypeName] {
   const at = pair.lastIndexOf("=");
   const type = pair.slice(at + 1).toUpperCase();
   if (at < 1 || !Object.hasOwn(SeriesType, type))
-    throw new Error(
-      `--type: '${pair}' must be COLUMN=TYPE, where TYPE is one of ${Object.keys(SeriesType).join(", ")}`,
-    );
+    throw new Error(`--type: '${pair}' must be COLUMN=TYPE, with TYPE one of ${Object.keys(SeriesType).join(", ")}`);
   return [pair.slice(0, at), type as SeriesTypeName];
 }
 

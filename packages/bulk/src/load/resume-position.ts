@@ -29,9 +29,7 @@ export async function resumeLoad(options: ResumeOptions, files: readonly FoundFi
   if (saved === undefined) return { resumeFile, first: START };
   const { matches, deletedGroup, position } = saved;
   if (matches && deletedGroup === undefined) return { resumeFile, first: position };
-  const reason = matches
-    ? `${deletedGroup} has been deleted`
-    : "it was written for other files, other flags or another cluster";
+  const reason = matches ? `${deletedGroup} has been deleted` : "it is for other files, flags or another cluster";
   say(`ignoring ${path} because ${reason}: loading from scratch`);
   return { resumeFile, first: START };
 }

@@ -56,9 +56,7 @@ export class ResumeFile<Position> {
       this.#exists = true;
     } catch (error) {
       if (!this.#hasWarned)
-        say(
-          `cannot save the progress, so an interrupted run cannot resume (see ${this.#flag}): ${asRingtideError(error).message}`,
-        );
+        say(`cannot save the resume position (see ${this.#flag}): ${asRingtideError(error).message}`);
       this.#hasWarned = true;
     }
   }

@@ -116,10 +116,7 @@ function valuesBy(decode: Decoder, input: Input, type: NumberType, rows: number)
   return valuesOver(type, numbers.words.buffer);
 }
 
-/**
- * IoTDB changed RLBE for floats, and files do not record the variant. The later one is lossless, so it is chosen if it
- * reproduces the last value in the statistics.
- */
+/** Files do not record their RLBE variant for floats. The later, lossless one must reproduce the last value. */
 function eitherRlbe(bytes: Uint8Array, type: NumberType, rows: number, last: number | undefined): ColumnValues {
   const later = valuesBy(readRunsOfWidths, new Input(bytes), type, rows);
   const earlier = valuesBy((input, out) => readRunsOfWidths(input, out, addFloats), new Input(bytes), type, rows);
@@ -129,10 +126,7 @@ function eitherRlbe(bytes: Uint8Array, type: NumberType, rows: number, last: num
   return Object.is(lastOf(later), last) && !Number.isNaN(last) ? later : earlier;
 }
 
-/**
- * The Java and Python writers encode large SPRINTZ deltas differently. Picks the variant with fewer values outside the
- * range in the statistics.
- */
+/** The Java and Python writers differ for large deltas. Picks the variant with fewer out-of-range values. */
 function eitherSprintz(bytes: Uint8Array, type: NumberType, rows: number, { least, greatest }: Known): ColumnValues {
   const read = (isWide: boolean) => {
     const decode: Decoder = (input, out) => readSprintz(input, out, { isFloat: type === DataType.DOUBLE, isWide });

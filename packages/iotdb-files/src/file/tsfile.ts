@@ -135,9 +135,7 @@ export class TsFile {
     const tailAt = window.sizeBytes - TAIL_BYTES;
     const tail = tailAt < HEAD_BYTES ? undefined : await window.bytes(tailAt, TAIL_BYTES);
     if (tail === undefined || !equalBytes(tail.subarray(4), MAGIC))
-      throw recoverable(
-        "the file has no footer, so it is still open or truncated: run FLUSH in IoTDB and copy it again",
-      );
+      throw recoverable("the file has no footer, so it is still open or truncated: run FLUSH in IoTDB and recopy it");
     const footerBytes = new Input(tail).int32();
     this.#footer = readFooter(await window.bytes(tailAt - footerBytes, footerBytes), this.#version);
     this.#index = await ChunkIndex.read(window, this.#footer, this.#version);
@@ -227,9 +225,7 @@ export class TsFile {
       try {
         times = this.#recentTimes.of(nth++, timeBytes, statistics);
       } catch (error) {
-        throw malformed(
-          `${asRingtideError(error).message}. If IoTDB used another time_encoder, pass it with --time-encoder`,
-        );
+        throw malformed(`${asRingtideError(error).message}. For another time_encoder, pass --time-encoder`);
       }
       if (times.length === 0) continue;
       const values = decodeValues(input, type, chunk.encoding, times.length, statistics);

@@ -50,10 +50,7 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
       ? ["which would distort its sums and averages", `To store it, pass ${typed("DOUBLE")}`]
       : ["which would make its series TEXT", `To store text, pass ${typed("TEXT")}`];
   const nulls = words.map((word) => `--null ${quoted(word)}`).join(" ");
-  throw ambiguous(
-    plan.file.path,
-    `${where}${others}, ${effect}. If that means a missing value, pass ${nulls}. ${keep}`,
-  );
+  throw ambiguous(plan.file.path, `${where}${others}, ${effect}. If that means null, pass ${nulls}. ${keep}`);
 }
 
 /** Reports which values were dropped, changed or guessed. */
@@ -81,7 +78,7 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
     // In other columns, a number such as 99 may be a real value.
     const flags = value < -99 && places.length > 1 ? [String(value)] : places.map(({ name }) => `${name}=${value}`);
     const fields = counted(sum(places.map(({ count }) => [value, count])), "field");
-    yield `${value} is stored as a number in ${fields} of ${listOf(places.map(({ name }) => name))}, far from the other values. If it means a missing value, ${REDO} ${flags
+    yield `${value} is stored as a number in ${fields} of ${listOf(places.map(({ name }) => name))}, far from the other values. If it means null, ${REDO} ${flags
       .slice(0, 20)
       .map((flag) => `--null ${quoted(flag)}`)
       .join(" ")}`;

@@ -108,8 +108,7 @@ function keyColumns(names: readonly string[], layout: Layout, options: ReadOptio
   const take = (flag: string, given: string, found: readonly number[] | undefined): readonly number[] => {
     if (found === undefined || found.includes(-1))
       throw refuse(`${flag}: there is no column ${shown(given)}; the header is ${shown(names.join(","))}`);
-    if (found.some((at) => used.has(at)))
-      throw refuse(`${flag}: column ${shown(given)} is already used for something else`);
+    if (found.some((at) => used.has(at))) throw refuse(`${flag}: column ${shown(given)} already has another role`);
     for (const at of found) used.add(at);
     return found;
   };

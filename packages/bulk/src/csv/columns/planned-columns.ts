@@ -134,9 +134,7 @@ export class ValueSurvey {
   }
 }
 
-/**
- * Chooses the decimal separator, or undefined if ambiguous. Assumes a thousands separator only if nothing else fits.
- */
+/** Picks the decimal separator, or undefined if ambiguous. Assumes thousands only if no other reading fits. */
 function decimalOf(
   { only, twofold }: ColumnSurvey,
   file: Readonly<Record<DecimalSign | "hasSemicolons", boolean>>,

@@ -1,18 +1,12 @@
 import { type TextFile, textOf, unreadable } from "./text-file.ts";
 
-/**
- * `doubled` is RFC 4180. `backslash` is IoTDB's tool, which writes `\,` `\"` `
- * ` `\\` and may leave quotes bare.
- */
+/** `doubled` is RFC 4180. `backslash` is IoTDB's tool, which writes `\,` `\"` `\n` `\\` and may leave quotes bare. */
 export type Quotes = "doubled" | "backslash";
 
 export interface Dialect {
   /** A space stands for any number of spaces and tabs. */
   readonly separator: string;
-  /**
-   * "
-   * " includes a preceding carriage return.
-   */
+  /** A line feed includes a preceding carriage return. */
   readonly newline: "\n" | "\r";
   readonly quotes: Quotes;
 }
@@ -56,8 +50,7 @@ export async function* recordsOf(
     const { records, end } = splitter.split(rest, false);
     rest = rest.slice(end);
     triedLength = rest.length;
-    if (rest.length > LONGEST_RECORD)
-      throw unreadable(file.path, `line ${splitter.line} is too long: check that this is a CSV file`);
+    if (rest.length > LONGEST_RECORD) throw unreadable(file.path, `line ${splitter.line} is too long: is it CSV?`);
     yield records;
   }
   yield splitter.split(`${rest}${dialect.newline}`, true).records;

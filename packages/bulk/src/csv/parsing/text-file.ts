@@ -74,9 +74,7 @@ async function isAllUtf8(path: string, signal: AbortSignal): Promise<boolean> {
   return isUtf8(rest);
 }
 
-/**
- * Any bytes are valid windows-1252, but Western non-ASCII letters are mostly isolated, while other scripts form runs.
- */
+/** Any bytes are valid windows-1252, but Western non-ASCII letters are mostly isolated; other scripts form runs. */
 async function looksWestern(path: string, signal: AbortSignal): Promise<boolean> {
   let [alone, inRuns, run] = [0, 0, 0];
   for await (const piece of piecesOf(path, signal))

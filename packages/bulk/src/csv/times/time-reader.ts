@@ -111,9 +111,7 @@ export class TimeReader {
     return this.#ofNumber(BigInt(`${whole}${fraction}`) * NANOS.s, fraction.length, text);
   }
 
-  /**
-   * Converts a DATE or TIMESTAMP value with `isoOf`. Values use the time column's date order and never determine it.
-   */
+  /** Converts a DATE or TIMESTAMP value to ISO. It uses the time column's date order, and never determines it. */
   isoOfValue(text: string): string | Refusal | undefined {
     const { order, isOrderKnown } = this.#form;
     const iso = isoOf(text, order);

@@ -203,7 +203,7 @@ export class TimeSurvey {
     if (fitting.length > 1 && this.#twofold !== undefined)
       throw ambiguous(
         path,
-        `${placeOf(this.#twofold)} is an ambiguous date, and no other row shows the order: pass ${flags}`,
+        `${placeOf(this.#twofold)} is an ambiguous date, and no row shows the order: pass ${flags}`,
       );
     if (fitting[0] !== undefined) return { order: fitting[0], isOrderKnown: fitting.length === 1 };
     const [best = "dmy", second = "mdy"] = DATE_ORDERS.toSorted((a, b) => this.#fits[b] - this.#fits[a]);
