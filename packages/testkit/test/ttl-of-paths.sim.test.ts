@@ -51,7 +51,7 @@ it("deletes from the disk only what the nearest one lets expire, and a backup ha
 
   const restored = await at.connect(await at.restored(1));
   expect(await living(restored)).toEqual(["hall.m2.motor"]);
-  expect(at.site.said.filter((line) => line.includes("time to live"))).toEqual([expect.stringMatching(/^root.a has/)]);
+  expect(at.site.said.filter((line) => line.includes("TTL"))).toEqual([expect.stringMatching(/^root.a has/)]);
   expect(await restored.rows("SHOW DATABASES DETAILS")).toEqual([expect.stringMatching(/^root.a 1 1 0 .* 7 7$/)]);
 });
 

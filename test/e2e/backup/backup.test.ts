@@ -115,7 +115,7 @@ describe("with one node", () => {
       await rowsOf(session, "SELECT * FROM root.plant.pump"),
       await rowsOf(session, "SHOW TIMESERIES root.plant"),
     ];
-    expect((await backUp(store)).err).toMatch(/^the backup is not encrypted: .*hashes of all passwords/);
+    expect((await backUp(store)).err).toMatch(/^the backup is not encrypted: .*all rows and password hashes/);
     expect(statSync(store).mode & 0o007, "others may not read it").toBe(0);
     await session.execute("DELETE STORAGE GROUP root.plant");
     await succeeded(backUp(store));
@@ -123,7 +123,7 @@ describe("with one node", () => {
     const { out: listed } = await run("backup.sh", ["list", "--from", store]);
     expect(listed).toMatch(/^backup +has all up to +and deletions up to +size +cluster\n +1 .* MiB +default .*\n +2 /);
     expect((await into(store, "-sg", "root.plant")).err).toMatch(
-      /^BACKUP_REFUSED: backup 2 has no storage group at root.plant, and has root.noise/,
+      /^BACKUP_REFUSED: backup 2 has no storage group at root.plant \(it has: root.noise/,
     );
     expect(await into(store, "-sg", "root.plant", "--backup", "1")).toMatchObject({
       code: 0,
@@ -151,7 +151,7 @@ describe("with one node", () => {
     );
     expect(part).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/^root.old.pump.note is left out: TYPE_MISMATCH/m),
+      err: expect.stringMatching(/^skipped root.old.pump.note: TYPE_MISMATCH/m),
     });
     expect(await rowsOf(session, "SELECT speed FROM root.old.pump")).toEqual(["2 20", "3 30"]);
     await succeeded(
@@ -173,7 +173,7 @@ describe("with one node", () => {
     for (const path of added) {
       const bytes = readFileSync(path);
       rmSync(path);
-      if (/with 1 point /.test((await run("backup.sh", ["verify", "--newest", "--from", store])).out)) break;
+      if (/which holds 1 point /.test((await run("backup.sh", ["verify", "--newest", "--from", store])).out)) break;
       writeFileSync(path, bytes);
     }
     expect((await into(store, "-sg", "root.v")).err).toContain("BACKUP_DAMAGED");
@@ -230,10 +230,10 @@ describe("with one node", () => {
     writeFileSync(largest, bytes.with(5000, (bytes[5000] ?? 0) ^ 1));
     expect(await verify(...key)).toMatch(/^0 /);
     expect(await verify(...key, "--deep")).toMatch(
-      /^1 backup 1: objects\/\S+ is changed: .* with 1,000,0\d\d points of \d devices? from /,
+      /^1 backup 1: objects\/\S+ is corrupted: .* which holds 1,000,0\d\d points of \d devices? from /,
     );
     truncateSync(largest, 100);
-    expect(await verify(...key)).toMatch(/^1 backup 1: objects\/\S+ is cut or changed: it has 100 bytes/);
+    expect(await verify(...key)).toMatch(/^1 backup 1: objects\/\S+ is truncated or corrupted: it has 100 bytes/);
   });
 
   it("a local cluster starts from a backup, with the keys that its rows need", async () => {
@@ -288,7 +288,7 @@ describe("with one node", () => {
     mkdirSync(`${photos}/My Pictures`, { recursive: true });
     writeFileSync(`${photos}/My Pictures/\u001b[2J.jpg`, "");
     const { err } = await backUp(photos);
-    expect(err).toMatch(/^BACKUP_REFUSED: .* has other files, such as My Pictures\//);
+    expect(err).toMatch(/^BACKUP_REFUSED: .* contains other files, such as My Pictures\//);
     expect(err).not.toContain("\u001b");
     expect(readdirSync(photos)).toEqual(["My Pictures"]);
     const inside = await backUp(`${state.nodes[0]?.dataDirectory}/backups/plant`);

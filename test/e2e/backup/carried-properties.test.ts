@@ -101,7 +101,7 @@ it("a part that is restored has them, also where inserts have made its series ag
 
   expect(await restore(`${top}.pump.speed`, "--as", `${top}.pump.old`)).toMatchObject({
     code: 1,
-    err: expect.stringContaining(`the alias of ${top}.pump.old is left out: ALIAS_EXISTS`),
+    err: expect.stringContaining(`skipped the alias of ${top}.pump.old: ALIAS_EXISTS`),
   });
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
 });
@@ -115,7 +115,7 @@ it("a part that is restored has them also where clients of IoTDB gave properties
   const words = ["--from", await backUp(), "--into", state.nodes[0]?.rpc ?? "", "-sg", `${top}.odd`];
   expect(await runScript("restore.sh", [...words, "--as", `${top}.even`])).toMatchObject({
     code: 1,
-    err: expect.stringContaining(`a part of the properties of ${top}.even.s is left out`),
+    err: expect.stringContaining(`skipped some properties of ${top}.even.s:`),
   });
   expect(await everything(session, `${top}.even`)).toMatch(/\.s \| t \|.*SDT \| \{"compdev":"2"\}/);
 });
@@ -130,7 +130,7 @@ it("a part that is restored with another precision has the same instants in a TI
     { time: 1000, values: [1_700_000_000_123_000n, "ä"] },
     { time: 3000, values: [null, "too late"] },
   ]);
-  expect([code, err.match(/\S+ is left out/g)]).toEqual([1, [`${top}.truck.seen is left out`]]);
+  expect([code, err.match(/^skipped .*?:/gm)]).toEqual([1, [`skipped ${top}.truck.seen:`]]);
 });
 
 it("a part that is restored below a template uses it again", async () => {

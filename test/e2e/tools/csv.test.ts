@@ -112,7 +112,7 @@ it("exports with the flags of IoTDB, and runs nothing but queries", async () => 
   expect(textOf("out/part0_1.csv")).toBe("Time,root.a.d.v\n01.01.1970 08:00:00.003,3.5\n");
   for (const sql of ["DELETE STORAGE GROUP root.a", "SELECT v AS as INTO w FROM root.a.d"]) {
     const refused = await run("export-csv.sh", "-td", "out", "-q", sql);
-    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("is no query") });
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("cannot be exported") });
   }
 });
 
@@ -122,7 +122,7 @@ it("takes types from the title, then from the series, then from the rows", async
   put("new.csv", `${titles}\n1,root.a.d1,7,"a\\,b",2026-01-31,5,0xff,x\n1,root.a.\`d 2\`,8,,,,,\n`);
   const words = ["-ft", "csv", "-s", "new.csv", "-aligned", "true", "-batch", "1", "-typeInfer", "int=long"];
   const { code, err } = await run("import-csv.sh", ...words);
-  expect([code, err]).toEqual([1, expect.stringContaining("left out: film: there is no type OBJECT")]);
+  expect([code, err]).toEqual([1, expect.stringContaining("skipped: film: type OBJECT is not supported")]);
   expect(await rowsOf("SELECT number, s, day, at, raw FROM root.a.d1")).toEqual([
     [1, 7, "a,b", "2026-01-31", 5n, Uint8Array.of(0xff)],
   ]);
@@ -142,7 +142,7 @@ it("writes rejected rows to a file that can be imported once it is mended", asyn
   const failed = textOf("failed/in.csv.failed.csv");
   expect(failed.split("\n")).toEqual([
     "\ufeffreason (decimal comma);Time;kWh(DOUBLE);on(INT32)",
-    "line 3: kWh: 'two' is no DOUBLE;2;two;",
+    "line 3: kWh: 'two' is not a valid DOUBLE;2;two;",
     "line 4: the row has no time;;3,5;",
     expect.stringMatching(/^line 5: on: TYPE_MISMATCH: [^;]+;4;;1$/),
     "",
@@ -185,7 +185,7 @@ it("says how to go on when the disk of rejected rows is full, and loses none of 
   put("in.csv", "Time,root.a.d.v(INT32)\n1,1\n2,two\n");
   symlinkSync("/dev/full", `${cwd}/in.csv.failed.csv`);
   const { code, err } = await run("import-csv.sh", "in.csv");
-  expect([code, err]).toEqual([1, expect.stringMatching(/Start it again with the same arguments.*DISK_FULL/s)]);
+  expect([code, err]).toEqual([1, expect.stringMatching(/run the same command again to resume.*DISK_FULL/s)]);
   rmSync(`${cwd}/in.csv.failed.csv`);
   expect((await run("import-csv.sh", "in.csv")).out).toContain("imported 1 row of in.csv; rejected: 1 row");
   expect(textOf("in.csv.failed.csv")).toContain("2,two");
@@ -201,9 +201,12 @@ it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected ro
   };
   const stopped = await runScript("import-csv.sh", flags("-batch", "20", "long.csv"), { cwd, env });
   if (signal === "SIGINT")
-    expect([stopped.code, stopped.err]).toEqual([130, expect.stringContaining("and it goes on")]);
+    expect([stopped.code, stopped.err]).toEqual([
+      130,
+      expect.stringContaining("long.csv stopped; run the same command again"),
+    ]);
   const { out, err } = await run("import-csv.sh", "long.csv");
-  expect(err).toContain("going on after line");
+  expect(err).toContain("resuming after line");
   expect(out).toContain("imported 29,700 rows of long.csv; rejected: 300 rows");
   expect(textOf("long.csv.failed.csv").split("\n")).toHaveLength(302);
   expect(await rowsOf("SELECT count(v) FROM root.a.d")).toEqual([expect.arrayContaining([29_700n])]);

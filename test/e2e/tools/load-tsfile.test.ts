@@ -112,14 +112,14 @@ it("names each file that it cannot read with the cause, and loads the others", a
   writeFileSync(`${put("0.12.6-compressions", "deletions.tsfile")}.mods`, "nonsense\n");
   const { code, out, err } = await load("in");
   for (const cause of [
-    /cut\.tsfile: TSFILE_UNREADABLE: it has no end.* run FLUSH.*--recover/,
-    /open\.tsfile: .* it has no end/,
-    /old\.tsfile: .* it is of version 1 or 2/,
-    /damaged\.tsfile: .* it is damaged .*at byte \d+/,
-    /empty\.tsfile: .* it is empty/,
-    /text\.tsfile: .* it is no TsFile/,
-    /table\.tsfile: .* give --database/,
-    /deletions\.tsfile: .* its deletions in \.mods are damaged: line 1/,
+    /cut\.tsfile: TSFILE_UNREADABLE: the file has no footer.* run FLUSH.*--recover/,
+    /open\.tsfile: .* the file has no footer/,
+    /old\.tsfile: .* the file has format version 1 or 2/,
+    /damaged\.tsfile: .* the file is damaged .*at byte \d+/,
+    /empty\.tsfile: .* the file is empty/,
+    /text\.tsfile: .* the file is not an IoTDB TsFile/,
+    /table\.tsfile: .* pass --database/,
+    /deletions\.tsfile: .* the \.mods deletion file is damaged: line 1/,
   ])
     expect(err).toMatch(cause);
   expect([code, out]).toEqual([1, expect.stringContaining("of 9 files; incomplete: 8 files")]);
@@ -127,7 +127,7 @@ it("names each file that it cannot read with the cause, and loads the others", a
 
   expect(await load("--recover", "in/open.tsfile")).toMatchObject({
     code: 1,
-    err: expect.stringContaining("passed over"),
+    err: expect.stringContaining("partly skipped"),
   });
   expect(await column("SHOW DEVICES root.small.**")).toEqual(["root.small.a", "root.small.b"]);
 });
@@ -139,8 +139,8 @@ it("widens values for a series of another type where nothing is lost, and names 
   for (const [name, type] of Object.entries(types))
     await session.execute(`CREATE TIMESERIES ${device}.${name} ${type}`);
   const { code, err } = await load(`${WRITERS}/2.5.0-aligned.tsfile`);
-  expect(err.match(/^left out: .*TYPE_MISMATCH.*/gm)).toEqual([
-    `left out: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: it is DOUBLE in the cluster, and INT64 in the file`,
+  expect(err.match(/^skipped: .*TYPE_MISMATCH.*/gm)).toEqual([
+    `skipped: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: the series is DOUBLE in the cluster but INT64 in the file`,
   ]);
   expect(code).toBe(1);
   wanted.delete(`${device}.INT64_TS_2DIFF_SNAPPY`);
@@ -152,7 +152,7 @@ it("widens values for a series of another type where nothing is lost, and names 
 it("refuses times that would lose digits, and makes storage groups at the level that is asked for", async () => {
   const file = `${WRITERS}/0.12.6-pages.tsfile`;
   const { code, err } = await load("-tp", "us", file);
-  expect([code, err]).toEqual([1, expect.stringMatching(/their times in us do not fit a cluster that keeps ms/)]);
+  expect([code, err]).toEqual([1, expect.stringMatching(/timestamps in us do not fit the cluster's precision of ms/)]);
   await load(`${SERVERS}/2.0.1-beta-us/data`);
   const whole = Array.from(expectedIn(`${SERVERS}/2.0.1-beta-us/expected.zst`), ([path, points]) => {
     const fitting = Array.from(points).filter(([time]) => time % 1000n === 0n);
@@ -181,7 +181,7 @@ it("goes on after kill -9, and not beyond a file that has failed", async () => {
   expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on after .*not loaded/s) });
   expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
   for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
-  expect((await load("in")).err).toContain("was deleted since: the load begins anew");
+  expect((await load("in")).err).toContain("has been deleted: loading from scratch");
   expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
   cpSync(`${WRITERS}/0.12.6-compressions.tsfile`, last);
   expect(await load("in")).toMatchObject({ code: 0 });
@@ -246,6 +246,6 @@ it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage gr
 
 it("says what is missing before it loads anything", async () => {
   expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("name a TsFile or a folder") });
-  expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: there is no file or folder none\n" });
-  expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("has no file whose name ends with") });
+  expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: none does not exist\n" });
+  expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("contains no .tsfile files") });
 });

@@ -142,7 +142,7 @@ export function statementCases(shared: () => Shared): void {
       const { code, err } = await csv(Buffer.concat([before, gbk(insert("root.bad"))]));
       expect(code).toBe(1);
       expect(err).toBe(
-        "SQL_SYNTAX: line 2: byte 28 of the line (0xCE, byte 73 of all) is no UTF-8: name the encoding with --encoding, for example --encoding gbk or --encoding latin1\n",
+        "SQL_SYNTAX: line 2: byte 28 of the line (0xCE, byte 73 of the input) is not valid UTF-8: specify the encoding with --encoding, for example --encoding gbk or --encoding latin1\n",
       );
       const typed = await bash(String.raw`SHELL -e $'INSERT INTO root.bad(time, gr\xf6\xdfe) VALUES (1, 1)'`, shared());
       expect(typed.code).toBe(1);

@@ -83,7 +83,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(readFileSync(`${directory}/the rows.csv`, "utf8")).toBe(
         "Time,root.csv.meter.kWh(DOUBLE)\n2026-04-03T00:00:00.000Z,1.5\n",
       );
-      expect(await answerTo("\\export x.csv DELETE STORAGE GROUP root.csv")).toContain("is no query");
+      expect(await answerTo("\\export x.csv DELETE STORAGE GROUP root.csv")).toContain("cannot be exported");
       expect(await answerTo("\\export SELECT * FROM root")).toContain("write \\export FILE SELECT");
       await session.execute("DELETE STORAGE GROUP root.csv");
     });

@@ -49,8 +49,8 @@ export async function runBackupSeed(seed: number, options: SeedOptions = {}): Pr
     failure = failureOf(seed, error);
   }
   coverage.add("answer of the store lost", site.store.lostAnswers);
-  coverage.add("group taken again", site.said.filter((line) => line.includes("is taken again")).length);
-  coverage.add("tidying came in between", site.said.filter((line) => line.includes("in between")).length);
+  coverage.add("group taken again", site.said.filter((line) => line.startsWith("retrying data(")).length);
+  coverage.add("tidying came in between", site.said.filter((line) => line.includes("was pruned during")).length);
   const { nowMs: virtualMs, eventCount: events, trace } = site.cluster.world.scheduler;
   const operations = coverage.get("backup made");
   return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
