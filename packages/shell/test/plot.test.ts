@@ -143,7 +143,7 @@ describe("reduced points", () => {
         wanted.set(x, { min: Math.min(min, value), max: Math.max(max, value) });
       }
       const found = reduction.drawn(0, columns);
-      expect(new Map(found.map(({ x, stretch }) => [x, stretch])), `SEED=${SEED}, ${order}`).toMatchObject(wanted);
+      expect(new Map(found.map(({ x, segment }) => [x, segment])), `SEED=${SEED}, ${order}`).toMatchObject(wanted);
       expect([found[0]?.x, found.at(-1)?.x]).toEqual([0, columns - 1]);
     }
   });

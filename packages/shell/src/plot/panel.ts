@@ -58,15 +58,15 @@ export function linesOf(drawn: readonly Drawn[], scale: Scale, columns: number, 
   const share = (value: number) => (max === min ? 0.5 : (max / 2 - value / 2) / (max / 2 - min / 2));
   const yOf = (value: number) => Math.round(share(value) * (canvas.height - 1));
   let before: { readonly x: number; readonly y: number } | undefined;
-  for (const { x, stretch } of drawn) {
-    if (stretch === undefined) {
+  for (const { x, segment } of drawn) {
+    if (segment === undefined) {
       before = undefined;
       continue;
     }
-    canvas.column(x, yOf(stretch.min), yOf(stretch.max));
-    if (before !== undefined) canvas.line(before.x, before.y, x, hasSteps === true ? before.y : yOf(stretch.first));
-    if (before !== undefined && hasSteps === true) canvas.column(x, before.y, yOf(stretch.first));
-    before = { x, y: yOf(stretch.last) };
+    canvas.column(x, yOf(segment.min), yOf(segment.max));
+    if (before !== undefined) canvas.line(before.x, before.y, x, hasSteps === true ? before.y : yOf(segment.first));
+    if (before !== undefined && hasSteps === true) canvas.column(x, before.y, yOf(segment.first));
+    before = { x, y: yOf(segment.last) };
   }
   return canvas.lines();
 }

@@ -1,69 +1,69 @@
-/** Summary of the points in a stretch of time: everything that is drawn of them. */
-interface Stretch {
+/** Summary of the points in a segment of time: everything that is drawn of them. */
+interface Segment {
   readonly min: number;
   readonly max: number;
-  /** The earliest and the latest point, where the line enters and leaves the stretch. */
+  /** The earliest and the latest point, where the line enters and leaves the segment. */
   readonly firstTime: number;
   readonly first: number;
   readonly lastTime: number;
   readonly last: number;
 }
 
-/** Marks a stretch with rows but without values. */
+/** Marks a segment with rows but without values. */
 const GAP = "gap";
-type Content = Stretch | typeof GAP;
+type Content = Segment | typeof GAP;
 
 /** A column of the drawing. */
 export interface Drawn {
   readonly x: number;
   /** Undefined for a gap. */
-  readonly stretch: Stretch | undefined;
+  readonly segment: Segment | undefined;
 }
 
 /**
- * Number of stretches for each column of the drawing. The edges of a column are then wrong by at most a few percent of
+ * Number of segments for each column of the drawing. The edges of a column are then wrong by at most a few percent of
  * its width.
  */
-const STRETCHES_A_COLUMN = 16;
+const SEGMENTS_PER_COLUMN = 16;
 
 /**
  * Reduces points of several series to what a drawing needs. Takes constant memory for any number of points, in any
- * order. Divides time into stretches, whose length doubles whenever there are too many. The extremes are exact.
+ * order. Divides time into segments, whose length doubles whenever there are too many. The extremes are exact.
  */
 export class Reduction {
   readonly #most: number;
   readonly #series: readonly Map<number, Content>[];
-  /** Length of a stretch in ticks. */
+  /** Length of a segment in ticks. */
   #length = 1;
-  /** Numbers of the first and the last stretch. */
+  /** Numbers of the first and the last segment. */
   #from = Infinity;
   #to = -Infinity;
 
   /** `series` and `columns` are the largest numbers that the drawing may have. */
   constructor(series: number, columns: number) {
-    this.#most = columns * STRETCHES_A_COLUMN;
+    this.#most = columns * SEGMENTS_PER_COLUMN;
     this.#series = Array.from({ length: series }, () => new Map<number, Content>());
   }
 
   /** Adds a point. `time` is in ticks from any origin. A missing or infinite value makes a gap. */
   add(series: number, time: number, value: number | undefined): void {
-    const stretches = this.#series[series];
-    if (stretches === undefined) return;
+    const segments = this.#series[series];
+    if (segments === undefined) return;
     const key = Math.floor(time / this.#length);
     this.#from = Math.min(this.#from, key);
     this.#to = Math.max(this.#to, key);
-    const known = stretches.get(key);
+    const known = segments.get(key);
     if (value === undefined || !Number.isFinite(value)) {
-      if (known === undefined) stretches.set(key, GAP);
+      if (known === undefined) segments.set(key, GAP);
     } else {
       const point = { min: value, max: value, firstTime: time, first: value, lastTime: time, last: value };
-      stretches.set(key, known === undefined ? point : joined(known, point));
+      segments.set(key, known === undefined ? point : joined(known, point));
     }
-    if (known === undefined && stretches.size > this.#most) this.#lengthen();
+    if (known === undefined && segments.size > this.#most) this.#lengthen();
   }
 
   /**
-   * Lengthens the stretches until at most three quarters are left. When points are far apart, doubling once may not be
+   * Lengthens the segments until at most three quarters are left. When points are far apart, doubling once may not be
    * enough.
    */
   #lengthen(): void {
@@ -71,13 +71,13 @@ export class Reduction {
       this.#length *= 2;
       this.#from = Math.floor(this.#from / 2);
       this.#to = Math.floor(this.#to / 2);
-      for (const stretches of this.#series) {
-        const shorter = [...stretches];
-        stretches.clear();
+      for (const segments of this.#series) {
+        const shorter = [...segments];
+        segments.clear();
         for (const [key, content] of shorter) {
           const half = Math.floor(key / 2);
-          const known = stretches.get(half);
-          stretches.set(half, known === undefined ? content : joined(known, content));
+          const known = segments.get(half);
+          segments.set(half, known === undefined ? content : joined(known, content));
         }
       }
     }
@@ -110,7 +110,7 @@ export class Reduction {
       contents.set(x, known === undefined ? content : joined(known, content));
     }
     return [...contents]
-      .map(([x, content]) => ({ x, stretch: content === GAP ? undefined : content }))
+      .map(([x, content]) => ({ x, segment: content === GAP ? undefined : content }))
       .sort((one, other) => one.x - other.x);
   }
 }
