@@ -4,17 +4,17 @@ import { diskError } from "@ringtide/common/node";
 
 export type Append = (content: string | Uint8Array) => Promise<void>;
 
-/** Has `fill` write a file. It gets its name when it is whole, and then takes the place of an older one. */
+/** Writes a file atomically: `fill` writes a temporary file, which replaces `path` once it is complete. */
 export async function writeWhole<T>(path: string, fill: (append: Append) => Promise<T>): Promise<T> {
   const failed = (error: unknown): never => {
     throw diskError("write", path, error);
   };
-  // A device or a pipe would be replaced by a file.
+  // The rename would replace a device or a pipe with a regular file.
   const older = await stat(path).catch((error: NodeJS.ErrnoException) =>
     error.code === "ENOENT" ? undefined : failed(error),
   );
   if (older?.isFile() === false)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `${path} is there, and is no ordinary file`);
+    throw new RingtideError("CONFIG_INVALID_VALUE", `${path} exists and is not a regular file`);
   const newPath = `${path}.${process.pid}.new`;
   const file: FileHandle = await open(newPath, "w", older?.mode).catch(failed);
   try {

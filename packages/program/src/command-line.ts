@@ -7,8 +7,8 @@ const DEFAULT_PORT = 55560;
 
 /** The flags of a program that opens a session. */
 export const SESSION_FLAGS = {
-  host: { alias: "h", type: "string", default: "127.0.0.1", describe: "a node: HOST or HOST:PORT" },
-  port: { alias: "p", type: "number", default: DEFAULT_PORT, describe: "its client port" },
+  host: { alias: "h", type: "string", default: "127.0.0.1", describe: "node to connect to: HOST or HOST:PORT" },
+  port: { alias: "p", type: "number", default: DEFAULT_PORT, describe: "client port of the node" },
   ...CREDENTIAL_FLAGS,
   ...TLS_FLAGS,
 } as const;
@@ -18,7 +18,7 @@ export function commandLine(script: string, argv: readonly string[], parsing?: P
   return yargs([...argv])
     .scriptName(script)
     .parserConfiguration({ "duplicate-arguments-array": false, ...parsing })
-    .showHelpOnFail(false, `${script} --help explains all`)
+    .showHelpOnFail(false, `run '${script} --help' for usage`)
     .version(VERSION)
     .wrap(HELP_COLUMNS);
 }
@@ -35,5 +35,5 @@ export function checkPort(port: number): void {
 /** Throws unless the flag is absent or a positive integer. */
 export function checkCount(flag: string, count: unknown): void {
   if (count !== undefined && !(Number.isInteger(count) && Number(count) >= 1))
-    throw new Error(`${flag} must be 1 or more`);
+    throw new Error(`${flag} must be at least 1`);
 }

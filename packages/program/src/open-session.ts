@@ -15,7 +15,7 @@ interface NodeFlags {
   readonly zone?: string | undefined;
 }
 
-/** Connects to the first node of -h and -p that answers. Its errors say what to do. */
+/** Connects to the first reachable node of -h and -p, and adds advice to connection and login errors. */
 export async function openSession(
   { host, port, zone }: NodeFlags,
   credentials: Credentials | undefined,
@@ -28,14 +28,14 @@ export async function openSession(
     if (!hasCode(error, "NET_UNREACHABLE")) throw explainRefusal(error, credentials);
     throw new RingtideError(
       "NET_UNREACHABLE",
-      `no node answers at ${addresses.map(addressText).join(", ")}: does it run? -h and -p name another (${asRingtideError(error).message.trim()})`,
+      `cannot connect to ${addresses.map(addressText).join(", ")}: check that the node is running, or select another with -h and -p (${asRingtideError(error).message.trim()})`,
     );
   }
 }
 
 export type SessionFlags = NodeFlags & Parameters<typeof readCredentials>[0] & Parameters<typeof readTls>[0];
 
-/** Logs in as the flags say, runs `work`, and closes the session. */
+/** Logs in with the credentials in the flags, runs `work`, and closes the session. */
 export async function withSession(flags: SessionFlags, signal: AbortSignal, work: (session: Session) => Promise<void>) {
   const credentials = await readCredentials(flags);
   const session = await openSession(flags, credentials, readTls(flags));

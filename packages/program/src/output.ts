@@ -1,6 +1,6 @@
 import { printable, printableLines } from "@ringtide/common";
 
-/* Writes lines for people. Control characters are escaped, because names in files and clusters are untrusted text. */
+/* Line output that escapes control characters, because names in files and clusters are untrusted text. */
 
 /** Writes one line to standard output. */
 export const print = (line: string): void => void process.stdout.write(`${printable(line)}\n`);

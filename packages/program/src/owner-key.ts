@@ -3,8 +3,9 @@ import { hasCode } from "@ringtide/common";
 import { asDiskError, type Credentials } from "@ringtide/common/node";
 
 /**
- * Who may read the data directory of a running node owns the cluster: each node keeps a key there, and takes it as the
- * password of root. Another node does not know it. Undefined when there is none: an older node has no passwords.
+ * Returns the credentials of root from a node's data directory. Each running node stores a key there, which it alone
+ * accepts as the password of root, so anyone who can read the directory owns the cluster. Returns undefined if there is
+ * no key, as with an older node that has no passwords.
  */
 export function ownerOf(dataDirectory: string): Credentials | undefined {
   try {

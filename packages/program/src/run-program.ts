@@ -3,7 +3,7 @@ import { sayLines } from "./output.ts";
 import { EXIT_INTERRUPTED } from "./stop-signals.ts";
 
 interface RunOptions {
-  /** Gives a thrown value its error code. */
+  /** Converts a thrown value to an error with a code. */
   readonly convert?: (thrown: unknown) => RingtideError;
   /** Prints the error. By default only the line breaks of an SQL error are kept. */
   readonly say?: (text: string) => void;

@@ -1,6 +1,6 @@
-/** The argument as a user would type it in a shell, which reads back the same text. */
+/** Quotes an argument so that a POSIX shell reads it back unchanged. */
 export function quoted(argument: string): string {
   if (/^[\w./:@=-]+$/.test(argument)) return argument;
-  // Within double quotes a shell still looks for these.
+  // These characters remain special inside double quotes.
   return /["$`\\!]/.test(argument) ? `'${argument.replaceAll("'", "'\\''")}'` : `"${argument}"`;
 }

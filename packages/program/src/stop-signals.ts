@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 
-/** As shells report a program that Ctrl-C has ended. */
+/** The exit code that shells report for a program ended by Ctrl-C. */
 export const EXIT_INTERRUPTED = 130;
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
@@ -10,7 +10,7 @@ const ECHO_MS = 500;
 
 interface StopOptions {
   readonly signals?: readonly NodeJS.Signals[];
-  /** The time that the program gets to stop cleanly. */
+  /** How long a clean stop may take. */
   readonly graceMs?: number;
 }
 
@@ -42,7 +42,7 @@ function dieOf(signal: NodeJS.Signals): void {
   process.exit(EXIT_INTERRUPTED);
 }
 
-/** The first Ctrl-C or SIGTERM from now on aborts with QUERY_CANCELLED. */
+/** Aborts with QUERY_CANCELLED on the next Ctrl-C or SIGTERM. */
 export function abortOnInterrupt(abort: AbortController, options?: StopOptions): void {
   onStopSignal(() => abort.abort(new RingtideError("QUERY_CANCELLED", "interrupted")), options);
 }

@@ -4,7 +4,7 @@ import { asRingtideError, type Net, nullLogger, RingtideError } from "@ringtide/
 import { createMetrics, holdingClock, readPasswordFile, readTls } from "@ringtide/common/node";
 import { type ClientTls, createNet } from "@ringtide/rpc";
 
-/** The keys with which a program that runs by itself calls a cluster. */
+/** The configuration keys with which a long-running program connects to a cluster. */
 interface CallerConfig {
   readonly user: string;
   readonly passwordFile: string;
@@ -13,7 +13,7 @@ interface CallerConfig {
   readonly tlsUnverified: boolean;
 }
 
-/** On a slow link an answer may wait behind much else. Its peer has not vanished then. */
+/** Long, because on a slow connection a keepalive response can queue behind a lot of data. */
 const KEEPALIVE_INTERVAL_MS = 60_000;
 
 export function netWith(tls: ClientTls | undefined, keepAliveIntervalMs = KEEPALIVE_INTERVAL_MS): Net {
@@ -21,7 +21,7 @@ export function netWith(tls: ClientTls | undefined, keepAliveIntervalMs = KEEPAL
   return createNet({ ...environment, callsStrangers: true, keepAliveIntervalMs, ...(tls !== undefined && { tls }) });
 }
 
-/** To a node on this machine. `file` has the authorities to trust. */
+/** Creates the network for calls to a local node. `file` holds the CA certificates to trust. */
 export function netToNode(file: string | undefined): Net {
   return netWith(file === undefined ? undefined : { authorities: readFileSync(file, "utf8") });
 }
@@ -30,7 +30,10 @@ export function tlsOf({ tls, tlsCa, tlsUnverified }: CallerConfig, home: string)
   return readTls({ tls, tlsUnverified, tlsCa: tlsCa === "" ? undefined : resolve(home, tlsCa) });
 }
 
-/** Reads the password each time. A file that is not there is a mistake now. Later, somebody may be replacing it. */
+/**
+ * Returns a function that rereads the password on each call. A missing file is a configuration error at startup; later
+ * it may only mean that the file is being replaced.
+ */
 export function credentialsOf({ user, passwordFile }: CallerConfig, home: string) {
   const passwordOf = () =>
     passwordFile === "" ? (process.env["RINGTIDE_PASSWORD"] ?? "") : readPasswordFile(resolve(home, passwordFile));
@@ -39,7 +42,7 @@ export function credentialsOf({ user, passwordFile }: CallerConfig, home: string
     read();
   } catch (thrown) {
     const { code, message } = asRingtideError(thrown);
-    throw new RingtideError(code, `password_file has to name a file with the password of the user: ${message}`);
+    throw new RingtideError(code, `password_file must name a file that contains the user's password: ${message}`);
   }
   return read;
 }

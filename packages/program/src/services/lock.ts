@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
 import { asDiskError, startOfProcess } from "@ringtide/common/node";
 
-/** Who has the lock. */
+/** The content of a lock file: the process that holds the lock. */
 interface Holder {
   readonly pid: number;
   readonly processStart: string;
@@ -13,8 +13,9 @@ interface Holder {
 const ATTEMPTS = 10;
 
 /**
- * Takes a lock, until the process ends. A lock that a killed process has left
- * is replaced. DATA_DIR_IN_USE names the process that has it, what that `does`, and `advice`. The directory goes with the lock when nothing else is in it.
+ * Takes a lock file until the process exits, replacing a stale one left by a killed process. If the lock is held,
+ * throws DATA_DIR_IN_USE with the holder's pid, what it `does`, and `advice`. Releasing the lock also removes its
+ * directory if that is empty.
  */
 export function takeLock(path: string, does: string, advice: string): void {
   const own: Holder = {
@@ -33,7 +34,7 @@ export function takeLock(path: string, does: string, advice: string): void {
       }
       removeLeft(path, does, advice);
     }
-    throw new RingtideError("DATA_DIR_IN_USE", `other programs are starting with ${path}: try again`);
+    throw new RingtideError("DATA_DIR_IN_USE", `other processes are competing for the lock ${path}: try again`);
   } catch (error) {
     throw asDiskError(error);
   } finally {
@@ -46,11 +47,11 @@ function release(path: string): void {
   try {
     rmdirSync(dirname(path));
   } catch {
-    // there is more in it, or it is gone
+    // The directory is not empty, or is already gone.
   }
 }
 
-/** False when there is a lock already. A link appears with its content, and only once. */
+/** Returns false if the lock exists. A hard link appears atomically with its content, and for only one caller. */
 function made(mine: string, path: string): boolean {
   try {
     linkSync(mine, path);
@@ -61,16 +62,16 @@ function made(mine: string, path: string): boolean {
   }
 }
 
-/** Removes a lock whose process is gone. */
+/** Removes a stale lock, or throws if its holder is still running. */
 function removeLeft(path: string, does: string, advice: string): void {
   const holder = read(path);
   if (isRunning(holder))
     throw new RingtideError(
       "DATA_DIR_IN_USE",
-      `process ${holder?.pid} ${does}, since ${holder?.startedAt}. ${advice}`,
+      `process ${holder?.pid} ${does} (since ${holder?.startedAt}). ${advice}`,
       { details: { ...holder } },
     );
-  // Another process may have replaced the lock since. So what was moved away is looked at again.
+  // Another process may have taken the lock since the check, so move it aside and check it again.
   const moved = `${path}.left-${process.pid}`;
   try {
     renameSync(path, moved);
@@ -90,6 +91,6 @@ function read(path: string): Holder | undefined {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as Holder;
   } catch {
-    return undefined; // it is gone, or damaged
+    return undefined; // missing or corrupted
   }
 }

@@ -9,29 +9,29 @@ import { onStopSignal } from "../stop-signals.ts";
 /** Below the 30 s after which container runtimes kill a process. */
 const STOP_GRACE_MS = 25_000;
 
-/** What the command line of a program of the export says. */
+/** The parsed command line of the collector or SyncTool. */
 export interface ServiceArguments {
   readonly home: string;
-  /** The file of the configuration. Undefined: the shipped one. */
+  /** The configuration file, or undefined for the shipped one. */
   readonly path: string | undefined;
   readonly flags: Readonly<Record<string, string>>;
 }
 
 interface Service {
-  /** By which its stop script knows it. */
+  /** The name of its run file, by which its stop script finds it. */
   readonly name: string;
-  /** Of its configuration. */
+  /** The name of its configuration file. */
   readonly file: string;
   readonly usage: string;
   readonly run: (args: ServiceArguments, signal: AbortSignal) => Promise<void>;
 }
 
-/** Nodes and their clients go first. Only root could raise a priority that is lower already. */
+/** Lowers the CPU priority in favor of nodes and clients. A lower priority is kept, since only root can raise it. */
 export function giveWay(): void {
   setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
 }
 
-/** Aborted by SIGTERM and Ctrl-C. */
+/** Returns a signal that SIGTERM or Ctrl-C aborts. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController();
   onStopSignal((signal) => stop.abort(new RingtideError("SHUTTING_DOWN", `stopped by ${signal}`)), {
@@ -40,7 +40,7 @@ export function stopSignal(): AbortSignal {
   return stop.signal;
 }
 
-/** Runs a program in the foreground until it is stopped. Exit code 1: it could not start. */
+/** Runs a service in the foreground until it is stopped. Exits with 1 if it cannot start. */
 export function runService({ name, file, usage, run }: Service): void {
   const argv = process.argv.slice(2);
   if (argv.includes("--help") || argv.includes("-h") || argv.includes("--version")) {

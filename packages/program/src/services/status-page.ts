@@ -2,14 +2,17 @@ import { createServer, type IncomingMessage, type Server } from "node:http";
 import { asRingtideError, type ErrorCode, printable } from "@ringtide/common";
 import { basicCredentials, type Credentials } from "@ringtide/common/node";
 
-/** What the visitor may see. Throws what a node says of him: programs of the export know no users themselves. */
+/**
+ * Returns the status that a visitor may see, or throws the node's refusal. The export programs have no users of their
+ * own, so a node checks the credentials.
+ */
 export type StatusFor = (visitor: Credentials | undefined) => Promise<object>;
 
 const TIMEOUT_MS = 10_000;
 const MAX_CONNECTIONS = 64;
 const STATUS_OF: Partial<Record<ErrorCode, number>> = { UNAUTHENTICATED: 401, NO_PERMISSION: 403 };
 
-/** Serves /status: as HTML to browsers, and as JSON to all others. */
+/** Serves /status as HTML to browsers and as JSON to other clients. */
 export function statusServer(title: string, statusFor: StatusFor): Server {
   const server = createServer({ headersTimeout: TIMEOUT_MS, requestTimeout: TIMEOUT_MS }, (request, response) => {
     void pageFor(request, title, statusFor).then(({ status, type, text }) => {
@@ -32,8 +35,8 @@ export function statusServer(title: string, statusFor: StatusFor): Server {
 /** Never rejects. */
 async function pageFor({ method, url = "", headers }: IncomingMessage, title: string, statusFor: StatusFor) {
   const plain = (status: number, text: string) => ({ status, type: "text/plain", text });
-  if (url.split("?")[0] !== "/status") return plain(404, "there is no such page; there is /status");
-  if (method !== "GET" && method !== "HEAD") return plain(405, "pages are only read: use GET or HEAD");
+  if (url.split("?")[0] !== "/status") return plain(404, "page not found; try /status");
+  if (method !== "GET" && method !== "HEAD") return plain(405, "method not allowed: use GET or HEAD");
   try {
     const status = await statusFor(basicCredentials(headers.authorization));
     if (headers.accept?.includes("text/html") !== true)
@@ -48,7 +51,7 @@ async function pageFor({ method, url = "", headers }: IncomingMessage, title: st
     const status = STATUS_OF[code];
     return plain(
       status ?? 503,
-      status === undefined ? "no node answers who may see this: see the log" : printable(message),
+      status === undefined ? "no node is available to authorize this request; see the log" : printable(message),
     );
   }
 }
