@@ -9,13 +9,13 @@ import { countText } from "./text.ts";
 
 export const LOSES_OTHERS = "lose-what-other-nodes-have";
 
-/** Says what is lost of a damaged data file. Has the cluster go on without that if the caller wants it. */
+/** Reports the lost rows of a damaged data file and, if the user confirms, replaces the file with its intact rows. */
 export async function acceptLoss(call: Call, path: string): Promise<Answer> {
   const file = basename(path);
   const { groups, lossId } = await ask(call, file);
   const text = lossText({ file, groups });
   const isAsked = call.args["yes"] !== true && !call.isJson && hasTerminal();
-  /** Whoever was asked has read the text. */
+  /** The prompt has already shown `text`, so it is not repeated. */
   const answer = (isAccepted: boolean, last: string): Answer => ({
     json: { isAccepted, file, groups },
     text: isAsked ? last : `${text}\n${last}`,
@@ -24,27 +24,27 @@ export async function acceptLoss(call: Call, path: string): Promise<Answer> {
   if (isAsked ? !(await agrees(text)) : call.args["yes"] !== true)
     return answer(
       false,
-      `nothing has changed. To go on without these rows: nodetool.sh repair --accept-loss ${printable(file)} --yes`,
+      `nothing was changed. To accept the loss of these rows, run: nodetool.sh repair --accept-loss ${printable(file)} --yes`,
     );
   await ask(call, file, lossId);
-  return answer(true, "done: all other rows of the file are in a new one, on a majority of the replicas");
+  return answer(true, "done: a majority of the replicas now have a new file with the remaining rows");
 }
 
-/** Nodes may have to read gigabytes, and to give each other the new file. */
+/** Polls until the request is done: nodes may have to read gigabytes and distribute the new file. */
 async function ask({ address, access, args, note }: Call, file: string, lossId?: string): Promise<LossReport> {
   const losesOthers = args["loseWhatOtherNodesHave"] === true;
   const command = { do: "acceptLoss", file, losesOthers, ...(lossId !== undefined && { lossId }) } as const;
   for (;;) {
     const report = await operate<LossReport>(address, command, access);
     if (report.isDone) return report;
-    note(lossId === undefined ? "the nodes read the file" : "the nodes write what is left of the file");
+    note(lossId === undefined ? "the nodes are reading the file" : "the nodes are writing the salvaged file");
   }
 }
 
 async function agrees(text: string): Promise<boolean> {
   const input = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    return (await input.question(`${text}\nGive these rows up for good? Type yes: `)).trim() === "yes";
+    return (await input.question(`${text}\nDiscard these rows permanently? Type yes to confirm: `)).trim() === "yes";
   } finally {
     input.close();
   }
@@ -57,7 +57,7 @@ export function lossText({ file, groups }: Pick<LossReport, "file" | "groups">):
 function groupText(file: string, { group, points, wholePoints, losses, others }: LossReport["groups"][number]): string {
   const lost = points - wholePoints;
   const what = `${printable(file)} of ${group} has ${countText(points, "point")}`;
-  if (lost === 0) return `${what}, and all of them can be saved`;
+  if (lost === 0) return `${what}, and all of them can be recovered`;
   const rows = table(["Device", "Series", "From", "To", "Points"]);
   for (const { device, rows: known } of losses)
     if (known === undefined) rows.push([printable(device), "all", "unknown", "unknown", "unknown"]);
@@ -68,17 +68,17 @@ function groupText(file: string, { group, points, wholePoints, losses, others }:
   return [
     `${what}, and ${lost} of them are lost:`,
     ...(losses.length > 0 ? [rows.toString()] : []),
-    ...(others > 0 ? [`and ${countText(others, "more loss")}`] : []),
+    ...(others > 0 ? [`and ${countText(others, "more lost range")}`] : []),
     ...unnamedText(lost, losses, others),
     ...olderText(losses),
   ].join("\n");
 }
 
-/** Nobody can name what a file had whose directory is gone. */
+/** Reports lost points that cannot be attributed to a device, because the file's device directory is lost too. */
 function unnamedText(lost: number, losses: readonly LostRows[], others: number): readonly string[] {
   const named = losses.reduce((sum, { rows }) => sum + (rows?.points ?? 0), 0);
   const isExplained = named === lost || others > 0 || losses.some(({ rows }) => rows === undefined);
-  return isExplained ? [] : [`nobody can tell any more which devices ${countText(lost - named, "point")} belonged to`];
+  return isExplained ? [] : [`the devices of ${countText(lost - named, "point")} can no longer be determined`];
 }
 
 function olderText(losses: readonly LostRows[]): readonly string[] {
@@ -86,5 +86,5 @@ function olderText(losses: readonly LostRows[]): readonly string[] {
   if (devices.size === 0) return [];
   const [first, ...others] = devices;
   const names = others.length === 0 ? first : `${first} and ${countText(others.length, "other device")}`;
-  return [`where the lost values had replaced others, the older ones show again: at ${names}`];
+  return [`older values that the lost ones had overwritten will reappear in ${names}`];
 }

@@ -6,12 +6,12 @@ import type { Call } from "./command.ts";
 const AGAIN_MS = 500;
 const SILENCE_MS = 60_000;
 
-/** The node is down, starts or stops. */
+/** Whether the error means that the node is down, starting or stopping. */
 export function isSilence(error: unknown): boolean {
   return hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN");
 }
 
-/** Asks about work that goes on whichever node is down: first the node that the call names, then the others. */
+/** Polls work that survives the loss of any node. Tries the node named on the command line first, then the others. */
 export class AnyNode {
   readonly #access: Call["access"];
   #addresses: readonly Address[];
@@ -27,18 +27,18 @@ export class AnyNode {
     return new AnyNode(access, [address, ...members]);
   }
 
-  /** Fails with NET_UNREACHABLE when no node has answered for a minute. */
+  /** Fails with NET_UNREACHABLE if no node responds for a minute. */
   async ask<T>(question: OperatorCommand): Promise<T> {
     for (const untilMs = performance.now() + SILENCE_MS; performance.now() < untilMs; await sleep(AGAIN_MS))
       for (const at of this.#addresses)
         try {
           const answer = await operate<T>(at, question, this.#access);
-          // It is asked first from now on.
+          // Try this node first from now on.
           this.#addresses = [at, ...this.#addresses.filter((one) => one !== at)];
           return answer;
         } catch (error) {
           if (!isSilence(error)) throw error;
         }
-    throw new RingtideError("NET_UNREACHABLE", "no node answers any more");
+    throw new RingtideError("NET_UNREACHABLE", "no node is responding");
   }
 }

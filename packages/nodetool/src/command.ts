@@ -2,46 +2,46 @@ import type { AskOptions } from "@ringtide/client";
 import type { Address } from "@ringtide/common";
 import type { Options } from "yargs";
 
-/** What the command line says. */
+/** The parsed command line. */
 export type Arguments = Readonly<Record<string, unknown>>;
 
 export interface Call {
-  /** The client port of the node to ask. */
+  /** The client address of the node to contact. */
   readonly address: Address;
-  /** Who calls. */
+  /** Credentials and TLS settings. */
   readonly access: AskOptions;
   readonly args: Arguments;
-  /** The answer is printed as JSON. */
+  /** Whether the result is printed as JSON. */
   readonly isJson: boolean;
-  /** Tells a person how far the command is. Goes to standard error. */
+  /** Reports progress on standard error. */
   readonly note: (text: string) => void;
 }
 
-/** What a command prints: one of the two. */
+/** The result of a command. Either `json` or `text` is printed. */
 export interface Answer {
   readonly json: unknown;
   readonly text: string;
-  /** The exit code is 1. */
+  /** Sets exit code 1. */
   readonly isBad?: boolean;
-  /** The exit code is 2, unless it is 1. */
+  /** Sets exit code 2 (inconclusive), unless `isBad` is set. */
   readonly isUnknown?: boolean;
 }
 
-/** An answer that may be too long for memory. In JSON, each line is an object. */
+/** A streamed result that may not fit in memory. With --json, each line is one object. */
 export interface LongAnswer {
   readonly lines: AsyncIterable<string>;
-  /** Asked when all lines are printed: the exit code is 1. */
+  /** Called after the last line is printed. True sets exit code 1. */
   readonly isBad?: () => boolean;
 }
 
 export interface Command {
-  /** Its name and the values after it, as yargs reads them. */
+  /** The name and positional arguments, in yargs syntax. */
   readonly usage: string;
   readonly describe: string;
   readonly options?: Readonly<Record<string, Options>>;
-  /** It is about the asked node, so no other one may answer. */
+  /** The command applies to the contacted node, so it must not fall back to another. */
   readonly isForOneNode?: boolean;
-  /** Exit code 1 tells of damage. So it is 2 when no node answers. */
+  /** Exit code 1 means damage, so the command exits with 2 if no node responds. */
   readonly tellsOfDamage?: boolean;
   readonly run: (call: Call) => Promise<Answer | LongAnswer>;
 }

@@ -4,14 +4,13 @@ import type { Answer } from "./command.ts";
 import { table } from "./table.ts";
 
 interface Question {
-  /** Only groups that have devices of it. */
+  /** Limits the comparison to groups with devices of this storage group. */
   readonly storageGroup?: string | undefined;
-  /** Also compares all that the replicas have at one position of their log. */
+  /** Also compares the full content of the replicas at one log position. */
   readonly isAdvanced?: boolean;
 }
 type Group = VerifyReport["groups"][number];
 
-/** Asks whether the replicas agree. */
 export async function compareReplicas(
   ask: (question: OperatorCommand) => Promise<VerifyReport>,
   question: Question,
@@ -47,33 +46,33 @@ export function verifyText(report: VerifyReport, question: Question = {}): strin
   }
   const { isBad, isCompared, isUnknown } = outcomeOf(report, question);
   const hasMajority = report.groups.every(({ difference }) => difference?.hasMajority !== false);
-  if (isBad && hasMajority) lines.push(`not all replicas are whole and agree. ${adviceFor(report)}`);
+  if (isBad && hasMajority) lines.push(`some replicas are damaged or have diverged. ${adviceFor(report)}`);
   else if (!isBad && !isUnknown) lines.push("all replicas agree");
   if (!isCompared)
-    lines.push("could not tell: a group has no leader, or some nodes run an older release than this comparison needs");
+    lines.push("inconclusive: a group has no leader, or some nodes run a release that is too old for this comparison");
   else if (isUnknown)
     lines.push(
-      "could not tell: some replicas are not there, or have no file in common with the others yet. FLUSH closes one",
+      "inconclusive: some replicas are unavailable, or have no file in common with the others yet (FLUSH creates one)",
     );
   return [rows.toString(), ...lines].join("\n");
 }
 
 function adviceFor({ groups }: VerifyReport): string {
-  // State digests leave out the files of merges, so nodes do not notice that.
+  // State digests do not cover compacted files, so nodes do not detect a difference in those by themselves.
   const isUnnoticed = ({ replicas, difference }: Group) =>
     difference === undefined && replicas.some(({ problems }) => problems.some(({ kind }) => kind === "differing"));
-  let advice = "Nodes mend this by themselves: ask again";
+  let advice = "Nodes repair this automatically: run verify again later";
   if (groups.some(({ replicas }) => replicas.some(({ staysOut }) => staysOut)))
-    advice = "What stays out of service needs your help";
+    advice = "A replica that is out of service needs operator action";
   else if (groups.some(isUnnoticed))
-    advice = "Nodes mend a differing file once nodetool verify --advanced has found it";
+    advice = "Run nodetool verify --advanced to trigger the repair of a differing file";
   const lost = groups.flatMap(({ replicas }) => damagedEverywhere(replicas))[0];
   if (lost === undefined) return advice;
   const file = printable(lost);
-  return `${advice}. If ${file} stays damaged, no node has all of it: nodetool repair --accept-loss ${file} says what is lost`;
+  return `${advice}. If ${file} stays damaged, no node has an intact copy: nodetool repair --accept-loss ${file} shows what is lost`;
 }
 
-/** Files that are damaged on each replica. Each may have another part of them. */
+/** Returns the files that are damaged on every replica, though possibly in different places. */
 function damagedEverywhere(replicas: readonly VerifiedReplica[]): readonly string[] {
   const [first = [], ...others] = replicas.map(({ problems }) =>
     problems.flatMap(({ kind, file }) => (kind === "damaged" ? [file] : [])),
@@ -81,7 +80,7 @@ function damagedEverywhere(replicas: readonly VerifiedReplica[]): readonly strin
   return first.filter((file) => others.every((files) => files.includes(file)));
 }
 
-/** Since when the replicas of a group differ, in what, which releases they run, and what happens next. */
+/** Describes a divergence: its log position, what differs, the release of each node, and what happens next. */
 function differenceLines({ group, replicas, difference }: Group): readonly string[] {
   if (difference === undefined) return [];
   const { since, hasMajority } = difference;
@@ -90,10 +89,10 @@ function differenceLines({ group, replicas, difference }: Group): readonly strin
     return `  node ${node} (release ${release}) ${state}${kinds}`;
   });
   const next = hasMajority
-    ? "what differs gets the state of the majority within minutes"
-    : "no majority agrees, so nothing is changed: keep the data directories of all these nodes, and report it";
+    ? "diverged replicas will receive the state of the majority within minutes"
+    : "no majority agrees, so nothing is repaired: keep the data directories of all these nodes, and report the problem";
   const needsHelp = hasMajority && replicas.some(({ staysOut }) => staysOut);
-  const first = `${group} differs at entry ${since} of its log, and maybe since before:`;
+  const first = `${group} diverged at or before log entry ${since}:`;
   return [first, ...states, ...(needsHelp ? [] : [`  ${next}`])];
 }
 
@@ -102,6 +101,6 @@ function outLines({ group, replicas }: Group): readonly string[] {
     .filter(({ staysOut }) => staysOut)
     .map(
       ({ node }) =>
-        `${group} on node ${node} has differed twice within a day, and stays out of service. Test the memory of that machine, then: nodetool repair --full --node ${node}`,
+        `${group} on node ${node} diverged twice within a day, and stays out of service. Test the memory of that machine, then run: nodetool repair --full --node ${node}`,
     );
 }

@@ -5,7 +5,7 @@ import { countText } from "./text.ts";
 
 export const doctor: Command = {
   usage: "doctor",
-  describe: "what is wrong with the cluster, and what to do; exit code 1 when there is something",
+  describe: "diagnose problems and suggest fixes; exits with 1 if it finds any",
   run: async ({ address, access }) => {
     const report = await operate<DoctorReport>(address, { do: "doctor" }, access);
     return { json: report, text: doctorText(report), isBad: report.problems.length > 0 };
@@ -22,7 +22,7 @@ export function doctorText({ problems }: DoctorReport): string {
   return [...parts, countText(problems.length, "problem")].join("\n");
 }
 
-/** The text in lines of at most 80 columns. Later lines are indented further. */
+/** Wraps the text at 80 columns, with a hanging indent. */
 function wrapped(text: string, indent: string): string {
   const lines: string[] = [];
   let line = indent;

@@ -4,9 +4,8 @@ import { countText, nodesText } from "./text.ts";
 
 export const forceQuorum: Command = {
   usage: "force-quorum",
-  describe:
-    "let groups that have lost their majority for good go on with what is left; first only says what that means",
-  options: { yes: { type: "boolean", default: false, describe: "do it" } },
+  describe: "recover groups that have permanently lost their majority; without --yes, only show the effect",
+  options: { yes: { type: "boolean", default: false, describe: "proceed, even though rows may be lost" } },
   run: async ({ address, access, args }: Call): Promise<Answer> => {
     const isTrial = args["yes"] !== true;
     const report = await operate<ForceReport>(address, { do: "forceQuorum", isTrial }, access);
@@ -22,14 +21,14 @@ function forceText({ silent, groups, senders = [] }: ForceReport, isTrial: boole
   if (groups.length === 0) return "every group can elect a leader: there is nothing to force";
   const lines = groups.map(
     ({ group, node, lastIndex, lost }) =>
-      `  ${group} goes on with entry ${lastIndex} of node ${node}, without nodes ${nodesText(lost)}`,
+      `  ${group} continues from entry ${lastIndex} of node ${node}, without nodes ${nodesText(lost)}`,
   );
   const what = `${countText(groups.length, "group")} without a majority:`;
   const sent =
     senders.length === 0
       ? []
       : [
-          `Rows that came from ${senders.join(", ")} may be gone: have each compare with start-sync-client.sh --verify, and send what is missing with --resend PATH`,
+          `Rows synced from ${senders.join(", ")} may be lost: at each source, check with start-sync-client.sh --verify, and send missing rows with --resend PATH`,
         ];
   if (!isTrial)
     return [
@@ -41,8 +40,8 @@ function forceText({ silent, groups, senders = [] }: ForceReport, isTrial: boole
   return [
     what,
     ...lines,
-    "Rows that only the lost nodes had will be gone for good, also if they were acknowledged.",
+    "Rows that only the lost nodes had will be lost permanently, even if they were acknowledged.",
     ...sent,
-    "If a lost node can be started again, do that instead. Else: nodetool.sh force-quorum --yes",
+    "If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes",
   ].join("\n");
 }

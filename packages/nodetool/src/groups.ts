@@ -6,7 +6,7 @@ import { leaderText, nodesText } from "./text.ts";
 
 export const groups: Command = {
   usage: "groups",
-  describe: "the data groups: home, leader, members, size, and where they move",
+  describe: "list the data groups with preferred leader (Home), leader, members, size and pending moves",
   run: async ({ address, access }) => {
     const report = await operate<GroupsReport>(address, { do: "groups" }, access);
     return { json: report, text: groupsTable(report) };

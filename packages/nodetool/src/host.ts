@@ -5,11 +5,11 @@ import { textIn } from "./values.ts";
 
 export const host: Command = {
   usage: "host",
-  describe: "which nodes have the data of a path. Without a path: the data groups of the asked node",
+  describe: "show which nodes store a path; without a path, list the data groups of the contacted node",
   options: {
-    path: { type: "string", describe: "a device, a series or a path above them; -p PATH works here too" },
-    "storage-group": { type: "string", describe: "a storage group; -sg SG works too" },
-    all: { alias: "a", type: "boolean", default: false, describe: "without a path: the data groups of all nodes" },
+    path: { type: "string", describe: "device, series or path prefix (also -p after the command)" },
+    "storage-group": { type: "string", describe: "storage group (also -sg)" },
+    all: { alias: "a", type: "boolean", default: false, describe: "without a path, list the data groups of all nodes" },
   },
   run: async (call) => {
     const { address, access, args } = call;
@@ -30,10 +30,10 @@ async function groupsOfNode({ address, access, args }: Call): Promise<Answer> {
 
 export function holdersText(path: string, report: HoldersReport): string {
   const { device, slot, storageGroup } = report;
-  const group = storageGroup === undefined ? "no storage group has it yet" : `storage group ${storageGroup}`;
+  const group = storageGroup === undefined ? "not in a storage group yet" : `storage group ${storageGroup}`;
   const head =
     device === undefined
-      ? `${path} has its devices on all data groups (${group})`
+      ? `the devices of ${path} are spread over all data groups (${group})`
       : `device ${device} is in slot ${slot} (${group})`;
   return `${head}\n${slotsTable(report)}`;
 }

@@ -3,10 +3,9 @@ import { textIn } from "./values.ts";
 
 export const inspect: Command = {
   usage: "inspect <path>",
-  describe:
-    "what is in a data file, or in a directory of data files or of a log, and whether it is whole; no node is asked",
+  describe: "show and check a data file, a directory of data files, or a log directory (offline)",
   run: async ({ args, isJson }) => {
-    // The other commands need none of the packages that read files.
+    // Imported on demand: the other commands do not need the packages that read data files.
     const { inspectPath } = await import("./inspected-files.ts");
     return inspectPath(textIn(args, "path") ?? "", isJson);
   },

@@ -8,16 +8,16 @@ import type { LongAnswer } from "./command.ts";
 import { logLines } from "./log-entries.ts";
 import { countText } from "./text.ts";
 
-/** What a data file has of a device. Files name devices and series by numbers of their group. */
+/** A device's content in a data file. Files identify devices and series by their numbers within the group. */
 interface InspectedDevice {
   readonly device: number;
   readonly slot: number;
   readonly series: number;
   readonly rows: number;
-  /** In ticks. */
+  /** The time range, in ticks. */
   readonly from: string;
   readonly to: string;
-  /** Why some of it cannot be read. */
+  /** Why some of the rows cannot be read. */
   readonly damage?: string;
 }
 
@@ -32,17 +32,17 @@ interface InspectedFile {
   readonly damage?: string;
 }
 
-/** The lines about a data file, all data files in a directory and below it, or the entries of a log. */
+/** Describes a data file, all data files below a directory, or the entries of a log directory. */
 export async function inspectPath(path: string, isJson: boolean): Promise<LongAnswer> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined) throw new RingtideError("DISK_NOT_FOUND", `there is no file or directory ${path}`);
+  if (found === undefined) throw new RingtideError("DISK_NOT_FOUND", `no such file or directory: ${path}`);
   if (found.isFile()) return linesOf([path], isJson);
   const names = await readdir(path, { recursive: true });
   if (names.some((name) => /^segment-\d+\.log$/.test(name)))
     return { lines: logLines(path, { isDetailed: false, isJson }) };
   const files = names.filter((name) => isDataFileName(basename(name))).sort();
   if (files.length === 0)
-    throw new RingtideError("DISK_NOT_FOUND", `${path} has no data files, and is no directory of a log`);
+    throw new RingtideError("DISK_NOT_FOUND", `${path} contains no data files and is not a log directory`);
   return linesOf(
     files.map((name) => join(path, name)),
     isJson,
@@ -64,8 +64,8 @@ function linesOf(paths: readonly string[], isJson: boolean): LongAnswer {
 }
 
 /**
- * A file without a readable directory. Undefined for one that the node has merged with others meanwhile. Other errors,
- * such as those of access, end the command.
+ * Describes a file whose device directory is unreadable. Returns undefined if a compaction has removed the file in the
+ * meantime. Rethrows other errors, such as a denied permission.
  */
 function unreadable(path: string, error: unknown): Pick<InspectedFile, "file" | "damage"> | undefined {
   if (hasCode(error, "DISK_NOT_FOUND")) return undefined;
@@ -92,7 +92,7 @@ async function inspectFile(path: string): Promise<InspectedFile> {
   }
 }
 
-/** Reads all blocks of a device, which checks their checksums. */
+/** Reads all blocks of a device, which verifies their checksums. */
 async function inspectDevice(reader: FileReader, id: number): Promise<Omit<InspectedDevice, "device" | "slot">> {
   const series = new Set<number>();
   let rows = 0;

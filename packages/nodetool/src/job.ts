@@ -11,15 +11,17 @@ const LOOK_MS = 500;
 const NOTE_MS = 5000;
 const NAMES: Readonly<Record<JobKind, string>> = { verify: "verify --deep", partial: "repair", full: "repair --full" };
 
-/** Begins a job, and follows it to its end. It goes on when this program ends before. */
+/** Starts a job and reports its progress until it ends. The job continues if this program exits. */
 export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
   const { address, access, note } = call;
   const nodes = await AnyNode.of(call);
   const last = await operate<JobReport>(address, { do: "job" }, access);
-  // While one runs, the order is refused.
+  // If a job is running, `beginJob` is rejected, so there is no plan to show.
   if (last.state !== "runs") note(planText(await operate<JobPlan>(address, { do: "planJob", ...order }, access)));
   let report = await operate<JobReport>(address, { do: "beginJob", ...order }, access);
-  note("It goes on if you end this program: nodetool repair --status shows how far it is, --stop ends it");
+  note(
+    "The job continues if you interrupt this command. nodetool repair --status shows its progress, and --stop ends it",
+  );
   let notedMs = performance.now();
   for (; report.state === "runs"; report = await nodes.ask<JobReport>({ do: "job" })) {
     await sleep(LOOK_MS);
@@ -27,7 +29,7 @@ export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
     notedMs = performance.now();
     note(progressText(report));
   }
-  // The job goes by checksums and state digests. They do not show what has changed in a replica after it was applied.
+  // The job relies on checksums and state digests, which miss changes to a replica after an entry was applied.
   const isAdvanced = order.kind === "partial" && report.state === "done";
   return joined(
     jobAnswer(report),
@@ -35,7 +37,7 @@ export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
   );
 }
 
-/** Says what the order would do, and what is known to be wrong. */
+/** Dry run: shows the plan of a job and the known problems. */
 export async function tryJob({ address, access }: Call, order: JobOrder): Promise<Answer> {
   const plan = await operate<JobPlan>(address, { do: "planJob", ...order }, access);
   const compared = await compareReplicas((question) => operate(address, question, access), {
@@ -54,16 +56,18 @@ function joined(first: Answer, second: Answer): Answer {
 }
 
 function planText({ kind, nodes, ms, contested }: JobPlan): string {
-  const verb = kind === "full" ? "receives" : "reads";
+  const verb = kind === "full" ? "will receive" : "will read";
   const lines = nodes.map(({ node, isPresent, bytes }) =>
-    isPresent ? `  node ${node} ${verb} ${bytesText(bytes)}` : `  node ${node} does not answer, or is too old for this`,
+    isPresent
+      ? `  node ${node} ${verb} ${bytesText(bytes)}`
+      : `  node ${node} is not responding, or its release is too old`,
   );
-  const noMajority = `replicas differ without a majority in ${contested.join(", ")}: say which node is good with --from`;
-  const time = `${NAMES[kind]} takes about ${durationText(ms)}:`;
+  const noMajority = `replicas of ${contested.join(", ")} diverged and there is no majority: choose the correct node with --from`;
+  const time = `${NAMES[kind]} will take about ${durationText(ms)}:`;
   return [time, ...lines, ...(contested.length > 0 ? [noMajority] : [])].join("\n");
 }
 
-/** One line about a job that runs, and one for each node that stands still. */
+/** Returns one line for a running job, and one for each node that is waiting. */
 function progressText({ nodes }: JobReport): string {
   const running = nodes.filter(({ state }) => state === "runs");
   const sum = (numbers: readonly number[]) => numbers.reduce((total, one) => total + one, 0);
@@ -76,7 +80,7 @@ function progressText({ nodes }: JobReport): string {
 
 function waitLines(nodes: JobReport["nodes"]): readonly string[] {
   return nodes.flatMap(({ node, waitsFor }) =>
-    waitsFor === undefined ? [] : [`node ${node} waits: ${printable(waitsFor)}`],
+    waitsFor === undefined ? [] : [`node ${node} is waiting: ${printable(waitsFor)}`],
   );
 }
 
@@ -85,14 +89,14 @@ export function jobAnswer(report: JobReport): Answer {
   return {
     json: { job: report },
     text: jobText(report),
-    // Whoever verifies wants to hear of a bad disk, also when its file is whole again by now.
+    // verify must report a bad disk even if the file has since been repaired.
     isBad: damages.some(({ isMended }) => !isMended || kind === "verify"),
     isUnknown: nodes.some(({ state }) => state !== "done"),
   };
 }
 
 function jobText({ state, kind = "verify", since, nodes, damages }: JobReport): string {
-  if (state === "none") return "nobody has ordered nodetool verify --deep or nodetool repair";
+  if (state === "none") return "no verify --deep or repair job has been started";
   const rows = table(["Node", "State", "Done", "Left", "Rate", "Time left"]);
   for (const one of nodes) {
     const { node, doneBytes, leftBytes, bytesPerSecond, msLeft } = one;
@@ -101,9 +105,9 @@ function jobText({ state, kind = "verify", since, nodes, damages }: JobReport): 
     rows.push([node, one.state, ...progress]);
   }
   const unknown = nodes.filter((one) => one.state === "unknown").length;
-  const away = `could not tell of ${countText(unknown, "node")}: not there, or too old for this`;
+  const away = `inconclusive for ${countText(unknown, "node")}: not responding, or the release is too old`;
   return [
-    `${NAMES[kind]}, since ${since}: ${state}`,
+    `${NAMES[kind]}, started ${since}: ${state}`,
     rows.toString(),
     ...damages.map(damageText),
     ...waitLines(nodes),
@@ -112,9 +116,9 @@ function jobText({ state, kind = "verify", since, nodes, damages }: JobReport): 
 }
 
 function damageText({ node, what, group, text, isMended, trouble }: JobReport["damages"][number]): string {
-  const state = isMended ? ", mended since" : trouble === undefined ? "" : `, and cannot be mended now: ${trouble}`;
+  const state = isMended ? ", now repaired" : trouble === undefined ? "" : `, and cannot be repaired now: ${trouble}`;
   if (what === "file") return printable(`damaged: ${text} of ${group} on node ${node}${state}`);
   const name = what === "log" ? "the log" : "the key-value store";
-  const advice = isMended ? state : `. Start node ${node} again: it gets what it has lost from the others`;
+  const advice = isMended ? state : `. Restart node ${node} to recover the lost data from the other nodes`;
   return printable(`damaged: ${name} of node ${node}: ${text}${advice}`);
 }

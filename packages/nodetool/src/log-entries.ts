@@ -8,9 +8,9 @@ import { openBlock, type RowLayout, typeName } from "@ringtide/tsfile";
 import { countText } from "./text.ts";
 
 export interface LogEntriesOptions {
-  /** Everything that is in an entry, as JSON. */
+  /** Prints each entry in full, as JSON. */
   readonly isDetailed: boolean;
-  /** Each line is a JSON object. */
+  /** Prints each line as a JSON object. */
   readonly isJson: boolean;
 }
 
@@ -18,12 +18,12 @@ const KIND_NAMES: ReadonlyMap<EntryKind, string> = new Map(
   Object.entries(EntryKind).map(([name, kind]) => [kind, name]),
 );
 
-/** A line for each entry in the log of a directory. */
+/** Yields one line per entry of a log directory. */
 export async function* logLines(directory: string, options: LogEntriesOptions): AsyncGenerator<string> {
   for await (const found of readLogDirectory(createDisk(), directory)) {
     if ("entry" in found) yield lineOf(found, options);
     else if (options.isJson) yield JSON.stringify(found);
-    else yield `${printable(found.path)}: nothing can be read from byte ${found.fromByte} to ${found.toByte}`;
+    else yield `${printable(found.path)}: unreadable from byte ${found.fromByte} to ${found.toByte}`;
   }
 }
 
@@ -37,7 +37,7 @@ function lineOf({ group, entry }: DecodedEntry, { isDetailed, isJson }: LogEntri
   return `${place} ${isDetailed ? jsonOf(command) : summaryOf(command)}`;
 }
 
-/** What an entry tells the state machine to do. Undefined for entries of the consensus and of the files. */
+/** Decodes the command of an entry. Returns undefined for Raft's own entries and for file operations. */
 function commandOf(group: number, { kind, payload }: Entry): Command | MetaCommand | undefined {
   if (kind !== EntryKind.PHYSICAL_PLAN) return undefined;
   return group === META_GROUP ? decodeMetaCommand(payload).command : decodeCommand(payload).command;
@@ -77,7 +77,7 @@ function summaryOf(command: Command | MetaCommand): string {
   }
 }
 
-/** The first of the names, and how many others there are. */
+/** Returns the first name and the number of others. */
 function listText(names: readonly string[]): string {
   const [first = "", ...others] = new Set(names);
   return `${printable(first)}${others.length === 0 ? "" : ` and ${others.length} more`}`;
@@ -97,7 +97,7 @@ function layoutFacts({ measurements, types }: RowLayout): object {
   return { measurements, types: types.map((type) => typeName(type)) };
 }
 
-/** Rows are encoded, so only their number and times are shown. */
+/** Summarizes an encoded block by its row count and time range. */
 function blockFacts({ device, measurements, block }: DeviceBlock): object {
   const { rows, base, firstTime, lastTime } = openBlock(block);
   return { device, measurements, rows, from: base + BigInt(firstTime), to: base + BigInt(lastTime) };

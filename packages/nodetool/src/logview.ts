@@ -7,8 +7,10 @@ import { leaderText, nodesText } from "./text.ts";
 export const logview: Command = {
   usage: "logview",
   isForOneNode: true,
-  describe: "the Raft logs of the node that is asked: positions of each group",
-  options: { detail: { alias: "d", type: "boolean", default: false, describe: "everything that is known of them" } },
+  describe: "show the Raft log positions of each replica on the contacted node",
+  options: {
+    detail: { alias: "d", type: "boolean", default: false, describe: "also show votes, members and followers" },
+  },
   run: async ({ address, access, args }) => {
     const report = await operate<LogsReport>(address, { do: "logs" }, access);
     return { json: report, text: args["detail"] === true ? logDetails(report) : logsTable(report) };
@@ -24,7 +26,7 @@ export function logsTable(report: LogsReport): string {
   return `${headOf(report)}\n${rows.toString()}`;
 }
 
-/** A paragraph for each group. */
+/** Formats one paragraph per group. */
 export function logDetails(report: LogsReport): string {
   const paragraphs = report.groups.map((log) => {
     const { group, role, leader, term, vote, voters, learners, followers } = log;

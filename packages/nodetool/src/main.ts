@@ -24,7 +24,7 @@ import { verify } from "./verify.ts";
 
 runTool({
   script: "nodetool.sh",
-  summary: "Looks after a cluster through one of its nodes.",
+  summary: "Inspect and administer a Ringtide cluster through one of its nodes.",
   commands: [
     status,
     doctor,
@@ -48,11 +48,11 @@ runTool({
     forceQuorum,
     sync,
   ],
-  options: { full: { type: "boolean", describe: "status with all ports and log positions (110 columns)" } },
+  options: { full: { type: "boolean", describe: "with status, show all ports and log positions (110 columns)" } },
   examples: [
-    ["$0 status", "the cluster as the node of conf/ sees it, or the next seed when that is down"],
-    ["$0 -h 10.0.0.7 -p 55560 --format json ring", "the ring as JSON"],
-    ["$0 host -p root.home.kitchen", "the nodes that have a device"],
+    ["$0 status", "show the status via the node in conf/, or a seed if that node is down"],
+    ["$0 -h 10.0.0.7 -p 55560 --format json ring", "print the ring as JSON"],
+    ["$0 host -p root.home.kitchen", "show the nodes that store a device"],
     ["$0 remove 10.0.0.9 9003", "remove the node with that host and meta port"],
   ],
   prepare: readOriginalForms,

@@ -6,11 +6,11 @@ import { nodesText } from "./text.ts";
 
 export const moves: Command = {
   usage: "moves",
-  describe: "the data groups that move to other nodes, how far they are, and how long it will take",
+  describe: "show the progress of replica moves, or pause, resume or cancel them",
   options: {
-    pause: { type: "boolean", conflicts: ["resume", "cancel"], describe: "let no more groups begin to move" },
-    resume: { type: "boolean", conflicts: "cancel", describe: "let groups move again" },
-    cancel: { type: "boolean", describe: "take all moves back, and pause" },
+    pause: { type: "boolean", conflicts: ["resume", "cancel"], describe: "start no new moves" },
+    resume: { type: "boolean", conflicts: "cancel", describe: "resume paused moves" },
+    cancel: { type: "boolean", describe: "revert all running moves, and pause" },
   },
   run: async ({ address, access, args }) => {
     if (args["cancel"] === true) {
@@ -27,24 +27,24 @@ export const moves: Command = {
   },
 };
 
-const RESUME = "nodetool moves --resume lets groups move again";
+const RESUME = "run nodetool moves --resume to continue";
 
 function cancelText({ cancelled }: CancelReport): string {
   const what =
     cancelled.length === 0 ? "no group was moving" : `${cancelled.join(", ")}: the replicas stay where they were`;
-  return `${what}\nMoves are paused now: ${RESUME}`;
+  return `${what}\nMoves are now paused: ${RESUME}`;
 }
 
 function pauseText(isPaused: boolean, changed: boolean): string {
-  if (!isPaused) return changed ? "groups move again where that is needed" : "moves were not paused";
-  const what = changed ? "moves are paused" : "moves were paused already";
-  return `${what}: those under way go on to their end, and no more begin. ${RESUME}`;
+  if (!isPaused) return changed ? "moves resumed" : "moves were not paused";
+  const what = changed ? "moves are paused" : "moves were already paused";
+  return `${what}: running moves will finish, and no new ones start; ${RESUME}`;
 }
 
 export function movesText(report: MovesReport): string {
   const { moves: running, waiting, splitting, leaving, isPaused, missingBytes, msLeft } = report;
   const lines: string[] = [];
-  if (running.length + waiting.length === 0) lines.push("no group moves");
+  if (running.length + waiting.length === 0) lines.push("no moves in progress");
   else {
     const rows = table(["Group", "From", "To", "State", "Size", "To copy", "Time left"]);
     for (const { group, from, to, replicas, bytes, msLeft: ms } of running) {
@@ -55,7 +55,7 @@ export function movesText(report: MovesReport): string {
     for (const { group, from, to, bytes } of waiting)
       rows.push([group, nodesText(from), nodesText(to), "planned", bytesText(bytes), bytesText(bytes * to.length), ""]);
     lines.push(rows.toString());
-    lines.push(`${bytesText(missingBytes)} to copy, which takes about ${durationText(msLeft)}`);
+    lines.push(`${bytesText(missingBytes)} to copy, about ${durationText(msLeft)} left`);
   }
   if (splitting.length > 0) lines.push(`to split first: ${splitting.join(", ")}`);
   for (const node of leaving) lines.push(`node ${node} is being removed`);

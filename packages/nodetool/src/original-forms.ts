@@ -1,7 +1,9 @@
-/** Options before the command that have a value behind them. */
+/** Options that can precede the command and take a value. */
 const WITH_VALUE = /^(-h|-p|-u|-c|--host|--port|--conf|--user|--password|--password-file|--format)$/;
 
-/** Flags of the original nodetool that mean something else than before the command, or have two letters. */
+/**
+ * Flags of the original nodetool that change their meaning after the command, or that yargs would split into letters.
+ */
 const PATH_FLAGS: Readonly<Record<string, string>> = {
   "-p": "--path",
   "-path": "--path",
@@ -14,8 +16,8 @@ const PATH_FLAGS: Readonly<Record<string, string>> = {
 const WITH_PATH = new Set(["host", "partition", "log", "verify", "repair"]);
 
 /**
- * Lets calls work that were written for the original nodetool: in `-p 55560 host -p root.home`, the first -p is the port
- * and the second one the path.
+ * Translates command lines written for the original nodetool. In `-p 55560 host -p root.home`, the first -p is the port
+ * and the second is the path.
  */
 export function readOriginalForms(argv: readonly string[]): readonly string[] {
   let at = 0;

@@ -8,22 +8,22 @@ import { textIn } from "./values.ts";
 
 export const partition: Command = {
   usage: "partition",
-  describe: "slot, data group and nodes of a device, for each time partition",
+  describe: "show the slot, data group and nodes of a device for each time partition",
   options: {
-    path: { type: "string", describe: "a device or a series; -p PATH works here too" },
+    path: { type: "string", describe: "device or series (also -p after the command)" },
     "start-time": {
       type: "string",
-      describe: "a timestamp or a date in UTC, the present by default; -st TIME works too",
+      describe: "time in the first partition: a timestamp or a UTC date (default: now; also -st)",
     },
-    "end-time": { type: "string", describe: "the same, for the last partition; -et TIME works too" },
-    metadata: { alias: "m", type: "boolean", default: false, describe: "the nodes that have the schema of the path" },
+    "end-time": { type: "string", describe: "time in the last partition (default: now; also -et)" },
+    metadata: { alias: "m", type: "boolean", default: false, describe: "show the nodes that store the schema instead" },
   },
   run: async ({ address, access, args }) => {
     const path = textIn(args, "path");
     if (path === undefined)
-      throw new RingtideError("CONFIG_INVALID_VALUE", "name a path: partition -p root.home.kitchen");
+      throw new RingtideError("CONFIG_INVALID_VALUE", "specify a path, for example: partition -p root.home.kitchen");
     if (args["metadata"] === true) {
-      // A device's schema is where its data is, at all times.
+      // A device's schema is always stored with its data.
       const report = await operate<HoldersReport>(address, { do: "holders", path }, access);
       return { json: report, text: holdersText(path, report) };
     }
@@ -35,7 +35,7 @@ export const partition: Command = {
   },
 };
 
-/** Whole seconds are enough for partitions. */
+/** Partition bounds are whole seconds, so the fraction is dropped. */
 const withoutFraction = (time: string) => time.replace(/\.0+(?=Z)/, "");
 
 export function partitionsText({ device, partitions }: PartitionsReport): string {

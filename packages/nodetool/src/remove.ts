@@ -13,11 +13,10 @@ import { numberIn, textIn } from "./values.ts";
 
 export const remove: Command = {
   usage: "remove <node> [meta-port]",
-  describe:
-    "remove a node, by its id or by its host and meta port: moves its replicas first, and returns when it is gone",
+  describe: "remove a node, given its id or its host and meta port, after moving its replicas to other nodes",
   options: {
-    "dry-run": { type: "boolean", default: false, describe: "only say what would move" },
-    wait: { type: "boolean", default: true, describe: "wait until the node is gone (--no-wait: return at once)" },
+    "dry-run": { type: "boolean", default: false, describe: "only show the planned moves" },
+    wait: { type: "boolean", default: true, describe: "wait until the node has left (disable with --no-wait)" },
   },
   run: async (call) => {
     try {
@@ -28,7 +27,7 @@ export const remove: Command = {
   },
 };
 
-/** What scripts look for when a node cannot be removed. */
+/** Scripts match these answers and those below, in JSON and at the start of the text. Do not reword them. */
 const ANSWERS: Readonly<Record<string, string>> = {
   CLUSTER_TOO_SMALL: "cluster too small",
   NODE_UNKNOWN: "not found",
@@ -59,8 +58,8 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
   note(planText(report));
   if (isPaused || args["wait"] === false) {
     const text = isPaused
-      ? `leaving: moves are paused, and node ${node} leaves after nodetool moves --resume`
-      : `leaving: nodetool moves shows how far node ${node} is`;
+      ? `leaving: moves are paused, so node ${node} will leave after nodetool moves --resume`
+      : `leaving: nodetool moves shows the progress of node ${node}`;
     return { json: { answer: "leaving", ...report }, text };
   }
   let notedMs = performance.now();
@@ -71,16 +70,16 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
     const left = countText(moves.length + waiting.length, "group");
     note(`${left} to go, ${bytesText(missingBytes)} to copy, about ${durationText(msLeft)}`);
   });
-  return { json: { answer: "removed", ...report }, text: `removed: node ${node} is no member of the cluster any more` };
+  return { json: { answer: "removed", ...report }, text: `removed: node ${node} is no longer a member of the cluster` };
 }
 
 export function planText({ node, moves, bytes, ms }: RemovalReport): string {
   const lines = moves.map(moveText);
-  const copied = `${bytesText(bytes)} to copy, which takes about ${durationText(ms)}`;
-  return [`node ${node} leaves: ${countText(moves.length, "group")} to move, ${copied}`, ...lines].join("\n");
+  const copied = `${bytesText(bytes)} to copy, about ${durationText(ms)}`;
+  return [`removal of node ${node}: ${countText(moves.length, "group")} to move, ${copied}`, ...lines].join("\n");
 }
 
 function moveText({ group, from, to, bytes }: PlannedMove): string {
-  const what = to.length === 0 ? "gives up a replica" : `moves to node ${to.join(", ")}`;
+  const what = to.length === 0 ? "drops a replica" : `moves to node ${to.join(", ")}`;
   return `  ${group} ${what}${from.length === 0 ? "" : ` from ${from.join(", ")}`}, ${bytesText(bytes)}`;
 }

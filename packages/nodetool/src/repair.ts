@@ -8,31 +8,34 @@ const ALONE = ["partial", "full", "node", "from", "group", "storage-group", "lim
 
 export const repair: Command = {
   usage: "repair",
-  describe:
-    "read all replicas, and mend what is damaged. Exit code 0: all is whole; 1: something differs or is damaged; 2: could not tell",
+  describe: "read all replicas and repair any damage; exits with 1 if damage or divergence remains, 2 if inconclusive",
   tellsOfDamage: true,
   options: {
-    partial: { type: "boolean", conflicts: "full", describe: "copy only what is damaged (the default)" },
-    full: { type: "boolean", describe: "get all replicas of --node anew from the others" },
-    node: { type: "string", describe: "only the replicas of this node" },
-    from: { type: "string", describe: "where there is no majority, this node's replicas are good" },
-    group: { type: "string", conflicts: "storage-group", describe: "only this data group, such as 'data(1,0)'" },
-    "storage-group": { type: "string", describe: "only groups that have devices of it; -sg SG works too" },
-    limit: { type: "string", describe: "the most bytes that each node reads or receives in a second" },
-    "dry-run": { type: "boolean", describe: "only say what is known to be wrong, and how long the repair would take" },
-    status: { type: "boolean", conflicts: [...ALONE, "stop"], describe: "how far the last repair or verify --deep is" },
-    stop: { type: "boolean", conflicts: ALONE, describe: "end the repair or verify --deep that runs" },
+    partial: { type: "boolean", conflicts: "full", describe: "copy only the damaged blocks (default)" },
+    full: { type: "boolean", describe: "replace all replicas of --node with copies from the other nodes" },
+    node: { type: "string", describe: "repair only the replicas of this node" },
+    from: { type: "string", describe: "treat this node as correct where there is no majority" },
+    group: { type: "string", conflicts: "storage-group", describe: "repair only this data group, such as 'data(1,0)'" },
+    "storage-group": { type: "string", describe: "repair only groups with devices of this storage group (also -sg)" },
+    limit: { type: "string", describe: "maximum rate at which each node reads or receives, in bytes/s" },
+    "dry-run": { type: "boolean", describe: "only show the known problems and the estimated time" },
+    status: {
+      type: "boolean",
+      conflicts: [...ALONE, "stop"],
+      describe: "show the progress of the last repair or verify --deep",
+    },
+    stop: { type: "boolean", conflicts: ALONE, describe: "stop the running repair or verify --deep" },
     "accept-loss": {
       type: "string",
       conflicts: [...ALONE, "status", "stop"],
-      describe: "say which rows of this data file no node has any more, and go on without them",
+      describe: "list the rows of this data file that no node has any more, and discard them",
     },
-    yes: { type: "boolean", implies: "accept-loss", describe: "with --accept-loss: do not ask" },
+    yes: { type: "boolean", implies: "accept-loss", describe: "with --accept-loss, skip the confirmation" },
     [LOSES_OTHERS]: {
       type: "boolean",
       implies: "accept-loss",
       describe:
-        "DANGER: with --accept-loss, do it even if another node may still have the rows. They are lost there, too",
+        "DANGER: with --accept-loss, proceed even if another node may still have the rows; they are lost there too",
     },
   },
   run: async (call) => {
@@ -46,7 +49,7 @@ export const repair: Command = {
   },
 };
 
-/** Which replicas a job is about, and how fast it may be. */
+/** Reads the scope and the rate limit of a job from the flags. */
 function scopeIn(args: Arguments): Omit<JobOrder, "kind"> {
   const group = textIn(args, "group");
   const storageGroup = textIn(args, "storageGroup");

@@ -6,7 +6,7 @@ import { numberIn } from "./values.ts";
 
 export const replicas: Command = {
   usage: "replicas <number>",
-  describe: "change the number of replicas of each slot",
+  describe: "change the number of replicas per slot",
   run: async ({ address, access, args }) => {
     const number = numberIn(args, "number");
     const report = await operate<ReplicasReport>(address, { do: "replicas", replicas: number }, access);
@@ -15,7 +15,7 @@ export const replicas: Command = {
 };
 
 export function replicasText(number: number, { changed, moves, bytes, ms }: ReplicasReport): string {
-  if (!changed) return `each slot has ${countText(number, "replica")} already, or gets them`;
+  if (!changed) return `the cluster is already set to ${countText(number, "replica")} per slot`;
   const left = `${countText(moves.length, "group")} to change, ${bytesText(bytes)} to copy, about ${durationText(ms)}`;
-  return `each slot gets ${countText(number, "replica")}: ${left}. nodetool moves shows how far it is`;
+  return `changing to ${countText(number, "replica")} per slot: ${left}. nodetool moves shows the progress`;
 }

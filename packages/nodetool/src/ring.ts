@@ -4,14 +4,13 @@ import { table } from "./table.ts";
 
 export const ring: Command = {
   usage: "ring",
-  describe: "the nodes in ring order, and how the slots are spread over the data groups",
+  describe: "list the nodes in ring order, and the slots per data group",
   run: async ({ address, access }) => {
     const report = await fetchRing(address, access);
     return { json: report, text: ringTables(report) };
   },
 };
 
-/** The nodes in ring order, then the data groups with their number of slots. */
 export function ringTables(report: RingReport): string {
   const nodes = table(["Ring", "Node", "Address", "Meta", "Data", "Client"]);
   report.nodes.forEach((node, position) => {

@@ -5,7 +5,7 @@ import { leaderText, nodesText } from "./text.ts";
 
 export const slots: Command = {
   usage: "slots",
-  describe: "how many slots each data group has, and which nodes have them",
+  describe: "list the slot count, members and leader of each data group",
   run: async ({ address, access }) => {
     const report = slotsOf(await operate<GroupsReport>(address, { do: "groups" }, access));
     return { json: report, text: slotsTable(report) };

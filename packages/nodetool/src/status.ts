@@ -6,8 +6,7 @@ import { countText } from "./text.ts";
 
 export const status: Command = {
   usage: "status",
-  describe:
-    "every node with its load and free disk; every replica: who leads, how far behind it is, does it serve reads",
+  describe: "show the state, load and free disk space of each node, and the role and lag of each replica",
   run: async ({ address, access, args, isJson }) => {
     const report = await fetchStatus(address, access).catch((error: unknown) => {
       const { details } = asRingtideError(error);
@@ -21,10 +20,10 @@ export const status: Command = {
 
 const MIB = 1_048_576;
 const GIB = 1024 * MIB;
-/** Width of the address column, its two blanks included. Longer addresses wrap, so that the table fits 80 columns. */
+/** Width of the address column, including its padding. Longer addresses wrap, so that the table fits 80 columns. */
 const ADDRESS_WIDTH = 32;
 
-/** The short status, in 80 columns: nodes, their load, replicas, and a sentence for each problem. */
+/** Formats the default status in 80 columns: nodes, their load, replicas, and one line per problem. */
 export function shortStatus(report: StatusReport): string {
   const { name, replicas } = report.cluster;
   const nodes = table(["Node", "Clients", "State", "Version", "Free disk"], {
@@ -50,7 +49,7 @@ export function shortStatus(report: StatusReport): string {
   return [head, nodes.toString(), ...loadTable(report), groups.toString(), ...problemsOf(report)].join("\n");
 }
 
-/** What each node has to do. Nodes before 0.2 do not tell. */
+/** Formats the load of each node. Nodes older than 0.2 do not report it. */
 function loadTable({ nodes }: StatusReport): string[] {
   const rows = table(["Node", "Replicas", "Leads", "Data", "Log", "Write waits"]);
   for (const { node, replicas, leads = 0, fileBytes = 0, logBytes = 0, oldestPendingSyncMs } of nodes)
@@ -59,7 +58,7 @@ function loadTable({ nodes }: StatusReport): string[] {
   return rows.length === 0 ? [] : [rows.toString()];
 }
 
-/** A disk that takes longer for a write slows the cluster down. */
+/** A disk write that has been pending for longer than this is reported, because it slows the cluster down. */
 const SLOW_SYNC_MS = 500;
 
 function problemsOf({ nodes, groups, warnings = [] }: StatusReport): string[] {
@@ -69,22 +68,24 @@ function problemsOf({ nodes, groups, warnings = [] }: StatusReport): string[] {
 function remarksOn({ node, isLeaving, isJoining, replicas = 0, oldestPendingSyncMs }: NodeReport): string[] {
   const pendingMs = oldestPendingSyncMs ?? 0;
   return [
-    ...(pendingMs > SLOW_SYNC_MS ? [`node ${node} waits for its disk: a write takes ${msText(pendingMs)} so far`] : []),
-    ...(isLeaving ? [`node ${node} is being removed, and has ${countText(replicas, "replica")} still`] : []),
-    ...(isJoining ? [`node ${node} is new, and gets its first replicas`] : []),
+    ...(pendingMs > SLOW_SYNC_MS
+      ? [`node ${node} has a slow disk: a write has been pending for ${msText(pendingMs)}`]
+      : []),
+    ...(isLeaving ? [`node ${node} is being removed, and still has ${countText(replicas, "replica")}`] : []),
+    ...(isJoining ? [`node ${node} is joining, and is receiving its first replicas`] : []),
   ];
 }
 
 function problemsOfGroup({ group, leader, replicas }: StatusReport["groups"][number]): string[] {
   return [
-    ...(leader === 0 ? [`${group} has no leader: it takes no writes`] : []),
+    ...(leader === 0 ? [`${group} has no leader, and accepts no writes`] : []),
     ...replicas.flatMap(({ node, stopped }) =>
       stopped ? [`${group} has stopped on node ${node}: ${printable(stopped)}`] : [],
     ),
   ];
 }
 
-/** The full status: everything known of each node and replica. */
+/** Formats `status --full`, with all ports and log positions. */
 export function fullStatus(report: StatusReport): string {
   const nodes = table(["Node", "Address", "Meta", "Data", "Client", "State", "Version", "Disk"]);
   for (const node of report.nodes) {
@@ -150,14 +151,13 @@ function freeDiskOf({ diskLevel, diskFreeBytes }: NodeReport): string {
   return diskLevel === 0 ? free : `${free} ${levelOf(diskLevel)}`;
 }
 
-/** Whether the node's disk has room, and how much of it is free. */
 function diskOf({ diskLevel, diskFreeBytes }: NodeReport): string {
   if (diskLevel === null) return "";
   const state = levelOf(diskLevel);
   return diskFreeBytes === null ? state : `${state}, ${Math.floor(diskFreeBytes / MIB)} MiB free`;
 }
 
-/** Whether the replica answers reads. After a start it has to catch up first. */
+/** Whether the replica serves reads. After a start it has to catch up first. */
 function servesOf({ serves }: ReplicaReport): string {
   if (serves === undefined) return "";
   return serves ? "yes" : "not yet";

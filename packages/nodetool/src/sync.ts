@@ -13,24 +13,24 @@ import { table } from "./table.ts";
 
 export const sync: Command = {
   usage: "sync",
-  describe: "the clusters to which this one sends its rows, and those that send theirs here",
+  describe: "show or control sync to target clusters and from source clusters",
   options: {
     pause: {
       type: "string",
       conflicts: ["resume", "acknowledge", "forget"],
-      describe: "send no new rows to the cluster of that name",
+      describe: "stop sending rows to the named target",
     },
     resume: {
       type: "string",
       conflicts: ["acknowledge", "forget"],
-      describe: "go on sending to the cluster of that name",
+      describe: "resume sending rows to the named target",
     },
     acknowledge: {
       type: "string",
       conflicts: "forget",
-      describe: "do not show any more which expired points and deletions the cluster of that name will never get",
+      describe: "stop reporting the expired points and deletions that the named target will never receive",
     },
-    forget: { type: "string", describe: "give up the cluster of that name, which sends or gets no more" },
+    forget: { type: "string", describe: "remove the named target or source, which is no longer in use" },
   },
   run: async ({ address, access, args }) => {
     const { pause, resume, acknowledge, forget } = args;
@@ -59,28 +59,27 @@ function acknowledgedText({ name, lost, missesDeletions }: AcknowledgedSync): st
     ...(missesDeletions ? ["deletions that were never sent"] : []),
   ];
   return what.length === 0
-    ? `${name} has lost nothing since the last time`
-    : `no longer shown of ${name}: ${what.join(", and ")}`;
+    ? `${name} has lost nothing since the last acknowledgment`
+    : `acknowledged for ${name}: ${what.join(", and ")}`;
 }
 
 function forgottenText({ was, name }: ForgottenSync): string {
   return was === "copy"
-    ? `${name} gets no more rows. A program that sends to it begins with all of them`
-    : `${name} is forgotten, until it sends again`;
+    ? `${name} is no longer a sync target. A sync client that sends to it again starts from scratch`
+    : `${name} is removed from the list of sources until it reconnects`;
 }
 
 function pauseText(name: string, isPaused: boolean, changed: boolean): string {
-  if (!isPaused) return changed ? `${name} gets rows again` : `${name} was not paused`;
-  const what = changed ? `${name} is paused` : `${name} was paused already`;
-  return `${what}: programs that send to it stop within seconds. nodetool sync --resume ${name} ends that`;
+  if (!isPaused) return changed ? `sync to ${name} resumed` : `${name} was not paused`;
+  const what = changed ? `${name} is paused` : `${name} was already paused`;
+  return `${what}: its sync clients stop within seconds. To continue, run: nodetool sync --resume ${name}`;
 }
 
-/** Refused series that a person reads. JSON has more. */
+/** The number of rejected series in the text output. The JSON has more. */
 const SHOWN_REFUSALS = 5;
 
 export function syncText({ copies, troubles, sources }: SyncReport): string {
-  if (copies.length + troubles.length + sources.length === 0)
-    return "no rows are sent to other clusters, and none come from there";
+  if (copies.length + troubles.length + sources.length === 0) return "this cluster has no sync targets or sources";
   const lines: string[] = [];
   if (copies.length > 0) {
     const rows = table(["To", "Below", "State", "Behind", "Lag", "Last contact"]);
@@ -96,7 +95,7 @@ export function syncText({ copies, troubles, sources }: SyncReport): string {
     lines.push(rows.toString(), ...copies.flatMap(remarks));
   }
   for (const { node, centre, code, text } of troubles)
-    lines.push(`the program beside node ${node} cannot send to ${centre}:`, `  ${code}: ${text}`);
+    lines.push(`the sync client of node ${node} cannot send to ${centre}:`, `  ${code}: ${text}`);
   if (sources.length > 0) {
     const rows = table(["From", "Below", "Last contact", "Rate"]);
     for (const source of sources) rows.push(sourceRow(source));
@@ -117,14 +116,14 @@ function contactText(secondsSilent: number | undefined): string {
   return secondsSilent === undefined ? "unknown" : `${durationText(secondsSilent * 1000)} ago`;
 }
 
-/** What a person has to know of a copy that is not whole. */
+/** Returns warnings about data that a sync target is missing. */
 function remarks(copy: CopyReport): readonly string[] {
   const { name, lost, missesDeletions, refused, conflicts, heldBack, silentGroups } = copy;
   const lines: string[] = [];
-  if (silentGroups.length > 0) lines.push(`${name}: no leader answers for ${silentGroups.join(", ")}`);
+  if (silentGroups.length > 0) lines.push(`${name}: no leader responds for ${silentGroups.join(", ")}`);
   if (lost !== undefined) lines.push(`${name}: points expired before they were sent:`, `  ${lost.from} to ${lost.to}`);
-  if (missesDeletions) lines.push(`${name}: some deletions were never sent: there were too many`);
-  if (lost !== undefined || missesDeletions) lines.push(`  read? nodetool sync --acknowledge ${name}`);
+  if (missesDeletions) lines.push(`${name}: some deletions were never sent, because too many were pending`);
+  if (lost !== undefined || missesDeletions) lines.push(`  to clear this: nodetool sync --acknowledge ${name}`);
   if (refused.count > 0) lines.push(`${name}: ${refused.count} series were refused`);
   for (const { path, reason } of refused.newest.slice(0, SHOWN_REFUSALS)) lines.push(`  ${path}: ${reason}`);
   for (const [notices, what] of [

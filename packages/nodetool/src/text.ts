@@ -1,9 +1,8 @@
-/** `1 group`, `2 groups`. */
+/** Formats a count with its noun: `1 group`, `2 groups`. */
 export function countText(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
-/** Nodes of a list, or `none`. */
 export function nodesText(nodes: readonly number[]): string {
   return nodes.length === 0 ? "none" : nodes.join(", ");
 }

@@ -16,15 +16,15 @@ import type { Options } from "yargs";
 import { isSilence } from "./any-node.ts";
 import type { Arguments, Call, Command } from "./command.ts";
 
-/** A program with commands that ask a node. */
+/** A program whose commands call a node: nodetool or synctool-helper.sh. */
 interface Tool {
   readonly script: string;
   readonly summary: string;
   readonly commands: readonly Command[];
-  /** Of all commands. */
+  /** Options that all commands accept. */
   readonly options?: Readonly<Record<string, Options>>;
   readonly examples: readonly [command: string, meaning: string][];
-  /** Turns flags that yargs would misread into others. */
+  /** Rewrites flags that yargs would misread. */
   readonly prepare: (argv: readonly string[]) => readonly string[];
 }
 
@@ -39,19 +39,20 @@ function parse({ script, summary, commands, options: own = {}, examples, prepare
     .options(NODE_FLAGS)
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)
-    .option("format", { choices: ["table", "json"] as const, default: "table", describe: "how to print" })
-    .option("json", { type: "boolean", default: false, describe: "the same as --format json" })
+    .option("format", { choices: ["table", "json"] as const, default: "table", describe: "output format" })
+    .option("json", { type: "boolean", default: false, describe: "same as --format json" })
     .example(examples)
-    .demandCommand(1, 1, `name a command: ${names.join(", ")}`)
+    .demandCommand(1, 1, `specify a command: ${names.join(", ")}`)
     .check((args) => {
-      if (!names.includes(String(args._[0]))) throw new Error(`unknown command '${args._[0]}': ${names.join(", ")}`);
+      if (!names.includes(String(args._[0])))
+        throw new Error(`unknown command '${args._[0]}'; the commands are: ${names.join(", ")}`);
       return true;
     })
     .strictOptions();
   withHelpLast(parser).options(own);
   for (const { usage, describe, options = {} } of commands)
     parser.command(usage, describe, (one) => {
-      // As text: an id or a port must not become another number.
+      // Parse positionals as strings, so that yargs cannot coerce an id or a port to a different number.
       for (const [, name = ""] of usage.matchAll(/[<[]([\w-]+)[\]>]/g)) one.positional(name, { type: "string" });
       return one.options(options);
     });

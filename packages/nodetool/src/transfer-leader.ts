@@ -5,18 +5,18 @@ import { numberIn, textIn } from "./values.ts";
 
 export const transferLeader: Command = {
   usage: "transfer-leader <group> <node>",
-  describe: "make a node the leader of a group, such as 'data(1,0)', and its home",
+  describe: "make a node the leader and preferred leader of a group, such as 'data(1,0)'",
   run: async (call) => {
     const { address, access, args } = call;
     const group = textIn(args, "group") ?? "";
     const node = numberIn(args, "node");
-    // Only its leader can hand over the meta group. For data groups, any node can change the plan.
+    // Only its leader can transfer the meta group. For a data group, any node can change the preferred leader.
     const asked = group === "meta" ? await leaderAddress(call, group) : address;
     const { changed } = await operate<Changed>(asked, { do: "lead", group, node }, access);
     const isLeader = await untilLeads(call, group, node);
     const text = isLeader
       ? `node ${node} leads ${group}`
-      : `node ${node} does not lead ${group} yet: it has to be healthy and to have caught up`;
+      : `node ${node} does not lead ${group} yet: it must be healthy and caught up`;
     return { json: { group, node, changed, isLeader }, text, isBad: !isLeader };
   },
 };
@@ -30,7 +30,7 @@ async function leaderOf({ address, access }: Call, name: string) {
   return nodes.find(({ node }) => node === leader);
 }
 
-/** The address of the group's leader. The asked node, while there is none. */
+/** Returns the address of the group's leader, or of the contacted node if there is no leader. */
 async function leaderAddress(call: Call, group: string): Promise<Address> {
   const leader = await leaderOf(call, group);
   return leader === undefined ? call.address : { host: leader.host, port: leader.clientPort };

@@ -6,23 +6,23 @@ import { limitIn, textIn } from "./values.ts";
 
 export const verify: Command = {
   usage: "verify",
-  describe: "whether the replicas of each group agree. Exit code 1: something differs or is damaged; 2: could not tell",
+  describe: "check that the replicas of each group agree; exits with 1 on damage or divergence, 2 if inconclusive",
   tellsOfDamage: true,
   options: {
     "storage-group": {
       type: "string",
-      describe: "only groups that have devices of this storage group; -sg SG works too",
+      describe: "check only groups with devices of this storage group (also -sg)",
     },
     advanced: {
       type: "boolean",
-      describe: "compare all that the replicas have at one position of their log, while writes go on",
+      describe: "compare the full content of the replicas at one log position, while writes continue",
     },
     deep: {
       type: "boolean",
       conflicts: "advanced",
-      describe: "read every byte of all replicas again, and mend what is damaged",
+      describe: "read every byte of all replicas, and repair any damage",
     },
-    limit: { type: "string", implies: "deep", describe: "the most bytes that each node reads in a second" },
+    limit: { type: "string", implies: "deep", describe: "maximum read rate per node, in bytes/s" },
   },
   run: (call) => {
     const { address, access, args } = call;

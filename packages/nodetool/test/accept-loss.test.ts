@@ -13,28 +13,26 @@ function linesOf(group: Partial<GroupLoss>): readonly string[] {
   return text.split("\n").filter((line) => !/^[┌├└]/.test(line));
 }
 
-it("says when nothing is lost", () => {
-  expect(linesOf({})).toEqual([`${FILE} of data(1,0) has 10 points, and all of them can be saved`]);
+it("reports when nothing is lost", () => {
+  expect(linesOf({})).toEqual([`${FILE} of data(1,0) has 10 points, and all of them can be recovered`]);
 });
 
-it("names devices, series and times, and where older values show again", () => {
+it("names devices, series and times, and where older values reappear", () => {
   const losses = [{ device: "root.a.d", rows, showsOlder: true }];
   expect(linesOf({ wholePoints: 6, losses })).toEqual([
     `${FILE} of data(1,0) has 10 points, and 4 of them are lost:`,
     expect.stringMatching(/^│ Device +│ Series +│ From +│ To +│ Points │$/),
     `│ root.a.d │ s, t   │ ${rows.from} │ ${rows.to} │ 4      │`,
-    "where the lost values had replaced others, the older ones show again: at root.a.d",
+    "older values that the lost ones had overwritten will reappear in root.a.d",
   ]);
 });
 
-it("says what nobody can name any more", () => {
+it("reports lost points whose devices are unknown", () => {
   const [, , unknown, ...others] = linesOf({ wholePoints: 0, losses: [{ device: "root.a.d", showsOlder: false }] });
   expect(unknown).toMatch(/^│ root.a.d │ all +│ unknown │ unknown │ unknown │$/);
   expect(others).toEqual([]);
-  expect(linesOf({ wholePoints: 0 }).slice(1)).toEqual([
-    "nobody can tell any more which devices 10 points belonged to",
-  ]);
+  expect(linesOf({ wholePoints: 0 }).slice(1)).toEqual(["the devices of 10 points can no longer be determined"]);
   expect(linesOf({ wholePoints: 0, losses: [{ device: "root.a.d", rows, showsOlder: false }] }).at(-1)).toBe(
-    "nobody can tell any more which devices 6 points belonged to",
+    "the devices of 6 points can no longer be determined",
   );
 });

@@ -97,7 +97,7 @@ const sync: SyncReport = {
   ],
 };
 
-it("prints each answer within 80 columns", () => {
+it("prints each result within 80 columns", () => {
   const place = { slot: 9999, group: "data(12,0)", nodes: [12, 13, 14] };
   const partitions = [{ from: "2026-01-01T00:00:00.000Z", to: "2026-01-08T00:00:00.000Z", ...place }];
   const problem = { problem: "node-down", text: "node 3 ".repeat(20), advice: "start it ".repeat(20) };
@@ -115,23 +115,23 @@ it("prints each answer within 80 columns", () => {
   for (const text of texts) for (const line of text.split("\n")) expect(line.length, line).toBeLessThanOrEqual(80);
 });
 
-it("says how far each move is, what follows, and what stands in the way", () => {
+it("shows running and planned moves, and what blocks them", () => {
   const text = movesText(moves);
   expect(text).toMatch(/data\(13,0\) │ 14 +│ 16 +│ files 75 % +│ 4.0 GiB │ 1.0 GiB +│ 18 s/);
   expect(text).toMatch(/data\(12,0\) │ 14 +│ none │ gives one up/);
   expect(text).toMatch(/data\(14,0\) │ 14 +│ 12 +│ planned/);
   expect(text.split("\n").slice(-4)).toEqual([
-    "3.0 GiB to copy, which takes about 50 s",
+    "3.0 GiB to copy, about 50 s left",
     "to split first: data(15,0)",
     "node 14 is being removed",
-    "moves are paused: nodetool moves --resume lets groups move again",
+    "moves are paused: run nodetool moves --resume to continue",
   ]);
   expect(movesText({ ...moves, moves: [], waiting: [], splitting: [], leaving: [], isPaused: false })).toBe(
-    "no group moves",
+    "no moves in progress",
   );
 });
 
-it("says how far copies elsewhere are, what they lack for good, and who sends rows here", () => {
+it("shows the lag and losses of sync targets, and the sync sources", () => {
   const text = syncText(sync);
   expect(text).toMatch(/headquarters │ root.factory7 │ sends │ 1023.0 GiB │ 111.1 h │ 3 s ago/);
   expect(text).toMatch(/new +│ +│ waits │ 1.0 GiB +│ all +│ unknown/);
@@ -139,30 +139,28 @@ it("says how far copies elsewhere are, what they lack for good, and who sends ro
   expect(text.split("\n").filter((line) => !/^[┌│├└]/.test(line))).toEqual([
     "headquarters: points expired before they were sent:",
     "  2026-01-01T00:00:00.000Z to 2026-01-08T00:00:00.000Z",
-    "headquarters: some deletions were never sent: there were too many",
-    "  read? nodetool sync --acknowledge headquarters",
+    "headquarters: some deletions were never sent, because too many were pending",
+    "  to clear this: nodetool sync --acknowledge headquarters",
     "headquarters: 2 series were refused",
     "  root.a.s: TEXT there, DOUBLE here",
-    "new: no leader answers for data(1,0)",
-    "the program beside node 3 cannot send to 10.0.0.1-5555:",
+    "new: no leader responds for data(1,0)",
+    "the sync client of node 3 cannot send to 10.0.0.1-5555:",
     "  UNAUTHENTICATED: wrong user or password",
   ]);
-  expect(syncText({ copies: [], troubles: [], sources: [] })).toBe(
-    "no rows are sent to other clusters, and none come from there",
-  );
+  expect(syncText({ copies: [], troubles: [], sources: [] })).toBe("this cluster has no sync targets or sources");
 });
 
-it("says what a removal or another number of replicas moves", () => {
+it("shows the moves of a removal or a new replication factor", () => {
   const planned = { changed: true, moves: moves.waiting, bytes: 2 * GIB, ms: 34_000 };
   expect(planText({ ...planned, node: 14, isPaused: false })).toBe(
-    "node 14 leaves: 1 group to move, 2.0 GiB to copy, which takes about 34 s\n  data(14,0) moves to node 12 from 14, 2.0 GiB",
+    "removal of node 14: 1 group to move, 2.0 GiB to copy, about 34 s\n  data(14,0) moves to node 12 from 14, 2.0 GiB",
   );
-  expect(replicasText(2, planned)).toContain("each slot gets 2 replicas: 1 group to change, 2.0 GiB to copy");
-  expect(replicasText(2, { ...planned, changed: false })).toBe("each slot has 2 replicas already, or gets them");
+  expect(replicasText(2, planned)).toContain("changing to 2 replicas per slot: 1 group to change, 2.0 GiB to copy");
+  expect(replicasText(2, { ...planned, changed: false })).toBe("the cluster is already set to 2 replicas per slot");
 });
 
-it("says whether a drained node still leads", () => {
-  expect(drainText({ node: 1, leads: [] })).toMatch(/^node 1 leads no group any more/);
+it("reports whether a drained node still leads", () => {
+  expect(drainText({ node: 1, leads: [] })).toMatch(/^node 1 no longer leads any group/);
   expect(drainText({ node: 1, leads: ["meta"] })).toMatch(/^node 1 still leads meta: no other node can/);
 });
 
@@ -179,7 +177,7 @@ it("shows the source of each value, and no secret", () => {
   ]);
 });
 
-it("reads -p behind host and partition as the path, as the original nodetool does", () => {
+it("reads -p after host and partition as the path, as the original nodetool does", () => {
   const read = (line: string) => readOriginalForms(line.split(" ")).join(" ");
   expect(read("-h n1 -p 55560 host -p root.sg")).toBe("-h n1 -p 55560 host --path root.sg");
   expect(read("host -sg root.sg --format json")).toBe("host --storage-group root.sg --format json");
@@ -193,7 +191,7 @@ it("reads -p behind host and partition as the path, as the original nodetool doe
   expect(read("log -path data/log -d")).toBe("log --path data/log -d");
 });
 
-it("verify names files with a problem, and says when it could not tell", () => {
+it("verify names files with a problem, and reports an inconclusive result", () => {
   const replica = { state: "agrees", files: 2, bytes: 2048, problems: [] } as const;
   const text = (...replicas: VerifiedReplica[]) =>
     verifyText({ groups: [{ group: "data(1,0)", replicas }] })
@@ -208,8 +206,8 @@ it("verify names files with a problem, and says when it could not tell", () => {
   const damaged = { kind: "damaged", file: "16-2.tsfile" } as const;
   expect(text({ node: 1, ...replica, problems: [damaged] }, { node: 2, ...replica, state: "unknown" })).toEqual([
     "damaged: 16-2.tsfile of data(1,0) on node 1",
-    expect.stringMatching(/^not all replicas/),
-    expect.stringMatching(/^could not tell/),
+    expect.stringMatching(/^some replicas are damaged/),
+    expect.stringMatching(/^inconclusive/),
   ]);
   const differing = { kind: "differing", file: "16-3.tsfile" } as const;
   expect(text({ node: 1, ...replica, state: "differs", problems: [differing] }).at(-1)).toMatch(/verify --advanced/);
@@ -217,7 +215,7 @@ it("verify names files with a problem, and says when it could not tell", () => {
   expect(text(...everywhere).at(-1)).toMatch(/16-2.tsfile stays damaged.* nodetool repair --accept-loss 16-2.tsfile/);
 });
 
-it("verify says in what replicas differ, since when, and what happens next", () => {
+it("verify reports how replicas differ, since when, and what happens next", () => {
   const replica = { state: "agrees", files: 2, bytes: 2048, problems: [], release: "0.3.0" } as const;
   const other = { ...replica, state: "differs", differsIn: ["schema"], release: "0.2.0" } as const;
   const text = (hasMajority: boolean, ...replicas: VerifiedReplica[]) =>
@@ -225,29 +223,29 @@ it("verify says in what replicas differ, since when, and what happens next", () 
       .split("\n")
       .slice(4 + replicas.length);
   expect(text(true, { node: 1, ...replica }, { node: 2, ...replica }, { node: 3, ...other })).toEqual([
-    "data(1,0) differs at entry 61 of its log, and maybe since before:",
+    "data(1,0) diverged at or before log entry 61:",
     "  node 1 (release 0.3.0) agrees",
     "  node 2 (release 0.3.0) agrees",
     "  node 3 (release 0.2.0) differs in schema",
-    "  what differs gets the state of the majority within minutes",
-    expect.stringMatching(/^not all replicas/),
+    "  diverged replicas will receive the state of the majority within minutes",
+    expect.stringMatching(/^some replicas are damaged/),
   ]);
   expect(text(false, { node: 1, ...other }, { node: 2, ...other }).at(-1)).toMatch(/^ {2}no majority agrees/);
 });
 
 it.each([{}, { difference: { since: 61, hasMajority: true } }])(
-  "verify says what a person has to do for a replica that stays out: %j",
+  "verify names the operator action for a replica that is out of service: %j",
   (known) => {
     const replicas = [{ node: 3, state: "differs", staysOut: true, files: 2, bytes: 2048, problems: [] } as const];
     const text = verifyText({ groups: [{ group: "data(1,0)", replicas, ...known }] });
     expect(text).toMatch(/data\(1,0\) on node 3 .* stays out of service.* nodetool repair --full --node 3/);
-    expect(text).not.toMatch(/within minutes|by themselves/);
+    expect(text).not.toMatch(/within minutes|automatically/);
   },
 );
 
-it("verify --advanced could not tell when a group was not compared", () => {
+it("verify --advanced is inconclusive when a group was not compared", () => {
   const replicas = [{ node: 1, state: "agrees", files: 2, bytes: 2048, problems: [] } as const];
   const question = { isAdvanced: true } as const;
   expect(verifyText({ groups: [{ group: "data(1,0)", replicas, comparedAt: 5 }] }, question)).toMatch(/agree$/);
-  expect(verifyText({ groups: [{ group: "data(1,0)", replicas }] }, question)).toMatch(/\ncould not tell: a group/);
+  expect(verifyText({ groups: [{ group: "data(1,0)", replicas }] }, question)).toMatch(/\ninconclusive: a group/);
 });

@@ -86,17 +86,17 @@ it("shows versions, free disk and how far behind each replica is, and names prob
     ["data(1,0)", "3", "STOPPED", "", "", "", "not yet"],
   ]);
   expect(text.split("\n").slice(-2)).toEqual([
-    "data(1,0) has no leader: it takes no writes",
+    "data(1,0) has no leader, and accepts no writes",
     "data(1,0) has stopped on node 3: DISK_IO: the disk failed",
   ]);
 });
 
-it("passes on what the operator should know", () => {
+it("prints the cluster's warnings", () => {
   const text = shortStatus({ ...status, warnings: ["everybody may do everything"] });
   expect(text).toContain("\neverybody may do everything\n");
 });
 
-it("says which nodes come, go or take no leaderships, and whose disk is slow", () => {
+it("reports joining, leaving and drained nodes, and slow disks", () => {
   const nodes = status.nodes.map((node) => ({
     ...node,
     alive: true,
@@ -110,9 +110,9 @@ it("says which nodes come, go or take no leaderships, and whose disk is slow", (
       .slice(0, 4),
   ).toEqual(["State", "leaves", "joins", "drained"]);
   expect(text.split("\n").slice(-3)).toEqual([
-    "node 1 is being removed, and has 2 replicas still",
-    "node 2 is new, and gets its first replicas",
-    "node 3 waits for its disk: a write takes 700 ms so far",
+    "node 1 is being removed, and still has 2 replicas",
+    "node 2 is joining, and is receiving its first replicas",
+    "node 3 has a slow disk: a write has been pending for 700 ms",
   ]);
 });
 

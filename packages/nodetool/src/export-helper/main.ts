@@ -7,12 +7,15 @@ import { runTool } from "../tool.ts";
 import { create, exportsOf, PATH_FLAG, wholeUrl } from "./create.ts";
 import { collectorsText, historyText, statusText, toolsText } from "./text.ts";
 
-/* The program that synctool-helper.sh runs. */
+/* Entry point of synctool-helper.sh. */
 
 function orderOfTask(usage: "delete" | "retry", describe: string, outcome: string): Command {
   return {
     ...{ usage, describe },
-    options: { table: PATH_FLAG, dest: { alias: "d", type: "string", describe: "when the path has several" } },
+    options: {
+      table: PATH_FLAG,
+      dest: { alias: "d", type: "string", describe: "destination, if the path has several" },
+    },
     run: async (call) => {
       const { table, dest } = call.args;
       const named = typeof dest === "string" && { destination: await wholeUrl(dest, await exportsOf(call)) };
@@ -25,7 +28,7 @@ function orderOfTask(usage: "delete" | "retry", describe: string, outcome: strin
 
 const status: Command = {
   usage: "status",
-  describe: "the subtasks, then the tasks. Exit code 1: one has failed",
+  describe: "show subtasks and tasks; exits with 1 if a task has failed",
   run: async (call) => {
     const report = await exportsOf(call);
     const { tasks } = report;
@@ -35,8 +38,8 @@ const status: Command = {
 
 const toolStatus: Command = {
   usage: "tool-status",
-  describe: "the SyncTools. Exit code 1: none runs",
-  options: { file: { alias: "f", type: "string", describe: "only the one with this synctool.properties" } },
+  describe: "list the SyncTools; exits with 1 if none is running",
+  options: { file: { alias: "f", type: "string", describe: "show only the SyncTool with this synctool.properties" } },
   run: async (call) => {
     const { file } = call.args;
     const config = typeof file === "string" ? readSyncToolFile({ path: file, flags: {} }).config : undefined;
@@ -48,7 +51,7 @@ const toolStatus: Command = {
 
 const collectors: Command = {
   usage: "collectors",
-  describe: "the collectors, and the nodes beside them",
+  describe: "list the collectors and their nodes",
   run: async (call) => {
     const report = await exportsOf(call);
     return { json: { collectors: report.collectors }, text: collectorsText(report.collectors) };
@@ -57,7 +60,7 @@ const collectors: Command = {
 
 const history: Command = {
   usage: "history",
-  describe: "the last 1,000 tasks that have ended",
+  describe: "list the last 1,000 tasks that have ended",
   run: async ({ address, access }) => {
     const report = await operate<ExportHistory>(address, { do: "exportHistory" }, access);
     return { json: report, text: historyText(report) };
@@ -66,21 +69,21 @@ const history: Command = {
 
 runTool({
   script: "synctool-helper.sh",
-  summary: "Exports rows to tables of Parquet files that follow the cluster.",
+  summary: "Manage tasks that continuously export rows to tables of Parquet files.",
   commands: [
     create,
     orderOfTask(
       "delete",
-      "ends a task; its tables stay",
-      "has ended. Its tables stay. Created again within 7 days, it goes on exactly",
+      "delete a task and keep its tables",
+      "has ended, and its tables are kept. If you recreate it within 7 days, it resumes exactly where it stopped",
     ),
-    orderOfTask("retry", "has failed subtasks go on", "goes on"),
+    orderOfTask("retry", "retry the failed subtasks of a task", "is resuming"),
     ...[status, toolStatus, collectors, history],
   ],
   examples: [
-    ["$0 create -t 'root.plant.**' -m 2 -d s3://bucket/plant", "all rows, and from then on the new ones"],
-    ["$0 create -t root.plant -m 1 -ts 2026-01-01 -d /lake", "the rows from that time on"],
-    ["$0 -h 10.0.0.7 --format json status", "how far the tasks are, as JSON"],
+    ["$0 create -t 'root.plant.**' -m 2 -d s3://bucket/plant", "export existing and new rows"],
+    ["$0 create -t root.plant -m 1 -ts 2026-01-01 -d /lake", "export rows from a start time"],
+    ["$0 -h 10.0.0.7 --format json status", "show task progress as JSON"],
   ],
   prepare: (argv) =>
     argv.flatMap((word, i) => (word === "-ts" ? [] : argv[i - 1] === "-ts" ? [`--ts=${word}`] : [word])),

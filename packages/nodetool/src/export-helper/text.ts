@@ -9,7 +9,7 @@ import {
 } from "@ringtide/proto";
 import { table } from "../table.ts";
 
-/** Line breaks of a name must not begin lines of their own. */
+/** Escapes each cell, so that a line break in a name cannot start a new line. */
 function tableOf(head: string[], rows: readonly (readonly (string | number)[])[]): string {
   const made = table(head);
   for (const row of rows) made.push(row.map((cell) => printable(String(cell))));
@@ -36,7 +36,7 @@ export function statusText({ tasks }: ExportsReport): string {
       path,
       one.group,
       one.state,
-      // The counts are in the tables, and only a SyncTool that has read them knows them.
+      // The counts are stored in the tables, so they are known only after a SyncTool has read those.
       isAccepted === true ? progressText(one) : "",
       secondsText(one.lagSeconds),
       one.collector ?? "",
@@ -54,7 +54,7 @@ export function statusText({ tasks }: ExportsReport): string {
   ].join("\n");
 }
 
-/** What a person has to know of a task. */
+/** Returns the failures, waits and warnings of a task. */
 export function remarksOf(task: TaskReport): readonly string[] {
   const { failure, subtasks, tables, start, lost, missesDeletions, isEmpty, from } = task;
   const waiting = Map.groupBy(subtasks, ({ reason }) => reason);
@@ -66,22 +66,24 @@ export function remarksOf(task: TaskReport): readonly string[] {
   return [
     ...(failure === undefined
       ? waits
-      : [`${failure.code}: ${failure.text}`, "once that is mended: synctool-helper.sh retry"]),
+      : [`${failure.code}: ${failure.text}`, "after fixing the cause, run: synctool-helper.sh retry"]),
     ...(isEmpty === true ? [`no rows have matched so far: check the path${from === undefined ? "" : " and -ts"}`] : []),
     ...(start === "compared"
-      ? ["its tables are older than its feed: all rows are compared once, and deletions in between are missing"]
+      ? [
+          "the tables are older than their change feed: all rows are compared once, and deletions made in the meantime are not applied",
+        ]
       : []),
     ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before they were exported`]),
-    ...(missesDeletions ? ["some deletions never reach the tables: there were too many"] : []),
+    ...(missesDeletions ? ["some deletions will never reach the tables, because too many were pending"] : []),
     ...tables.flatMap(({ url, renamed, rowsLeftOut }) => [
-      ...renamed.map(({ measurement, column }) => `${url} has ${measurement} in the column ${column}`),
-      ...(rowsLeftOut > 0 ? [`${url} lacks ${rowsLeftOut} rows with times outside of the years 1 to 9999`] : []),
+      ...renamed.map(({ measurement, column }) => `${url} stores ${measurement} in column ${column}`),
+      ...(rowsLeftOut > 0 ? [`${url} omits ${rowsLeftOut} rows with timestamps outside the years 1 to 9999`] : []),
     ]),
   ];
 }
 
 export function toolsText(tools: ExportsReport["tools"]): string {
-  if (tools.length === 0) return "no SyncTool runs";
+  if (tools.length === 0) return "no SyncTool is running";
   const rows = tools.map((tool) => [
     tool.address,
     tool.role,
@@ -93,7 +95,7 @@ export function toolsText(tools: ExportsReport["tools"]): string {
 }
 
 export function collectorsText(collectors: ExportsReport["collectors"]): string {
-  if (collectors.length === 0) return "no collector runs";
+  if (collectors.length === 0) return "no collector is running";
   return tableOf(
     ["Collector", "Nodes"],
     collectors.map(({ endpoint, nodes }) => [endpoint, nodes.join(", ")]),
